@@ -69,8 +69,10 @@ export async function goBuild(spec: ToolSpec, output: string, signal?: AbortSign
 }
 
 function buildFlags({ ldflags }: GoRecipe): string[] {
-  // -s -w omits the symbol tables, a third of the size.
-  return ['-trimpath', '-mod=readonly', '-ldflags', `-s -w ${ldflags}`.trim()];
+  // Inlining and debug information cost much of the compile time. The standard library keeps its inlining, because the
+  // programs spend most of their time there. -s -w omits the symbol tables, a third of the size.
+  const compiler = ['-gcflags=all=-l -dwarf=false', '-gcflags=std=-dwarf=false'];
+  return ['-trimpath', '-mod=readonly', ...compiler, '-ldflags', `-s -w ${ldflags}`.trim()];
 }
 
 /**
@@ -78,7 +80,8 @@ function buildFlags({ ldflags }: GoRecipe): string[] {
  * proxy and cache settings. GOTOOLCHAIN=local prevents Go from downloading another Go.
  */
 function goEnv(): NodeJS.ProcessEnv {
-  const env: NodeJS.ProcessEnv = { ...process.env };
+  // The compiler collects its garbage less often, until it needs much memory.
+  const env: NodeJS.ProcessEnv = { GOGC: '400', GOMEMLIMIT: '3GiB', ...process.env };
   delete env['GOOS'];
   delete env['GOARCH'];
   // With an empty GOFLAGS, Go uses the value set by `go env -w`. So set a harmless flag.

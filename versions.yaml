@@ -33,7 +33,7 @@ extensions:
 # older Talos releases. The lab and the tests need the others.
 tools:
   # renovate: datasource=go depName=github.com/pulumi/pulumi/pkg/v3
-  pulumi: v3.200.0
+  pulumi: v3.277.0
   # renovate: datasource=go depName=github.com/siderolabs/talos
   talosctl: v1.13.0
   # renovate: datasource=go depName=go.etcd.io/etcd/server/v3

@@ -12,9 +12,10 @@ WORKDIR /opt/prox-ops
 COPY . .
 # The same script as in CI (.ci/run).
 RUN bash .ci/install /opt/bin
-# The engine, with the version of the SDK, and the provider plugins. With a read-only root, they cannot be installed
+# The engine, in the pinned version, and the provider plugins. With a read-only root, they cannot be installed
 # later.
-RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: '/opt/pulumi' })" \
+RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: '/opt/pulumi', \
+  version: require('semver').parse(require('./build/tools/pins').pinnedTool('pulumi')) })" \
   && PATH="/opt/pulumi/bin:$PATH" pulumi plugin install
 
 FROM node:22-bookworm-slim@sha256:43ac6c60b8f89723f746e8a92ce91abd5017e627ce1ddfe4238355d3a30b772c AS driver

@@ -1,4 +1,3 @@
-import './config/leanSdk';
 import { join } from 'node:path';
 import { runContext } from '@prox-ops/operations/dist/runContext';
 import { RunError } from '@pulumi/pulumi';

@@ -29,7 +29,7 @@ extensions:
   # renovate: datasource=docker depName=ghcr.io/siderolabs/qemu-guest-agent
   siderolabs/qemu-guest-agent: 11.0.2
 
-# Programs. The driver needs pulumi, with the version of its SDK in package.json, and talosctl, which also supports
+# Programs. The driver needs pulumi, at least as new as its SDK in package.json, and talosctl, which also supports
 # older Talos releases. The lab and the tests need the others.
 tools:
   # renovate: datasource=go depName=github.com/pulumi/pulumi/pkg/v3

@@ -1,4 +1,3 @@
-import '../config/lazyModules';
 import { PolicyPack } from '@pulumi/policy';
 import { runContext } from '@prox-ops/operations/dist/runContext';
 import { isTargeted } from '../config/narrowing';

@@ -12,8 +12,9 @@ import {
   type ToolReporter,
 } from '../../tools/index';
 import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
-import { version } from '@pulumi/pulumi/version';
+import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
+import { pinnedTool } from '../../tools/pins';
 import { CommandError, messageOf } from '../run/exit';
 import { runPulumi } from './pulumiCli';
 
@@ -29,15 +30,15 @@ export async function enginePrograms(pulumi?: PulumiInstaller): Promise<PulumiCo
 }
 
 /**
- * The Pulumi CLI: from PATH unless it is older than the SDK, else from ~/.pulumi/versions, where Pulumi's installer puts
- * it. @throws CommandError with what to install by hand.
+ * The Pulumi CLI: from PATH unless it is older than the SDK, else the pinned one from ~/.pulumi/versions, where
+ * Pulumi's installer puts it. @throws CommandError with what to install by hand.
  */
 export async function pulumiCli(pulumi: PulumiInstaller = PulumiCommand, report = toStderr): Promise<PulumiCommand> {
-  const options = { version: new SemVer(version) };
-  const onPath = await pulumi.get(options).catch(() => undefined);
+  const onPath = await pulumi.get({ version: new SemVer(sdkVersion) }).catch(() => undefined);
   if (onPath) return onPath;
+  const options = { version: new SemVer(pinnedTool('pulumi')) };
   // The folder of Pulumi's npm package, too.
-  const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', version);
+  const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', options.version.version);
   const kept = await pulumi.get({ ...options, root }).catch(() => undefined);
   const cli = kept ?? (await installed(pulumi, { ...options, root }, report));
   // For its language host, and for the calls of `runPulumi`.
@@ -50,12 +51,12 @@ async function installed(
   options: PulumiCommandOptions,
   report: (message: string) => void,
 ): Promise<PulumiCommand> {
-  report(`Installing the Pulumi CLI ${version} to ${options.root} …`);
+  report(`Installing the Pulumi CLI ${String(options.version)} to ${options.root} …`);
   try {
     return await pulumi.install(options);
   } catch (error) {
     throw new CommandError(
-      `Could not install the Pulumi CLI: ${firstLine(error)}\nWithout a network, download version ${version} or later on ` +
+      `Could not install the Pulumi CLI: ${firstLine(error)}\nWithout a network, download version ${sdkVersion} or later on ` +
         'another machine (https://www.pulumi.com/docs/install/versions), and unpack all its programs to a folder on PATH.',
     );
   }

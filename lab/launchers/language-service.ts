@@ -100,6 +100,7 @@ export function languageService(host: LanguageHost): ILanguageRuntimeServer {
     generatePackage: unimplemented('GeneratePackage (pulumi package add, gen-sdk)'),
     pack: unimplemented('Pack'),
     link: unimplemented('Link (pulumi package add)'),
+    template: unimplemented('Template (pulumi new)'),
   };
 }
 

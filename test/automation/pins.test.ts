@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Ajv from 'ajv';
+import { gte } from 'semver';
 import { parse } from 'yaml';
 import { parsePins, pins, pinsFile, pinsSchema, pinnedChart, pinnedImage } from '../../config/pins';
 import { catalog } from '../../tools/catalog';
@@ -55,11 +56,11 @@ describe('pinned versions', () => {
     assert.deepEqual(tools.talosctl.accepts, { from: 'v1.13.0', below: '1.14.0' });
   });
 
-  it('keep the engine at the version of its SDK in package.json', () => {
+  it('keep the engine at least as new as its SDK in package.json', () => {
     const { dependencies } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8')) as {
       dependencies: Record<string, string>;
     };
-    assert.equal(`v${dependencies['@pulumi/pulumi']}`, pins().tools.pulumi);
+    assert.ok(gte(pins().tools.pulumi!, dependencies['@pulumi/pulumi']!));
   });
 
   it('include exactly the extensions of the production stack', () => {
@@ -107,7 +108,7 @@ describe('a wrong versions.yaml', () => {
   });
 
   it('is refused for a floating version, a misspelled name, a list, and invalid YAML', () => {
-    refused((file) => file.replace('pulumi: v3.200.0', 'pulumi: 3.x'), /tools\.pulumi: expected a pinned version/);
+    refused((file) => file.replace(/pulumi: v\S+/, 'pulumi: 3.x'), /tools\.pulumi: expected a pinned version/);
     refused((file) => file.replace('siderolabs/drbd: 9', 'drbd: 9'), /extension, like siderolabs\/drbd, found 'drbd'/);
     refused((file) => file.replace(/^tools:/m, 'tools: []\nx:'), /tools: expected a mapping, found \[\]/);
     refused((file) => `${file}\n  - x\n`, /versions\.yaml: \d+ problem/);

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { PulumiCommand, PulumiCommandOptions } from '@pulumi/pulumi/automation';
-import { version } from '@pulumi/pulumi/version';
+import { version as sdkVersion } from '@pulumi/pulumi/version';
 import {
   enginePrograms,
   installPlugins,
@@ -34,13 +34,15 @@ describe('programs that the driver needs', () => {
   });
 
   describe('the Pulumi CLI', () => {
+    const version = pinnedTool('pulumi').slice(1);
+
     /** Like Pulumi's: `get` fails if the CLI is missing or too old. */
     function pulumi(onPath: boolean, network = true): PulumiInstaller {
       const cli = (command: string) => ({ command }) as PulumiCommand;
       const program = ({ root = '' }: PulumiCommandOptions) => join(root, 'bin', 'pulumi');
       return {
         async get(options) {
-          assert.equal(String(options.version), version);
+          assert.equal(String(options.version), options.root === undefined ? sdkVersion : version);
           if (options.root === undefined ? onPath : existsSync(program(options)))
             return cli(options.root === undefined ? 'pulumi' : program(options));
           throw new Error('Minimum version requirement failed');
@@ -59,7 +61,7 @@ describe('programs that the driver needs', () => {
       assert.deepEqual(reports, []);
     });
 
-    it('is installed once, with its language host on PATH', async () => {
+    it('is installed once in the pinned version, and comes before an older one on PATH', async () => {
       const bin = join(folder.path, 'pulumi', 'versions', version, 'bin');
       for (const expected of [1, 1]) {
         process.env.PATH = '/bin';

@@ -143,13 +143,14 @@ export async function awaitHealthy(
         continue;
       }
       options.report(`try ${attempt} of ${healthTries}: ${error.waiting}`);
-      if (attempt === healthTries) return round.last ?? summarise([]);
+      if (attempt === healthTries) return round.failure();
     }
   }
 }
 
 class Rounds {
-  last: HealthReport | undefined;
+  private last: HealthReport | undefined;
+  private lastFailed: HealthReport | undefined;
   private passes = 0;
   /** What recovering storage last reported, and when that changed. */
   private progress = { text: '', since: 0 };
@@ -169,9 +170,18 @@ class Rounds {
     return failed.length > 0 && recovering && this.ctx.clock.elapsed() - this.progress.since < STUCK_AFTER;
   }
 
+  /** The result when the time is up. A last round that passed is not enough: what crashes is Ready between crashes. */
+  failure(): HealthReport {
+    const report = this.lastFailed ?? this.last ?? summarise([]);
+    if (this.passes === 0) return report;
+    const count = `passed only ${this.passes} of ${this.ctx.settings.healthPasses} times in a row (rollout.healthPasses)`;
+    return { ...report, ok: false, summary: `${report.summary}; at the end, the checks had ${count}` };
+  }
+
   async look(): Promise<{ done: HealthReport } | { waiting: string }> {
     const report = await runChecks(this.ctx, this.checks, this.baseline);
     this.last = report;
+    if (!report.ok) this.lastFailed = report;
     if (report.summary !== this.progress.text)
       this.progress = { text: report.summary, since: this.ctx.clock.elapsed() };
     // The cluster got worse since the last round, so the network must be tested again, too.

@@ -1,9 +1,12 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import { fullName, type Pod, type VolumeAttachment, type Claim } from '../clients/kubernetesObjects.js';
+import { hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { expectWithin, waitFor, watching, type Step } from '../step.js';
+import { podId } from '../workloads/replicas.js';
 import { cordon, readNode } from './cordon.js';
+import { EvictionOrder } from './evictionOrder.js';
 import { keepsDataDisk, waitUntilDispensable } from './keptStorage.js';
 import { declareIfOff, isSilent, STOP_ITS_VM } from './outOfService.js';
 import { sortPods } from './podFilters.js';
@@ -14,6 +17,8 @@ const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
 const BUDGETS = '/apis/policy/v1/poddisruptionbudgets';
 /** A refused eviction is retried when pods or budgets change, and at the latest after this time, in milliseconds. */
 const RETRY_AFTER = 5_000;
+const NO_SUCCESSOR =
+  'fix the pod that does not start, or accept the downtime with kubectl delete pod for the one that waits; then npx prox-ops roll';
 
 /**
  * Cordons the node and evicts its pods within their PodDisruptionBudgets. Returns when pods and volumes have left the
@@ -32,17 +37,18 @@ export async function drainNode(step: Step): Promise<void> {
       'fix these pods or change the setting, then npx prox-ops roll',
     );
   step.report(`${evict.length} pods to evict, ${leave.length} stay on the node`);
-  await evictWithRetries(step);
+  await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);
   step.report('drained');
 }
 
-async function evictWithRetries(step: Step): Promise<void> {
+async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void> {
   const { drainAttempts, drainTimeout } = step.settings;
   for (let attempt = 1; ; attempt++) {
     await declareIfOff(step);
+    const eviction = new Eviction(step, order);
     try {
-      return await new Eviction(step).run();
+      return await eviction.run();
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
       step.report(`attempt ${attempt} of ${drainAttempts} timed out after ${drainTimeout} s: ${error.waiting}`);
@@ -52,7 +58,7 @@ async function evictWithRetries(step: Step): Promise<void> {
       throw new PreconditionFailed(
         `the node to be drained within ${drainAttempts} attempts of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout)`,
         error.waiting,
-        (await isKubeletSilent(step)) ? STOP_ITS_VM : undefined,
+        (await isKubeletSilent(step)) ? STOP_ITS_VM : eviction.wayOut,
       );
     }
   }
@@ -68,8 +74,16 @@ class Eviction {
   /** Why the API server refused to evict a pod, by pod. */
   private readonly refusals = new Map<string, string>();
   private readonly accepted = new Set<string>();
+  private held = new Map<string, string>();
 
-  constructor(private readonly step: Step) {}
+  constructor(
+    private readonly step: Step,
+    private readonly order: EvictionOrder,
+  ) {}
+
+  get wayOut(): string | undefined {
+    return this.held.size > 0 ? NO_SUCCESSOR : undefined;
+  }
 
   async run(): Promise<void> {
     const { step } = this;
@@ -77,17 +91,26 @@ class Eviction {
       timeout: step.settings.drainTimeout,
       every: RETRY_AFTER,
       // A budget's status changes when one of its pods becomes ready on any node. Then it may allow the next eviction.
-      watch: [watching(step, PODS, onNode(step)), watching(step, BUDGETS)],
+      watch: [watching(step, PODS, onNode(step)), watching(step, BUDGETS), ...this.order.watchers()],
       look: () => this.look(),
     });
   }
 
   private async look(): Promise<Look<void>> {
     const { evict } = sortPods(await podsOf(this.step), this.step.settings);
-    if (evict.length === 0) return { done: undefined };
-    const due = evict.filter((pod) => pod.metadata.deletionTimestamp === undefined && !this.accepted.has(key(pod)));
+    const returned = await this.order.returned(evict);
+    const left = evict.filter((pod) => !returned.includes(pod));
+    if (left.length === 0) {
+      if (returned.length > 0)
+        this.step.report(`returned despite the cordon, and stop with the machine: ${listed(returned.map(fullName))}`);
+      return { done: undefined };
+    }
+    this.held = await this.order.held();
+    const due = left.filter(
+      (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
+    );
     await Promise.all(due.map((pod) => this.evict(pod)));
-    return { waiting: this.describe(evict) };
+    return { waiting: this.describe(left) };
   }
 
   private async evict(pod: Pod): Promise<void> {
@@ -100,10 +123,10 @@ class Eviction {
       // Do not evict a new pod with the same name.
       deleteOptions: { preconditions: { uid } },
     };
-    this.refusals.delete(key(pod));
+    this.refusals.delete(podId(pod));
     try {
       await fenced(this.step, () => kubernetes.create(`/api/v1/namespaces/${namespace}/pods/${name}/eviction`, body));
-      this.accepted.add(key(pod));
+      this.accepted.add(podId(pod));
     } catch (error) {
       if (!(error instanceof KubernetesError)) throw error;
       this.note(pod, error);
@@ -112,22 +135,20 @@ class Eviction {
 
   /**
    * 404 and 409: the pod is gone or was replaced, which the next check sees. 429: a PodDisruptionBudget refuses for
-   * now.
+   * now. A server error may pass, too: the pod of a webhook moves, or an operator restarts the pod itself.
    */
   private note(pod: Pod, error: KubernetesError): void {
     if (error.status === 404 || error.status === 409) return;
-    if (error.status === 429) return void this.refusals.set(key(pod), error.explanation);
+    const mayPass = error.status >= 500 && !error.explanation.includes('more than one PodDisruptionBudget');
+    if (error.status === 429 || mayPass) return void this.refusals.set(podId(pod), error.explanation);
     throw new PreconditionFailed(`${fullName(pod)} to be evicted`, messageOf(error));
   }
 
   private describe(pods: Pod[]): string {
-    const states = pods.map((pod) => `${fullName(pod)} (${this.refusals.get(key(pod)) ?? 'terminating'})`);
+    const stateOf = (id: string): string => this.held.get(id) ?? this.refusals.get(id) ?? 'terminating';
+    const states = pods.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
     return `${pods.length} pods left: ${listed(states.sort())}`;
   }
-}
-
-function key(pod: Pod): string {
-  return pod.metadata.uid ?? fullName(pod);
 }
 
 export async function podsOf(step: Step): Promise<Pod[]> {
@@ -161,9 +182,11 @@ async function waitUntilDetached(step: Step): Promise<void> {
 /** Volumes of DaemonSet pods stay attached as long as the machine runs. */
 async function volumesOfStayingPods(step: Step): Promise<Set<string>> {
   const { leave } = sortPods(await podsOf(step), step.settings);
-  const claims = leave.flatMap(({ metadata: { namespace }, spec }) =>
-    (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) => (claim ? { namespace, ...claim } : [])),
-  );
+  const claims = leave
+    .filter((pod) => !hasEnded(pod))
+    .flatMap(({ metadata: { namespace }, spec }) =>
+      (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) => (claim ? { namespace, ...claim } : [])),
+    );
   const found = await Promise.all(
     claims.map(({ namespace, claimName }) =>
       step.session.kubernetes.get<Claim>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claimName}`),

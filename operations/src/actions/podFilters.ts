@@ -1,4 +1,5 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { hasEnded, isLiving, isTerminating } from '../clients/podLife.js';
 import type { Settings } from '../contract.js';
 
 export type PodSettings = Pick<Settings, 'deleteEmptyDirData' | 'evictUnmanagedPods'>;
@@ -14,7 +15,7 @@ export type PodVerdict =
 type Filter = (pod: Pod, settings: PodSettings) => PodVerdict | undefined;
 
 /** The rules of `kubectl drain`. The first filter with a verdict decides. */
-const FILTERS: Filter[] = [mirrorPod, daemonSetPod, finishedPod, unmanagedPod, emptyDirPod];
+const FILTERS: Filter[] = [mirrorPod, daemonSetPod, leftover, unmanagedPod, emptyDirPod];
 
 export function judgePod(pod: Pod, settings: PodSettings): PodVerdict {
   for (const filter of FILTERS) {
@@ -52,8 +53,10 @@ function daemonSetPod(pod: Pod): PodVerdict | undefined {
   return controllerOf(pod)?.kind === 'DaemonSet' ? { kind: 'leave', why: 'DaemonSet' } : undefined;
 }
 
-function finishedPod(pod: Pod): PodVerdict | undefined {
-  return ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') ? { kind: 'evict' } : undefined;
+function leftover(pod: Pod): PodVerdict | undefined {
+  if (isLiving(pod)) return undefined;
+  const isOnlyRecord = hasEnded(pod) && isTerminating(pod) && (pod.metadata.finalizers ?? []).length > 0;
+  return isOnlyRecord ? { kind: 'leave', why: 'it has ended, and only a finalizer keeps it' } : { kind: 'evict' };
 }
 
 function unmanagedPod(pod: Pod, settings: PodSettings): PodVerdict | undefined {

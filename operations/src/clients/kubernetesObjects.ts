@@ -9,6 +9,7 @@ export interface Metadata {
   resourceVersion?: string;
   creationTimestamp?: string;
   deletionTimestamp?: string;
+  finalizers?: string[];
   labels?: Record<string, string>;
   annotations?: Record<string, string>;
   ownerReferences?: { kind: string; name: string; controller?: boolean }[];
@@ -51,7 +52,10 @@ export interface Pod extends KubeObject<Partial<library.V1PodSpec>> {
   };
 }
 
-export type VolumeAttachment = KubeObject<Partial<library.V1VolumeAttachmentSpec>>;
+export type VolumeAttachment = KubeObject<
+  Partial<library.V1VolumeAttachmentSpec>,
+  { detachError?: { message?: string } }
+>;
 export type Claim = KubeObject<library.V1PersistentVolumeClaimSpec, { phase?: string }>;
 export type Volume = KubeObject<library.V1PersistentVolumeSpec, { phase?: string }>;
 export type CsiNode = KubeObject<{ drivers?: Pick<library.V1CSINodeDriver, 'name' | 'allocatable'>[] }>;

@@ -221,10 +221,13 @@ export class Workloads {
       .filter((name) => mayRun(workload, name))
       .sort((left, right) => load(left) - load(right) || (left < right ? -1 : 1));
     const [node] = free;
-    if (node === undefined) return;
+    if (node === undefined) {
+      if (pod.status.conditions.length === 0) this.api.change(pathOf(pod), { status: UNSCHEDULABLE });
+      return;
+    }
     if (workload.volume !== undefined && this.api.at(`${ATTACHMENTS}/${workload.volume}`)) return;
     const path = pathOf(pod);
-    this.api.change(path, { spec: { nodeName: node } });
+    this.api.change(path, { spec: { nodeName: node }, status: PENDING });
     this.start(path, node);
   }
 
@@ -288,6 +291,7 @@ export class Workloads {
 }
 
 const PENDING = { phase: 'Pending', conditions: [] };
+const UNSCHEDULABLE = { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] };
 
 function running(since: string): Any {
   const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: since }];

@@ -8,7 +8,7 @@ export interface DemoStep {
 }
 
 /** The Talos release that the demo rolls out. */
-const NEXT_RELEASE = 'v1.12.4';
+const NEXT_RELEASE = 'v1.14.8';
 
 /** Builds the cluster, waits until it is ready, then replaces every node with the next release. */
 export function demoSteps({ name }: Target, projectDirectory: string): DemoStep[] {

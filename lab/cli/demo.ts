@@ -7,7 +7,7 @@ import { EXIT, LabError } from '../daemon/errors.js';
 import { commandFor } from '../daemon/record.js';
 import type { Judgement } from '../monitor/index.js';
 import { duration } from '../../tools/index.js';
-import { createLabProject } from '../inventory/project.js';
+import { createLabProject, DEMO_RELEASE } from '../inventory/project.js';
 import { LabNetwork } from '../world/network.js';
 import { clientOf, projectDirectory, type Output, type Target } from './context.js';
 import { type DemoStep, demoSteps } from './demo-steps.js';
@@ -74,7 +74,12 @@ async function runSteps(target: Target, output: Output, signal: AbortSignal): Pr
 /** The demo writes a new release to the stack file, so it gets a separate project and leaves the checkout unchanged. */
 function makeProject({ directory }: Target, base: number): string {
   const project = join(directory.path, 'project');
-  createLabProject({ directory: project, repository: projectDirectory(), network: new LabNetwork(base) });
+  createLabProject({
+    directory: project,
+    repository: projectDirectory(),
+    network: new LabNetwork(base),
+    release: DEMO_RELEASE,
+  });
   return project;
 }
 

@@ -11,12 +11,17 @@ export interface LabProjectOptions {
   network: LabNetwork;
   /** Nodes of the production inventory to keep; all by default. */
   nodes?: string[];
+  /** The release to build; that of the production stack by default. */
+  release?: { talos: string; kubernetes: string };
   /** Rollout settings to override, for example shorter timeouts. */
   rollout?: Record<string, unknown>;
   linstor?: Record<string, unknown>;
   /** Do not create a stack file, for a cluster that `prox-ops` has yet to adopt. */
   withoutStackFile?: boolean;
 }
+
+/** The release of Pulumi.lab.yaml and of the demo: one minor release before the one that the demo rolls out. */
+export const DEMO_RELEASE = { talos: 'v1.13.9', kubernetes: 'v1.36.3' };
 
 export const LAB_STACK = 'lab';
 
@@ -54,6 +59,7 @@ export function labStackFile(options: Omit<LabProjectOptions, 'directory'>): str
   for (const [key, value] of Object.entries(options.linstor ?? {})) set(['prox-ops:linstor', key], value);
   // The lab's workloads include a pod without a controller.
   set(['prox-ops:rollout'], document.createNode({ evictUnmanagedPods: true, ...options.rollout }));
+  if (options.release) set(['prox-ops:releases', 'a'], document.createNode(options.release, { flow: true }));
   if (options.nodes) keepNodes(document, options.nodes);
   return document.toString({ lineWidth: 0 });
 }

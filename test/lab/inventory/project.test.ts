@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { validate } from '../../../config/validate';
 import { productionInventory } from '../../../lab/inventory/production';
-import { labStackFile } from '../../../lab/inventory/project';
+import { DEMO_RELEASE, labStackFile } from '../../../lab/inventory/project';
 import { LabNetwork } from '../../../lab/world/network';
 import { production, rawStack, REPOSITORY } from '../../support/stack-files';
 
@@ -13,7 +13,7 @@ const network = new LabNetwork(20);
 describe('lab/inventory: the lab stack file', () => {
   it('is up to date: Pulumi.lab.yaml is the production inventory on loopback', () => {
     const committed = parse(readFileSync(join(REPOSITORY, 'Pulumi.lab.yaml'), 'utf8')) as { config: object };
-    const made = parse(labStackFile({ repository: REPOSITORY, network })) as { config: object };
+    const made = parse(labStackFile({ repository: REPOSITORY, network, release: DEMO_RELEASE })) as { config: object };
     assert.deepEqual(committed.config, made.config);
   });
 

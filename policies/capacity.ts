@@ -1,4 +1,5 @@
 import type { PolicyConfigSchema, StackValidationArgs } from '@pulumi/policy';
+import { CORES_PER_THREAD, hostReserve } from '../config/capacity';
 import type { HostConfig } from '../config/schema';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
@@ -30,17 +31,21 @@ const threadsOf = ({ props }: Vm) => (props.cpu?.cores ?? 1) * (props.cpu?.socke
 
 const memoryConfig: PolicyConfigSchema = {
   properties: {
-    /** Memory reserved for each host (Ceph, ZFS, the hypervisor), in MiB. */
-    reserve: { type: 'integer', default: 8192, minimum: 0 },
+    /** Memory reserved for each host (Ceph, ZFS, the hypervisor), in MiB. Default: `hostReserve`. */
+    reserve: { type: 'integer', minimum: 0 },
   },
 };
+
+function reserveOf(stack: StackValidationArgs, { memory }: HostConfig): number {
+  return stack.getConfig<{ reserve?: number }>().reserve ?? hostReserve(memory);
+}
 
 export const hostMemory = stackPolicy(
   'host-memory',
   'When VMs need more memory than their host has, its kernel kills whole VMs.',
   ({ stack, unknowns, report }) => {
-    const { reserve = 8192 } = stack.getConfig<{ reserve?: number }>();
     for (const { host, used, names } of loads(stack, unknowns, memoryOf)) {
+      const reserve = reserveOf(stack, host);
       const room = host.memory - reserve;
       if (used <= room) continue;
       report(
@@ -56,7 +61,7 @@ export const hostCpu = stackPolicy(
   'host-cpu',
   'On an overcommitted CPU, etcd misses its heartbeats and loses its leader.',
   ({ stack, unknowns, report }) => {
-    const { ratio = 2 } = stack.getConfig<{ ratio?: number }>();
+    const { ratio = CORES_PER_THREAD } = stack.getConfig<{ ratio?: number }>();
     for (const { host, used, names } of loads(stack, unknowns, threadsOf)) {
       const room = Math.floor(host.cores * ratio);
       if (used <= room) continue;
@@ -70,7 +75,7 @@ export const hostCpu = stackPolicy(
     config: {
       properties: {
         /** Virtual cores per CPU thread of the host. */
-        ratio: { type: 'number', default: 2, minimum: 0.1 },
+        ratio: { type: 'number', default: CORES_PER_THREAD, minimum: 0.1 },
       },
     },
   },
@@ -80,11 +85,13 @@ export const hostLoss = stackPolicy(
   'host-loss',
   'VMs that do not fit on the other hosts stay down until their host is back.',
   ({ stack, unknowns, report }) => {
-    const { reserve = 8192 } = stack.getConfig<{ reserve?: number }>();
     const all = loads(stack, unknowns, memoryOf);
     for (const { host, used } of all) {
       const others = all.filter((load) => load.host !== host);
-      const free = others.reduce((sum, load) => sum + Math.max(0, load.host.memory - reserve - load.used), 0);
+      const free = others.reduce(
+        (sum, load) => sum + Math.max(0, load.host.memory - reserveOf(stack, load.host) - load.used),
+        0,
+      );
       if (used <= free) continue;
       report(
         `${host.name}: expected ${used} MiB free on the other hosts, in case this one fails, found ${free} MiB. Move ` +

@@ -1,3 +1,4 @@
+import { controlPlanesPerHost } from '../config/capacity';
 import { isGoodForQuorum } from '../config/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
@@ -25,7 +26,7 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
       byHost.set(host, [...(byHost.get(host) ?? []), name]);
     }
     const hosts = stackFacts()?.proxmox.hosts.length ?? byHost.size;
-    const most = Math.ceil(controlPlanes.length / Math.max(hosts, 1));
+    const most = controlPlanesPerHost(controlPlanes.length, hosts);
     for (const [host, names] of byHost) {
       if (names.length <= most) continue;
       report(

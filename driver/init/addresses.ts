@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { connect, isIPv4 } from 'node:net';
 import { hostAddressProblem } from '../../config/conditions';
 import { addressNumber, addressText, parseNetwork } from '../../config/ip';
+import { neighbours } from './neighbours';
 
 /** Milliseconds. A machine in the same network answers within a few. */
 const PATIENCE = 1_500;
@@ -23,23 +23,10 @@ export const probe: Probe = (address) =>
       socket.destroy();
       resolve(used);
     };
-    const timer = setTimeout(() => end(answeredArp(address)), PATIENCE);
+    const timer = setTimeout(() => void neighbours().then((known) => end(known.has(address))), PATIENCE);
     socket.on('connect', () => end(true));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code === 'ECONNREFUSED' || code === 'ECONNRESET'));
   });
-
-/** Only Linux has this file. Elsewhere, a silent machine is not found. */
-function answeredArp(address: string): boolean {
-  try {
-    const row = readFileSync('/proc/net/arp', 'utf8')
-      .split('\n')
-      .map((line) => line.split(/\s+/))
-      .find(([ip]) => ip === address);
-    return row !== undefined && row[2] !== '0x0';
-  } catch {
-    return false;
-  }
-}
 
 export interface FreeAddresses {
   /** Addresses of the part of the subnet that was tried. */

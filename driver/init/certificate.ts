@@ -66,7 +66,8 @@ export function sameFingerprint(left: string, right: string): boolean {
 export async function certificateToTrust(client: ProxmoxClient, served: X509Certificate): Promise<string> {
   // A self-signed certificate is its own authority.
   if (served.checkIssued(served)) return served.toString();
-  const [host] = await client.get<{ node: string }[]>('/nodes');
+  const hosts = await client.get<{ node: string; status?: string }[]>('/nodes');
+  const host = hosts.find(({ status }) => status === 'online');
   const known = await client.get<{ pem?: string }[]>(`/nodes/${host?.node}/certificates/info`);
   const authority = known
     .flatMap(({ pem }) => (pem === undefined ? [] : [new X509Certificate(pem)]))

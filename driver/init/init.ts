@@ -1,8 +1,16 @@
-import { nodeOfHolder, ProxmoxClient, tagsIn, trustProxmoxCertificate, type GitOpsTool } from '@prox-ops/operations';
+import {
+  idProblem,
+  nodeOfHolder,
+  ProxmoxClient,
+  tagsIn,
+  trustProxmoxCertificate,
+  type GitOpsTool,
+} from '@prox-ops/operations';
 import { urlHost } from '../../config/ip';
 import { counted } from '../../config/problem';
-import type { StackConfig } from '../../config/schema';
+import type { Release, StackConfig } from '../../config/schema';
 import { PROXMOX_TOKEN } from '../../config/secretKeys';
+import { version } from '../../config/shapes/scalars';
 import type { Project } from '../engine/project';
 import { refuseMissingPrivileges } from '../rollout/blockers';
 import { Blocked, type CommandError } from '../run/exit';
@@ -12,9 +20,10 @@ import { checkStackText } from '../stack/stackDocument';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';
-import { chooseStorages, place, proposeSize, type Size } from './placement';
-import { readSite, type Site } from './site';
+import { place, proposeSize, type Size } from './placement';
+import { nameserversFor, readSite, type Site } from './site';
 import { stackText, type NewStack } from './stackText';
+import { chooseStorages, type Storages } from './storages';
 
 /** Answers that were given as options or variables. Each missing one is asked, or has a default. */
 export interface Answers {
@@ -32,6 +41,8 @@ export interface Answers {
   repositoryPath?: string;
   gitops: GitOpsTool;
   imageFactory?: string;
+  talos?: string;
+  kubernetes?: string;
 }
 
 /** The user at the terminal. Without one, every question gets its default. */
@@ -58,21 +69,25 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
   const certificate = confirmed && (await certificateToTrust(client, confirmed));
   const site = await readSite(client);
   refuseKnownName(site, project.stackName);
-  const storages = chooseStorages(site, answers.storage);
-  const size = await chooseSize(storages.hosts, answers, dialog);
+  refuseUniqueIds(site);
   const { network } = site;
   if (!network)
     throw refused(
-      `Expected a bridge with an address and a gateway on ${storages.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
+      `Expected a bridge with an address and a gateway on ${site.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
         'copy Pulumi.prod.yaml and describe the cluster there',
     );
+  const connected = site.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
+  const storages = chooseStorages(connected, answers.storage);
+  for (const line of leftOut(site, network.bridge, storages)) dialog.report(line);
+  const size = await chooseSize(storages, answers, dialog);
   const stack: NewStack = {
     ...{ name: project.stackName, endpoint, certificate, network, storages, cni: answers.cni },
-    nameservers: site.nameservers.length > 0 ? site.nameservers : [network.gateway],
+    nameservers: nameserversFor(network, site.nameservers),
     usedIds: site.usedIds,
-    placement: place(storages.hosts, size),
+    idRules: site.idRules,
+    placement: place(storages, size),
     firstAddress: await chooseAddress(site, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
-    release: knownPins().release,
+    release: releaseOf(answers),
     imageFactory: answers.imageFactory,
     gitops: answers.repository === undefined ? undefined : gitopsOf(answers.repository, answers, project),
   };
@@ -94,12 +109,47 @@ function refuseKnownName({ vms }: Site, name: string): void {
   );
 }
 
+function refuseUniqueIds({ idRules }: Site): void {
+  const problem = idRules && idProblem(idRules, idRules.lower);
+  if (problem)
+    throw new Blocked(
+      `Expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}\nNothing was written.`,
+    );
+}
+
+/** Why hosts get no node. */
+function leftOut({ hosts, offline }: Site, bridge: string, chosen: Storages): string[] {
+  const lacks = ({ bridges, storages }: Site['hosts'][number]): string => {
+    if (!bridges.includes(bridge)) return `no bridge ${bridge}`;
+    const missing = [chosen.disks, chosen.images].find((name) => !storages.some((one) => one.name === name));
+    return missing === undefined ? 'too little memory, CPU or disk space for a node' : `no storage ${missing}`;
+  };
+  return [
+    ...offline.map((name) => `Host ${name} is left out: it is offline.`),
+    ...hosts
+      .filter((host) => !chosen.hosts.includes(host))
+      .map((host) => `Host ${host.name} is left out: it has ${lacks(host)}.`),
+  ];
+}
+
+function releaseOf(answers: Answers): Release {
+  const of = (part: keyof Release): string => {
+    const pinned = knownPins().release[part];
+    const given = answers[part]?.trim().replace(/^v?/i, 'v') ?? pinned;
+    if (version.safeParse(given).success) return given;
+    throw refused(`--${part}: expected a version like ${pinned}, found '${answers[part]}'`);
+  };
+  return { talos: of('talos'), kubernetes: of('kubernetes') };
+}
+
 /** Answers that are only checked as part of the stack file, by the path of the problem there. */
 const OPTIONS: [path: string, option: string][] = [
   ['prox-ops:cluster.name', '--stack'],
   ['prox-ops:gitops.repository', '--repository'],
   ['prox-ops:gitops.path', '--repository-path'],
   ['prox-ops:nodes', '--control-planes'],
+  ['prox-ops:releases.a.talos', '--talos'],
+  ['prox-ops:releases.a.kubernetes', '--kubernetes'],
 ];
 
 /** @throws CommandError with the first problem. The user has not seen the text yet, so it names no line. */
@@ -129,11 +179,13 @@ async function required(
 }
 
 /** `192.168.1.10` becomes `https://192.168.1.10:8006`. */
-function originOf(address: string): string {
-  const url = /^https?:\/\//.test(address) ? address : `https://${urlHost(address)}`;
+export function originOf(typed: string): string {
+  const address = typed.trim();
+  const url = /^https?:\/\//i.test(address) ? address : `https://${urlHost(address)}`;
   if (!URL.canParse(url)) throw refused(`Address of Proxmox: expected one like 192.168.1.10, found '${address}'`);
-  const { hostname, port } = new URL(url);
-  return `https://${hostname}:${port || 8006}`;
+  // `URL.port` is empty for 443, the port of a proxy in front of Proxmox.
+  const [, port = '8006'] = /^\w+:\/\/[^/?#]*:(\d+)(?:[/?#]|$)/.exec(url) ?? [];
+  return `https://${new URL(url).hostname}:${port}`;
 }
 
 /** @returns the certificate that the user trusts; undefined if this computer trusts it anyway. */
@@ -170,8 +222,9 @@ async function readToken(given: string | undefined, dialog: Dialog): Promise<str
   );
 }
 
-async function chooseSize(hosts: Site['hosts'], answers: Answers, { ask }: Dialog): Promise<Size> {
-  const proposed = proposeSize(hosts);
+async function chooseSize(storages: Storages, answers: Answers, { ask }: Dialog): Promise<Size> {
+  const { hosts } = storages;
+  const proposed = proposeSize(storages);
   const { controlPlanes, workers } = answers;
   if (controlPlanes !== undefined || workers !== undefined)
     return { controlPlanes: controlPlanes ?? proposed.controlPlanes, workers: workers ?? proposed.workers };

@@ -1,6 +1,7 @@
+import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../config/capacity';
 import { counted } from '../../config/problem';
 import { Blocked, type CommandError } from '../run/exit';
-import type { Host, Site } from './site';
+import type { Host } from './site';
 
 /** The number of nodes of a cluster. */
 export interface Size {
@@ -15,137 +16,149 @@ export interface Placement {
   controlPlaneCores: number;
   workerCores: number;
   workerMemory: number;
+  disk: number;
 }
+
+/** Hosts, and the name of the storage for the disks of their nodes. */
+interface Hosts {
+  hosts: Host[];
+  disks: string;
+}
+
+/** What a host has for nodes, and the nodes that it has got. */
+interface Room extends Size {
+  host: Host;
+  memory: number;
+  /** One object for all hosts if they share the storage. */
+  pool: { free: number; nodes: number };
+}
+
+type Hardware = Omit<Placement, keyof Size>;
 
 const GIB = 1024;
 /** What Talos recommends for a control plane. */
 export const CONTROL_PLANE_MEMORY = 4 * GIB;
-const LEAST_WORKER_MEMORY = 4 * GIB;
-const MOST_WORKER_MEMORY = 16 * GIB;
-/** Part of a host's free memory that stays free: QEMU needs more than the guest, and usage varies. */
-const RESERVE = 0.1;
+/** The smallest nodes that `init` proposes. */
+const USEFUL: Hardware = { controlPlaneCores: 2, workerCores: 2, workerMemory: 4 * GIB, disk: 20 };
+/** The smallest nodes for a size that the user asks for: cores and disk are the minimum of Talos. */
+const LEAST: Hardware = { ...USEFUL, workerCores: 1, disk: 10 };
+/** What is left on the hosts goes to the nodes, in this order. */
+const GROWTH: [part: keyof Hardware, step: number, most: number][] = [
+  ['workerCores', 1, 4],
+  ['controlPlaneCores', 1, 4],
+  ['workerCores', 1, 8],
+  ['workerMemory', GIB, 16 * GIB],
+  ['disk', 1, 100],
+];
+/** Part of the free memory and space that nodes may get: QEMU needs more than the guest, and usage varies. */
+const USABLE = 0.9;
+/** GiB for a host's templates of both release slots, on storage that allocates a whole disk at once. */
+const THICK_TEMPLATES = 20;
+const ONE_NODE: Size = { controlPlanes: 1, workers: 0 };
 
 /**
  * The largest useful cluster that fits: three control planes, so that each node can be replaced while the cluster runs,
  * and one worker per host. @throws CommandError if not even one node fits.
  */
-export function proposeSize(hosts: Host[]): Size {
+export function proposeSize(site: Hosts): Size {
   const candidates = [
-    { controlPlanes: 3, workers: Math.max(2, hosts.length) },
+    { controlPlanes: 3, workers: Math.max(2, site.hosts.length) },
     { controlPlanes: 3, workers: 2 },
     { controlPlanes: 1, workers: 2 },
     { controlPlanes: 1, workers: 1 },
-    { controlPlanes: 1, workers: 0 },
   ];
-  const fitting = candidates.find((size) => tryToPlace(hosts, size) !== undefined);
+  const fitting = candidates.find((size) => tryToPlace(site, size, USEFUL));
   if (fitting) return fitting;
-  throw tooLittleMemory(hosts, { controlPlanes: 1, workers: 0 }, 'stop guests that you do not need');
+  if (tryToPlace(site, ONE_NODE, LEAST)) return ONE_NODE;
+  throw noRoom(site, ONE_NODE, 'stop or delete guests that you do not need');
 }
 
-/** Spreads the nodes over the hosts. @throws CommandError if they have too little memory. */
-export function place(hosts: Host[], size: Size): Placement {
-  const placement = tryToPlace(hosts, size);
+/** Spreads the nodes over the hosts. @throws CommandError if they do not fit. */
+export function place(site: Hosts, size: Size): Placement {
+  const placement = tryToPlace(site, size, USEFUL) ?? tryToPlace(site, size, LEAST);
   if (placement) return placement;
-  const smaller = proposeSize(hosts);
-  const fits = `choose a smaller cluster: --control-planes ${smaller.controlPlanes} --workers ${smaller.workers} fits`;
-  throw tooLittleMemory(hosts, size, fits);
+  const { controlPlanes, workers } = proposeSize(site);
+  throw noRoom(site, size, `choose a smaller cluster: --control-planes ${controlPlanes} --workers ${workers} fits`);
 }
 
-function tryToPlace(hosts: Host[], size: Size): Placement | undefined {
-  const left = new Map(hosts.map(({ name, free }) => [name, Math.floor(free * (1 - RESERVE))]));
-  const controlPlanes = spread(left, size.controlPlanes, CONTROL_PLANE_MEMORY);
-  const workers = spread(left, size.workers, LEAST_WORKER_MEMORY);
-  if (!controlPlanes || !workers) return undefined;
-  // Workers are equal, so that each can take over the pods of another one.
-  const shares = [...left].flatMap(([host, rest]) => {
-    const count = workers.filter((name) => name === host).length;
-    return count === 0 ? [] : [LEAST_WORKER_MEMORY + Math.floor(rest / count / GIB) * GIB];
+export function hasRoomForNode(host: Host, disks: string): boolean {
+  return tryToPlace({ hosts: [host], disks }, ONE_NODE, LEAST) !== undefined;
+}
+
+function tryToPlace(site: Hosts, size: Size, least: Hardware): Placement | undefined {
+  const rooms = roomsOf(site);
+  const most = controlPlanesPerHost(size.controlPlanes, rooms.length);
+  const controlPlanes = spread(rooms, 'controlPlanes', size.controlPlanes, least);
+  const workers = spread(rooms, 'workers', size.workers, least);
+  if (!controlPlanes || !workers || rooms.some((room) => room.controlPlanes > most)) return undefined;
+  // Workers are equal, so that each can take over the pods of another one. Without any, theirs is a size for later.
+  const hardware = { ...least };
+  for (const [part, step, limit] of GROWTH.filter(([name]) => size.workers > 0 || !name.startsWith('worker')))
+    while (hardware[part] < limit && rooms.every((room) => fits(room, { ...hardware, [part]: hardware[part] + step })))
+      hardware[part] += step;
+  return { controlPlanes, workers, ...hardware };
+}
+
+function roomsOf({ hosts, disks }: Hosts): Room[] {
+  let common: Room['pool'] | undefined;
+  return hosts.map((host) => {
+    const storage = host.storages.find(({ name }) => name === disks);
+    const own = { free: Math.floor((storage?.free ?? 0) * USABLE), nodes: 0 };
+    const pool = storage?.shared ? (common ??= own) : own;
+    if (storage?.kind === 'lvm') pool.free = Math.max(0, pool.free - THICK_TEMPLATES);
+    const memory = Math.max(0, Math.min(host.free * USABLE, host.memory - hostReserve(host.memory)));
+    return { host, memory, pool, controlPlanes: 0, workers: 0 };
   });
-  const cores = Math.min(...hosts.map((host) => host.cores));
-  return {
-    controlPlanes,
-    workers,
-    controlPlaneCores: Math.min(4, cores),
-    workerCores: Math.min(8, cores),
-    workerMemory: Math.min(MOST_WORKER_MEMORY, ...shares),
-  };
 }
 
-/** Puts each node on the host with the fewest of them, then on the one with the most memory. Reduces `left`. */
-function spread(left: Map<string, number>, count: number, memory: number): string[] | undefined {
+function fits(room: Room, hardware: Hardware): boolean {
+  const { host, pool, controlPlanes, workers } = room;
+  const { controlPlaneCores, workerCores, disk } = hardware;
+  return (
+    memoryLeft(room, hardware) >= 0 &&
+    pool.nodes * disk <= pool.free &&
+    controlPlanes * controlPlaneCores + workers * workerCores <= host.cores * CORES_PER_THREAD &&
+    // Proxmox does not start a VM with more cores than its host.
+    (controlPlanes === 0 || controlPlaneCores <= host.cores) &&
+    (workers === 0 || workerCores <= host.cores)
+  );
+}
+
+function memoryLeft({ memory, controlPlanes, workers }: Room, { workerMemory }: Hardware): number {
+  return memory - controlPlanes * CONTROL_PLANE_MEMORY - workers * workerMemory;
+}
+
+/** Adds each node to the host with the fewest of its role, then to the one with the most memory. */
+function spread(rooms: Room[], role: keyof Size, count: number, hardware: Hardware): string[] | undefined {
+  const takesOne = (room: Room): boolean =>
+    fits({ ...room, [role]: room[role] + 1, pool: { ...room.pool, nodes: room.pool.nodes + 1 } }, hardware);
   const chosen: string[] = [];
-  const onHost = (host: string): number => chosen.filter((name) => name === host).length;
-  for (let index = 0; index < count; index += 1) {
-    const [best] = [...left]
-      .filter(([, free]) => free >= memory)
-      .sort(([one, free], [other, more]) => onHost(one) - onHost(other) || more - free);
+  while (chosen.length < count) {
+    const [best] = rooms
+      .filter(takesOne)
+      .sort((one, other) => one[role] - other[role] || memoryLeft(other, hardware) - memoryLeft(one, hardware));
     if (!best) return undefined;
-    chosen.push(best[0]);
-    left.set(best[0], best[1] - memory);
+    chosen.push(best.host.name);
+    best[role] += 1;
+    best.pool.nodes += 1;
   }
   return chosen;
 }
 
-function tooLittleMemory(hosts: Host[], { controlPlanes, workers }: Size, remedy: string): CommandError {
-  const needed = (controlPlanes * CONTROL_PLANE_MEMORY + workers * LEAST_WORKER_MEMORY) / GIB;
-  const found = hosts.map(({ name, free }) => `${Math.floor((free * (1 - RESERVE)) / GIB)} GiB on ${name}`).join(', ');
+function noRoom(site: Hosts, { controlPlanes, workers }: Size, remedy: string): CommandError {
+  const amounts = (memory: number, cores: number, disk: number): string =>
+    `${Math.floor(memory / GIB)} GiB of memory, ${cores} virtual cores and ${disk} GiB of ${site.disks}`;
+  const needed = amounts(
+    controlPlanes * CONTROL_PLANE_MEMORY + workers * LEAST.workerMemory,
+    controlPlanes * LEAST.controlPlaneCores + workers * LEAST.workerCores,
+    (controlPlanes + workers) * LEAST.disk,
+  );
+  const found = roomsOf(site).map(
+    ({ host, memory, pool }) => `  ${host.name}: ${amounts(memory, host.cores * CORES_PER_THREAD, pool.free)}\n`,
+  );
   const nodes = `${counted(controlPlanes, 'control plane')} and ${counted(workers, 'worker')}`;
   return new Blocked(
-    `Expected ${needed} GiB of free memory for ${nodes} (4 GiB each), found ${found}. To fix it, ${remedy}. ` +
-      'Nothing was written.',
-  );
-}
-
-/** The storages for disks and images, and the hosts that have both. */
-export interface Storages {
-  disks: string;
-  images: string;
-  hosts: Host[];
-  /** GiB that the fullest of these hosts has left on `disks`. */
-  free: number;
-}
-
-/**
- * Chooses the storages that most hosts have, then those with the most space.
- * @param wanted storage for disks; the best one if absent.
- * @throws CommandError if there are none.
- */
-export function chooseStorages({ hosts }: Pick<Site, 'hosts'>, wanted?: string): Storages {
-  const all = hosts.flatMap(({ storages }) => storages);
-  const named = (content: string, found = all): string[] => [
-    ...new Set(found.filter((one) => one.content.includes(content)).map(({ name }) => name)),
-  ];
-  const disks = named('images').filter((name) => wanted === undefined || name === wanted);
-  // Each host downloads its images. On a shared storage, one host would delete those of another.
-  const images = named('import', hosts.length === 1 ? all : all.filter(({ shared }) => !shared));
-  if (disks.length === 0) throw noStorage(hosts, 'disks of VMs', 'images', wanted);
-  if (images.length === 0)
-    throw noStorage(hosts, 'images to import, which the hosts do not share', 'import', undefined);
-  const pairs = disks.flatMap((disk) => images.map((image) => pairOf(hosts, disk, image)));
-  const [best] = pairs.sort((one, other) => other.hosts.length - one.hosts.length || other.free - one.free);
-  if (best && best.hosts.length > 0) return best;
-  throw noStorage(hosts, 'images to import, which the hosts do not share', 'import', undefined);
-}
-
-function pairOf(hosts: Host[], disks: string, images: string): Storages {
-  const able = hosts.filter(({ storages }) =>
-    [disks, images].every((name) => storages.some((one) => one.name === name)),
-  );
-  const free = able.flatMap(({ storages }) => storages.find(({ name }) => name === disks)?.free ?? []);
-  return { disks, images, hosts: able, free: Math.min(...free) };
-}
-
-function noStorage(hosts: Host[], purpose: string, content: string, wanted: string | undefined): CommandError {
-  const able = hosts.flatMap(({ storages }) => storages.filter(({ shared }) => content !== 'import' || !shared));
-  const all = new Map(able.map((one) => [one.name, one.content]));
-  const found = [...all].map(([name, kinds]) => `${name} (${kinds.join(', ')})`).join(', ') || 'no storage';
-  const [name, kinds] = [...all].find(([, own]) => own.includes(content === 'import' ? 'iso' : 'rootdir')) ?? [];
-  const remedy =
-    name === undefined
-      ? 'Add one in Proxmox: Datacenter > Storage.'
-      : `Run on a Proxmox host: pvesm set ${name} --content ${[...(kinds ?? []), content].join(',')}`;
-  const expected = wanted === undefined ? 'a storage' : `the storage ${wanted}`;
-  return new Blocked(
-    `Expected ${expected} for ${purpose} (content type '${content}'), found ${found}. ${remedy}\nNothing was written.`,
+    `Expected ${needed} for ${nodes}, with the control planes spread evenly, found:\n${found.join('')}` +
+      `To fix it, ${remedy}. Nothing was written.`,
   );
 }

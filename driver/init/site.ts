@@ -1,5 +1,5 @@
 import { isIP, isIPv4 } from 'node:net';
-import { optionParts, type ProxmoxClient } from '@prox-ops/operations';
+import { optionParts, type IdRules, type ProxmoxClient } from '@prox-ops/operations';
 import { contains, hostOf, networkOf, parseNetwork } from '../../config/ip';
 import { readProxmox, type LiveHost, type LiveVm } from '../adopt/liveProxmox';
 
@@ -10,8 +10,10 @@ const GIB = 2 ** 30;
 export interface Site {
   /** Hosts that are online. */
   hosts: Host[];
+  offline: string[];
   /** Ids of all guests. */
   usedIds: Set<number>;
+  idRules: IdRules | undefined;
   /** VMs that run on online hosts, or can. */
   vms: LiveVm[];
   /** The network that the hosts are in; undefined if no bridge has an address. */
@@ -29,6 +31,8 @@ export interface Host extends Omit<LiveHost, 'storages'> {
 
 export interface Storage {
   name: string;
+  /** The type in Proxmox, like lvmthin or nfs. */
+  kind: string;
   shared: boolean;
   content: string[];
   /** GiB. */
@@ -57,7 +61,10 @@ export interface Interface {
 
 /** Reads everything that the proposal depends on. Changes nothing. @throws ProxmoxError. */
 export async function readSite(client: ProxmoxClient): Promise<Site> {
-  const [{ hosts, vms }, { hosts: loads, guests, storages }] = await Promise.all([readProxmox(client), client.site()]);
+  const [{ hosts, vms, offline }, { hosts: loads, guests, storages, idRules }] = await Promise.all([
+    readProxmox(client),
+    client.site(),
+  ]);
   const interfaces = await Promise.all(hosts.map(({ name }) => client.get<Interface[]>(`/nodes/${name}/network`)));
   const own = interfaces.flat().flatMap(({ cidr }) => (cidr === undefined ? [] : [cidr]));
   const guestAddresses = vms.flatMap(({ config }) =>
@@ -73,10 +80,18 @@ export async function readSite(client: ProxmoxClient): Promise<Site> {
         free: Math.floor(((load?.memory ?? 0) - (load?.memoryUsed ?? 0)) / MIB),
         storages: storages
           .filter(({ host: place, available }) => place === host.name && available)
-          .map(({ name, shared, content, free = 0 }) => ({ name, shared, content, free: Math.floor(free / GIB) })),
+          .map(({ name, kind, shared, content, free = 0 }) => ({
+            name,
+            kind,
+            shared,
+            content,
+            free: Math.floor(free / GIB),
+          })),
       };
     }),
     usedIds: new Set(guests.map(({ vmid }) => vmid)),
+    idRules,
+    offline,
     vms,
     network: findNetwork(interfaces.flat(), hostOf(client.endpoint)),
     nameservers: await readNameservers(client, hosts[0]?.name ?? ''),
@@ -105,8 +120,19 @@ export function findNetwork(interfaces: Interface[], api: string): Network | und
   return found.find(({ subnet }) => isIP(api) !== 0 && contains(parseNetwork(subnet), api)) ?? found[0];
 }
 
-/** The name servers of a host, which work in its network. */
+/** The name servers of a host. */
 async function readNameservers(client: ProxmoxClient, host: string): Promise<string[]> {
   const found = await client.get<Record<string, string | undefined>>(`/nodes/${host}/dns`);
   return ['dns1', 'dns2', 'dns3'].flatMap((key) => found[key] ?? []).filter(isIPv4);
+}
+
+/** Addresses that work only on the host itself: its own resolver, or that of a VPN like Tailscale or NetBird. */
+const HOST_ONLY = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '100.64.0.0/10'].map(parseNetwork);
+
+/** Those of a host's name servers that nodes can reach, or else the gateway. */
+export function nameserversFor({ subnet, gateway }: Network, ofHost: string[]): string[] {
+  const reachable = ofHost.filter(
+    (address) => contains(parseNetwork(subnet), address) || !HOST_ONLY.some((range) => contains(range, address)),
+  );
+  return reachable.length > 0 ? reachable : [gateway];
 }

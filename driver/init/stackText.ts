@@ -1,10 +1,12 @@
-import type { GitOpsTool } from '@prox-ops/operations';
+import type { GitOpsTool, IdRules } from '@prox-ops/operations';
+import { stringify } from 'yaml';
 import { newestContract } from '../../config/contract';
 import type { Release } from '../../config/schema';
 import { Blocked } from '../run/exit';
 import { range } from './addresses';
-import { CONTROL_PLANE_MEMORY, type Placement, type Storages } from './placement';
+import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
 import type { Network } from './site';
+import type { Storages } from './storages';
 
 /** Everything that a new stack file needs. */
 export interface NewStack {
@@ -17,6 +19,7 @@ export interface NewStack {
   /** The VIP, followed by the nodes. */
   firstAddress: string;
   usedIds: ReadonlySet<number>;
+  idRules: IdRules | undefined;
   storages: Storages;
   placement: Placement;
   release: Release;
@@ -30,14 +33,14 @@ export function stackText(stack: NewStack): string {
   const { name, endpoint, certificate, network, storages, placement, release, cni, imageFactory } = stack;
   const { hosts, disks, images } = storages;
   const ids = chooseIds(stack);
-  const disk = Math.min(100, Math.max(20, Math.floor((storages.free * 0.8) / countOf(placement))));
+  const { disk } = placement;
   const [vip = '', ...addresses] = range(stack.firstAddress, countOf(placement) + 1);
   return `# yaml-language-server: $schema=config/schemas/stack.schema.json
 # Created by \`prox-ops init\`. The hosts are as Proxmox reported them. Edit it as you like, then run: npx prox-ops up
 # docs/config-changes.md says what each change does to running nodes.
 config:
   prox-ops:cluster:
-    name: ${name}
+    name: ${scalar(name)}
     # The address of the Kubernetes API, which moves between the control planes.
     vip: ${vip}
     subnet: ${network.subnet}
@@ -90,10 +93,15 @@ function gitopsText(gitops: NewStack['gitops']): string {
   return `  # The first build installs the applications in this folder. After that this belongs to you: docs/gitops.md.
   prox-ops:gitops:
     tool: ${gitops.tool}
-    repository: ${gitops.repository}
+    repository: ${scalar(gitops.repository)}
     branch: main
-    path: ${gitops.path}
+    path: ${scalar(gitops.path)}
 `;
+}
+
+/** Quotes what YAML would not read as this text, like a host with the name 1e3. */
+function scalar(text: string): string {
+  return stringify(text, { lineWidth: 0, blockQuote: false }).trimEnd();
 }
 
 function countOf({ controlPlanes, workers }: Placement): number {
@@ -109,7 +117,7 @@ function certificateText(pem: string | undefined): string {
 function hostText({ name, memory, cores, bridges, storages, pci }: Storages['hosts'][number]): string {
   const devices = pci.length === 0 ? '' : `, pci: [${pci.join(', ')}]`;
   const names = storages.map((one) => one.name).join(', ');
-  return `      - { name: ${name}, memory: ${memory}, cores: ${cores}, bridges: [${bridges.join(', ')}], storages: [${names}]${devices} }`;
+  return `      - { name: ${scalar(name)}, memory: ${memory}, cores: ${cores}, bridges: [${bridges.join(', ')}], storages: [${names}]${devices} }`;
 }
 
 function nodeLines({ name, placement }: NewStack, firstId: number, addresses: string[]): string[] {
@@ -117,7 +125,7 @@ function nodeLines({ name, placement }: NewStack, firstId: number, addresses: st
     hosts.map((host, index) => ({ name: `${name}-${short}-${index + 1}`, role, host }));
   return [...named(placement.controlPlanes, 'controlplane', 'ctrl'), ...named(placement.workers, 'worker', 'work')].map(
     ({ name: node, role, host }, index) =>
-      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${host}, address: ${addresses[index]} }`,
+      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${scalar(host)}, address: ${addresses[index]} }`,
   );
 }
 
@@ -125,12 +133,21 @@ function nodeLines({ name, placement }: NewStack, firstId: number, addresses: st
 const SPARE_IDS = 40;
 
 /** Free VM ids: a range for the nodes, then one for each template slot. */
-function chooseIds({ usedIds, storages, placement }: NewStack): { first: number; templates: [number, number] } {
+function chooseIds({ usedIds, idRules, storages, placement }: NewStack): {
+  first: number;
+  templates: [number, number];
+} {
   const slot = Math.ceil((storages.hosts.length * 2) / 10) * 10;
   const nodes = Math.ceil(countOf(placement) / 10) * 10 + SPARE_IDS;
   const width = nodes + 2 * slot;
-  for (let first = 1000; first < 1_000_000; first += 100)
+  const { lower = 100, upper = 1_000_000 } = idRules ?? {};
+  // People number their own guests from 100.
+  const start = upper >= 2000 ? Math.max(1000, lower) : lower;
+  for (let first = start; first + width <= upper; first += 100)
     if (![...usedIds].some((id) => id >= first && id < first + width))
       return { first: first + 1, templates: [first + nodes, first + nodes + slot] };
-  throw new Blocked('Expected free VM ids below 1000000, found none. Nothing was written.');
+  throw new Blocked(
+    `Expected ${width} free VM ids in a row from ${start} to ${upper - 1}, found none. Widen the range in Proxmox: ` +
+      'Datacenter > Options > Next Free VMID Range. Nothing was written.',
+  );
 }

@@ -143,7 +143,7 @@ export function hostStatus(site: Site, name: string): Row {
 }
 
 export function storageFigures(site: Site, name: string, host: string): Row {
-  const { capacity } = site.volumes.storage(name);
+  const { capacity } = site.volumes.enabled(name, host);
   return { status: 'available', maxdisk: capacity, disk: Math.min(capacity, site.volumes.used(name, host)) };
 }
 

@@ -60,7 +60,8 @@ export class Volumes {
   enabled(name: string, host: string): ProxmoxStorage {
     const storage = this.storage(name);
     if (!this.on(host).includes(storage)) throw refusal(`storage '${name}' is not available on node '${host}'`);
-    return storage;
+    const capacity = this.world.inventory.hosts.find((one) => one.name === host)?.capacities?.[name];
+    return capacity === undefined ? storage : { ...storage, capacity };
   }
 
   /** Creates a disk image. @throws PveError when the storage can't hold it or its name is taken. */

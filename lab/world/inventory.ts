@@ -4,6 +4,8 @@ export interface Inventory {
   storages: ProxmoxStorage[];
   /** The bridge that has the hosts' addresses. The others have none. */
   uplink?: { bridge: string; prefix: number; gateway: string; nameservers: string[] };
+  /** The datacenter option `next-id`. */
+  nextId?: { enforce?: 0 | 1; unique?: 0 | 1; lower?: number; upper?: number };
 }
 
 export interface ProxmoxHost {
@@ -15,6 +17,8 @@ export interface ProxmoxHost {
   memory: number;
   bridges: string[];
   pci: PciDevice[];
+  /** Bytes of local storages whose size on this host is not their usual `capacity`. */
+  capacities?: Record<string, number>;
 }
 
 export interface PciDevice {

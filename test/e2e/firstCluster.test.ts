@@ -3,14 +3,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/init/certificate';
-import { productionInventory } from '../../lab/inventory/production';
+import { homeInventory } from '../../lab/inventory/home';
 import type { Inventory } from '../../lab/world/inventory';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 
 const BASE = 173;
-const GIB = 2 ** 30;
 /** What the lab sets for its users, and a new user does not have. */
 const UNKNOWN = [
   ...['PULUMI_STACK', 'PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'],
@@ -19,8 +18,7 @@ const UNKNOWN = [
 
 /** From an API token to a healthy cluster, without a terminal and without a variable. */
 describe('the first cluster of a new user', () => {
-  const { hosts, storages } = productionInventory(testNetwork(BASE));
-  const small = hosts.map((host) => ({ ...host, memory: 32 * GIB, cores: 8 }));
+  const home = (hosts: number) => homeInventory(testNetwork(BASE), hosts);
   let engine: EngineLab;
 
   afterEach(async () => {
@@ -78,13 +76,13 @@ describe('the first cluster of a new user', () => {
     ]);
   });
 
-  it('runs on three hosts with local storage', async () => {
-    const nodes = await build({ hosts: small.slice(0, 3), storages: storages.filter(({ shared }) => !shared) });
+  it('runs on three small hosts with different local disks', async () => {
+    const nodes = await build(home(3));
     assert.ok(nodes.length >= 3 && nodes.every((node) => / Ready /.test(node)), nodes.join('\n'));
   });
 
   it('has addresses from DHCP, and IPv6 in addition to IPv4', async () => {
-    await describeCluster({ hosts: small.slice(0, 1) }, '--control-planes', '1', '--workers', '1');
+    await describeCluster(home(1), '--control-planes', '1', '--workers', '1');
     const file = join(engine.project, 'Pulumi.home.yaml');
     const text = parseDocument(readFileSync(file, 'utf8'));
     const at = (...path: string[]) => ['config', ...path];
@@ -110,7 +108,7 @@ describe('the first cluster of a new user', () => {
   });
 
   it('has one node', async () => {
-    const nodes = await build({ hosts: small.slice(0, 1) }, '--control-planes', '1', '--workers', '0');
+    const nodes = await build(home(1), '--control-planes', '1', '--workers', '0');
     assert.deepEqual(nodes, ['home-ctrl-1 Ready control-plane']);
   });
 });

@@ -97,7 +97,7 @@ function nodeOf(config: StackConfig, node: NodePlan): Described[] {
 
 function bracketProps(config: StackConfig, node: NodePlan): object {
   return {
-    node: { name: node.name, role: node.role, satellite: node.role === 'worker' },
+    node: { name: node.name, role: node.role, satellite: node.satellite },
     release: { ...node.release, schematic: schematicId(node.variant) },
     settings: { linstorGuardEnabled: config.linstor?.guardEnabled, healthPasses: config.rollout.healthPasses },
     access: secret({ talosconfig: 'contexts:\n  prox-ops:\n    key: LS0tLS1CRUdJTiBFRDI1NTE5' }),

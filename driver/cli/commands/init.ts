@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { openStack, projectFor } from '../../engine/project';
 import { type Answers, propose } from '../../init/init';
+import { keychainStep } from '../../init/keychain';
 import { saveStack } from '../../init/save';
 import { Blocked, ExitCode } from '../../run/exit';
 import { setSecret } from '../../engine/stackSecrets';
@@ -38,6 +39,8 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
     `Written: ${relative(process.cwd(), stackFile)}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
   );
   if (key !== undefined) await setSecret(await openStack(projectFor(directory, stackName), true), GITOPS_KEY, key);
+  const step = keychainStep(project, proposal.config.proxmox.certificate);
+  if (step !== undefined) report(step);
   report('Nothing was changed in Proxmox yet. Look at the file, then build the cluster: npx prox-ops up');
   return ExitCode.ok;
 }

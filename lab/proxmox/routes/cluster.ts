@@ -19,6 +19,12 @@ export const clusterRoutes: Route[] = [
     params: { vmid: 'integer?' },
     run: ({ site, params }) => String(site.vms.nextId(params.number('vmid'))),
   },
+  {
+    method: 'GET',
+    path: '/cluster/options',
+    params: {},
+    run: ({ site }) => ({ 'next-id': site.world.inventory.nextId }),
+  },
   { method: 'GET', path: '/cluster/status', params: {}, run: ({ site, local }) => status(site, local) },
 ];
 

@@ -1,4 +1,5 @@
 import { readGuests, type ProxmoxRow, type ResourceRow } from './proxmoxGuests.js';
+import { readIdRules, type IdRules } from './proxmoxIds.js';
 import { optionParts } from './proxmoxOptions.js';
 
 /** The state of the Proxmox cluster. Sizes are in bytes, and undefined if the host does not answer. */
@@ -10,6 +11,8 @@ export interface ProxmoxSite {
   storages: SiteStorage[];
   /** PCI mappings by name, with the hosts that have such a device; undefined if the token cannot see them. */
   mappings: Map<string, string[]> | undefined;
+  /** Absent if Proxmox accepts every free VM id. */
+  idRules?: IdRules;
 }
 
 export interface SiteHost {
@@ -45,14 +48,23 @@ export interface SiteStorage {
   free?: number;
 }
 
+/** These list a content type, but only offer what another server has: VMs of ESXi, LUNs of an iSCSI target. */
+const READ_ONLY = ['esxi', 'iscsi', 'iscsidirect'];
+
+/** Whether Proxmox can create something of a content type on a storage. */
+export function canStore(storage: { kind?: string; content: string[] }, content: string): boolean {
+  return storage.content.includes(content) && !READ_ONLY.includes(storage.kind ?? '');
+}
+
 type Get = <T>(path: string) => Promise<T>;
 
 /** The number of requests depends only on the number of hosts, not of guests. */
 export async function readSite(get: Get): Promise<ProxmoxSite> {
-  const [rows, status, mappings] = await Promise.all([
+  const [rows, status, mappings, idRules] = await Promise.all([
     get<ResourceRow[]>('/cluster/resources'),
     get<{ type: string; quorate?: number }[]>('/cluster/status'),
     readMappings(get),
+    readIdRules(get),
   ]);
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
@@ -60,6 +72,7 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
     guests: (await readGuests(get, rows)).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
+    ...(idRules && { idRules }),
   };
 }
 

@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { ProxmoxClient } from '@prox-ops/operations';
 import { newestContract } from '../../../config/contract';
 import { checkProxmox } from '../../../driver/init/checks';
-import { propose, type Answers, type Proposal } from '../../../driver/init/init';
+import { originOf, propose, type Answers, type Proposal } from '../../../driver/init/init';
 import { readCertificate } from '../../../driver/init/certificate';
+import { homeInventory } from '../../../lab/inventory/home.js';
 import { productionInventory } from '../../../lab/inventory/production.js';
 import type { Inventory } from '../../../lab/world/inventory.js';
 import { Lab, TOKEN } from '../../lab/proxmox/harness';
@@ -23,6 +24,7 @@ describe('prox-ops init', () => {
   let lab: Lab;
   let directory: string;
   let questions: string[];
+  let reports: string[];
 
   const start = async (inventory: Partial<Inventory> = {}): Promise<void> => {
     lab = await Lab.start({ inventory });
@@ -32,6 +34,7 @@ describe('prox-ops init', () => {
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'init-'));
     questions = [];
+    reports = [];
   });
   afterEach(async () => {
     await lab.close();
@@ -45,7 +48,7 @@ describe('prox-ops init', () => {
       project,
       { cni: 'flannel', gitops: 'flux', ...answers },
       {
-        report: () => undefined,
+        report: (line) => void reports.push(line),
         ask: async (question, { default: proposed } = {}) => {
           questions.push(question);
           return Object.entries(said).find(([start]) => question.startsWith(start))?.[1] ?? proposed;
@@ -116,17 +119,56 @@ describe('prox-ops init', () => {
     assert.ok(trusted.ca && served.verify(trusted.publicKey));
   });
 
-  it('describes three small hosts with only local storage', async () => {
-    const { storages, hosts } = productionInventory(testNetwork(102));
-    await start({
-      storages: storages.filter(({ shared }) => !shared),
-      hosts: hosts.slice(0, 3).map((host) => ({ ...host, memory: 16 * GIB, cores: 4 })),
-    });
-    const { config } = await init({}, usual());
-    const { roles, proxmox } = config;
+  it('describes three small hosts with different disks', async () => {
+    await start(homeInventory(testNetwork(102)));
+    const { roles, proxmox, nodes } = (await init({}, usual())).config;
     assert.deepEqual([proxmox.storage, proxmox.imageStorage], ['local-lvm', 'local']);
-    assert.deepEqual([roles.controlplane.memory, roles.worker.memory, roles.worker.cores], [4096, 6144, 4]);
-    assert.equal(Object.keys(config.nodes).length, 6);
+    assert.deepEqual(roles.worker, { cores: 4, sockets: 1, memory: 6144, disk: 63 });
+    assert.equal(Object.keys(nodes).length, 6);
+  });
+
+  it('leaves out hosts that are off, full or without the storage, and says so', async () => {
+    const { hosts, storages } = productionInventory(testNetwork(102));
+    await start({
+      hosts: hosts.map((host) => (host.name === 'odin' ? { ...host, memory: 6 * GIB } : host)),
+      storages: storages.filter(({ shared }) => !shared).map((one) => ({ ...one, hosts: ['heimdall', 'odin'] })),
+    });
+    lab.world.faults.set('host-offline', 'baldar');
+    const { config } = await init({ proxmox: hosts[1]?.address ?? '' }, usual());
+    assert.deepEqual(
+      config.proxmox.hosts.map(({ name }) => name),
+      ['heimdall'],
+    );
+    assert.deepEqual(
+      reports.filter((line) => line.startsWith('Host')),
+      [
+        'Host baldar is left out: it is offline.',
+        'Host odin is left out: it has too little memory, CPU or disk space for a node.',
+        'Host thor is left out: it has no storage local-lvm.',
+      ],
+    );
+  });
+
+  it('takes other releases, and names the option of a wrong one', async () => {
+    await start();
+    const { config } = await init({ talos: '1.12.6', kubernetes: 'v1.33.4' }, usual());
+    assert.deepEqual(
+      [config.releases.a, config.talos.contract],
+      [{ talos: 'v1.12.6', kubernetes: 'v1.33.4' }, 'v1.12'],
+    );
+    await refuses({ talos: 'latest' }, {}, /^--talos: expected a version like v.*found 'latest'/);
+    await refuses({ talos: 'v1.10.3' }, {}, /^--kubernetes: expected Kubernetes v1.28 to v1.33/);
+  });
+
+  it('chooses VM ids in the range that Proxmox enforces', async () => {
+    await start({ nextId: { enforce: 1, lower: 5000, upper: 5100 } });
+    const { nodes, proxmox } = (await init({}, usual())).config;
+    assert.deepEqual([nodes['home-ctrl-1']?.vmId, proxmox.templateIds], [5001, { a: 5050, b: 5060 }]);
+  });
+
+  it('refuses a Proxmox that never reuses a VM id', async () => {
+    await start({ nextId: { enforce: 1, unique: 1 } });
+    await refuses({}, {}, /next-id, which enforces unique ids.*pvesh set/);
   });
 
   it('does not use ids and addresses of existing machines, even if they are off', async () => {
@@ -200,7 +242,11 @@ describe('prox-ops init', () => {
     const [host] = productionInventory(testNetwork(102)).hosts;
     assert.ok(host);
     await start({ hosts: [{ ...host, memory: 16 * GIB }] });
-    await refuses({ controlPlanes: 3 }, {}, /Expected \d+ GiB.*found 10 GiB on baldar.*--control-planes 1 --workers 1/);
+    await refuses(
+      { controlPlanes: 3 },
+      {},
+      /Expected \d+ GiB.*found:\n {2}baldar: 10 GiB of memory[^]*--control-planes 1 --workers 1/,
+    );
   });
 
   it('refuses the name of a cluster that exists: its machines would get the same MAC addresses', async () => {
@@ -243,4 +289,15 @@ describe('prox-ops init: release of Proxmox', () => {
     await assert.rejects(checkProxmox(client), /Expected Proxmox VE 9 or newer at .*, found 8\.4\.1\. Upgrade/);
     server.close();
   });
+});
+
+describe('prox-ops init: address of Proxmox', () => {
+  for (const [typed, origin] of [
+    [' 192.0.2.10 ', 'https://192.0.2.10:8006'],
+    ['pve.example:443', 'https://pve.example:443'],
+    ['HTTPS://pve.example:443/#v1:0:18', 'https://pve.example:443'],
+    ['https://pve.example/#v1:0:18', 'https://pve.example:8006'],
+    ['fd00::443', 'https://[fd00::443]:8006'],
+  ] as const)
+    it(`reads '${typed}' as ${origin}`, () => assert.equal(originOf(typed), origin));
 });

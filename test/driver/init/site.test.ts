@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findNetwork, type Interface } from '../../../driver/init/site';
+import { findNetwork, nameserversFor, type Interface } from '../../../driver/init/site';
 
 describe('the network of a new cluster', () => {
   const bridge: Interface = { iface: 'vmbr0', type: 'bridge' };
@@ -21,5 +21,12 @@ describe('the network of a new cluster', () => {
 
   it('cannot be that of a NIC without a bridge', () => {
     assert.equal(findNetwork([bridge, { iface: 'eno1', type: 'eth', ...address }], '192.168.1.10'), undefined);
+  });
+
+  it('has no name server that works only on the host', () => {
+    const lan = { ...network, bridge: 'vmbr0' };
+    assert.deepEqual(nameserversFor(lan, ['100.100.100.100', '127.0.0.53']), ['192.168.1.1']);
+    assert.deepEqual(nameserversFor(lan, ['127.0.0.1', '192.168.2.2']), ['192.168.2.2']);
+    assert.deepEqual(nameserversFor({ ...lan, subnet: '100.64.0.0/24' }, ['100.64.0.2']), ['100.64.0.2']);
   });
 });

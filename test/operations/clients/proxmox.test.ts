@@ -80,6 +80,7 @@ describe('Proxmox client', () => {
         { vmid: 9000, name: 'talos', status: 'stopped', template: 1 },
       ],
       '/api2/json/cluster/status': [],
+      '/api2/json/cluster/options': {},
       '/api2/json/nodes/pve1/network?type=any_bridge': [{ iface: 'vmbr1' }, { iface: 'vmbr0' }],
     });
     assert.deepEqual(await client.list(), [

@@ -118,6 +118,11 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   return { nodes: nodes.sort(byReplacementOrder), prepare, inPlace };
 }
 
+/** Names of those nodes whose update replaces their VM. */
+export function replacedVms(nodes: PlannedNode[]): string[] {
+  return nodes.filter(({ action }) => action === 'replace' || action === 'roll back').map(({ name }) => name);
+}
+
 function withForced(node: PlannedNode, forced: string[]): PlannedNode {
   const urn = node.urns.find((candidate) => forced.includes(candidate));
   if (urn === undefined || node.action !== 'replace') return node;
@@ -192,8 +197,8 @@ function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'
 }
 
 /**
- * Not for a node that moves to another host: its data is moved away first. The disk of a VM that owns it is kept from the
- * first release on that replaces the VM.
+ * Not for a node that moves to another host: its data is moved away first. The disk of a VM that owns it is kept from its
+ * first replacement on.
  */
 function keepsDataDisk(resources: Change[]): boolean {
   const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
@@ -205,7 +210,7 @@ function keepsDataDisk(resources: Change[]): boolean {
   if (disks && !disks.some((one) => one.interface === 'scsi1')) return false;
   const disk = resources.find(({ type }) => type === DATA_DISK_TYPE)?.after?.order as
     { description?: string } | undefined;
-  const moves = (disk?.description ?? '') !== '' && vm?.before?.description !== vm?.after?.description;
+  const moves = (disk?.description ?? '') !== '' && actionFor(vm) === 'replace';
   return after.keepsDataDisk === true || (vm?.before !== undefined && moves);
 }
 

@@ -4,7 +4,7 @@ import { runningNode } from './runningNode';
 import { InPlaceUpdate } from './inPlaceUpdate';
 import { PhaseTracker } from './phaseTracker';
 import type { Phase, PhaseEvent } from '../run/phases';
-import type { PlannedNode } from '../plan/plan';
+import { replacedVms, type PlannedNode } from '../plan/plan';
 import { applyUpdate, type ReplacementOptions } from './update';
 import { policyPacksFor } from './policyChecks';
 import type { Outcome } from '../run/runLog';
@@ -112,7 +112,7 @@ async function replaceMembers(
   const names = members.map(({ name }) => name);
   await applyUpdate(options, {
     targets: members.flatMap(({ node }) => node.urns),
-    run: { onlyNodes: names, wholeBatch: true },
+    run: { onlyNodes: names, wholeBatch: true, replacedVms: replacedVms(members.map(({ node }) => node)) },
     onEvent: (event) => {
       const urn = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata.urn;
       // An event without a resource is a line that a lifecycle step printed. It names its node, so any tracker will do.

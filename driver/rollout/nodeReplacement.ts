@@ -4,7 +4,7 @@ import { readState } from '../engine/state';
 import { isLeaseHeldByAnotherRun } from './lease';
 import { logNode, PhaseTracker, type NodeResult } from './phaseTracker';
 import { isReversible, type Phase } from '../run/phases';
-import type { PlannedNode } from '../plan/plan';
+import { replacedVms, type PlannedNode } from '../plan/plan';
 import { reconcile } from './reconcile';
 import { applyUpdate, type ReplacementOptions } from './update';
 import { policyPacksFor } from './policyChecks';
@@ -67,7 +67,7 @@ export class NodeReplacement {
       targets: urns,
       // Not a second time after an interrupt.
       ...(forced !== undefined && !this.vmIsGone && { replace: [forced] }),
-      run: { onlyNodes: [name] },
+      run: { onlyNodes: [name], replacedVms: replacedVms([this.node]) },
       onEvent: (event) => {
         this.tracker.add(event);
       },

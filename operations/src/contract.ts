@@ -150,6 +150,8 @@ export interface StepContext {
   keepsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */
   successor?: NodeTarget | null;
+  /** The stack file gives the next VM a data disk on the same host. */
+  wantsDataDisk?: boolean;
 }
 
 /** Time. Tests replace it with a virtual clock. */

@@ -39,7 +39,12 @@ export function diffIdentity(
   processes.endWithEngine();
   refuseOtherRole(olds.node, news.node);
   noteGuard(olds.node.name, olds, news);
-  return { changes: COMPARED_OF_IDENTITY.some((key) => !isDeepStrictEqual(olds[key], news[key])) };
+  return { changes: differs(olds, news, COMPARED_OF_IDENTITY) };
+}
+
+/** Also compares the provider's code: the state keeps that of an earlier release until the resource is updated. */
+function differs<T extends object>(olds: T, news: T, keys: readonly (keyof T)[]): boolean {
+  return [...keys, '__provider' as keyof T].some((key) => !isDeepStrictEqual(olds[key], news[key]));
 }
 
 /**
@@ -72,7 +77,7 @@ export function diffStep(
   if (olds.vm === news.vm) {
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
     if (step === 'turn' && olds.release.kubernetes !== news.release.kubernetes) announceReplacement(olds.node.name);
-    const changes = COMPARED.some((key) => !isDeepStrictEqual(olds[key], news[key]));
+    const changes = differs(olds, news, COMPARED);
     return { changes, replaces: [], deleteBeforeReplace: true };
   }
   const replaced = { changes: true, replaces: ['vm'], deleteBeforeReplace: true };

@@ -3,9 +3,11 @@ export { dataDiskProvider, dataDiskSizeProvider } from './dataDisk/providers.js'
 export { identityProvider, lifecycleProvider } from './providers.js';
 export { diffStep as diffBracket, diffIdentity } from './diff.js';
 export { refuseInterrupted } from './interrupted.js';
-export { join, leave, removeNode } from './steps.js';
+export { join, removeNode } from './steps.js';
+export { leave } from './migrations/storedProviders.js';
 
 export * from './contract.js';
+export * from './migrations/exports.js';
 export { LIFECYCLE, lifecycleType, typeToken } from './lifecycle.js';
 export { DEFAULT_SETTINGS, stepSettings } from './settings.js';
 export {

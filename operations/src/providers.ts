@@ -1,7 +1,8 @@
-import { StepError, type LifecycleInputs, type LifecycleStep, type NodeTarget } from './contract.js';
+import { StepError, type LifecycleInputs, type LifecycleStep } from './contract.js';
 import { diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode } from './steps.js';
+import { noteSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from './teardown.js';
 
 /**
@@ -14,12 +15,6 @@ interface Provider<T> {
   update: (id: string, olds: T, news: T) => Promise<{ outs: object }>;
   delete: (id: string, inputs: T) => Promise<void>;
 }
-
-/**
- * The nodes that the program describes, by name. The engine compares a node's identity before it replaces the VM, in the
- * same process. It does not for a node that leaves for good.
- */
-const successors = new Map<string, NodeTarget>();
 
 /** Create runs the step's part of joining the cluster, delete that of leaving it. */
 export function lifecycleProvider(step: LifecycleStep): Provider<LifecycleInputs> {
@@ -34,7 +29,7 @@ export function lifecycleProvider(step: LifecycleStep): Provider<LifecycleInputs
     delete: (_id, inputs) =>
       withoutTrace(() => {
         refuseBareDestroy(inputs.access.clusterName);
-        return leave(step, inputs, { successor: successors.get(inputs.node.name) ?? null });
+        return leave(step, inputs, successorOf(inputs.node));
       }),
   };
 }
@@ -59,7 +54,7 @@ export function identityProvider(): Provider<IdentityInputs> {
     create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
-        successors.set(news.node.name, news.node);
+        noteSuccessor(news.node);
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

@@ -25,6 +25,8 @@ export interface RunContext {
   slots?: Record<string, 'a' | 'b'>;
   /** The only nodes that the program describes. Empty: none, for an update of the templates. */
   onlyNodes?: readonly string[];
+  /** Nodes whose VMs this update replaces. A VM that owns its data disk gives it to a holder first. */
+  replacedVms?: readonly string[];
   /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
   upgradedInPlace?: readonly string[];
   /**

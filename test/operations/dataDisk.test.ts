@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type DataDiskSizeInputs, dataDiskSizeProvider, growDataDisk } from '../../operations/src/dataDisk/providers';
 import { handOver, refuseUsedDisk, takeBack, usesDataDisk } from '../../operations/src/dataDisk/handOver';
 import { type DataDiskOrder, provideDataDisk, withDataDisk } from '../../operations/src/dataDisk/holder';
+import { refuseOwnedDisk } from '../../operations/src/dataDisk/ownedDisk';
 import { dataDiskFindings } from '../../operations/src/preflight/dataDisks';
 import { PreconditionFailed } from '../../operations/src/runtime/errors';
 import { Lab } from '../lab/proxmox/harness';
@@ -106,6 +107,23 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const options = { scsi0: 'vms-ceph:8', scsi1: VOLUME };
       lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options });
       assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
+    });
+
+    it('moves to a protected holder if the VM is replaced with the same release', async () => {
+      create(ORDER.description);
+      assert.equal(await provideDataDisk(api, ORDER, true), VOLUME);
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.equal((await config(HOLDER))['protection'], 1);
+    });
+
+    it('is not deleted with the VM if the next VM wants it, or if a holder waits for it', async () => {
+      create('Talos v1.11.3');
+      await refuseOwnedDisk(api, user, false);
+      await assert.rejects(refuseOwnedDisk(api, user, true), { found: 'VM 8004 owns it, so Proxmox would delete it' });
+      await provide();
+      await assert.rejects(refuseOwnedDisk(api, user, false), { found: /k8s-work-1-data\) was created to keep it/ });
+      lab.cluster.byHand.snapshot(8004, 'monday');
+      await assert.rejects(refuseOwnedDisk(api, user, true), { next: /qm delsnapshot 8004 monday/ });
     });
 
     it('does not replace an earlier data disk of the node, which may still have data', async () => {

@@ -1,7 +1,19 @@
 import { spawn } from 'node:child_process';
-import type { Provider, ProviderFunction } from '../protocol/provider.js';
+import { PlannedResource } from '../protocol/planned-resource.js';
+import type { Provider, ProviderFunction, Resource } from '../protocol/provider.js';
 import { text } from '../protocol/read-value.js';
 import type { PropertyMap } from '../protocol/values.js';
+
+/** States of format 1 have such resources, without a command for their deletion. They are only read and deleted. */
+class StoredCommand extends PlannedResource {
+  protected make(): Promise<never> {
+    return Promise.reject(new Error('the lab does not run the command of a command:local:Command'));
+  }
+
+  protected change(): Promise<never> {
+    return this.make();
+  }
+}
 
 /** The command provider with `local.run`, which is all that prox-ops uses. */
 export class CommandProvider implements Provider {
@@ -10,8 +22,8 @@ export class CommandProvider implements Provider {
 
   configure(): void {}
 
-  resource(): undefined {
-    return undefined;
+  resource(type: string): Resource | undefined {
+    return type === 'command:local:Command' ? new StoredCommand({}) : undefined;
   }
 
   function(token: string): ProviderFunction | undefined {

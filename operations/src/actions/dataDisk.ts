@@ -10,6 +10,7 @@ import {
   usesDataDisk,
 } from '../dataDisk/handOver.js';
 import { attachedVolume, DATA_DISK, pathOf, type DiskUser } from '../dataDisk/holder.js';
+import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step.js';
@@ -39,7 +40,17 @@ export async function ofPresentDisk(step: Step): Promise<Step> {
  * it. Nothing was drained for it then.
  */
 export async function checkDataDisk(step: Step): Promise<void> {
-  await (keepsDataDisk(step) ? checkHandOver : refuseDetachedDisks)(step.session.proxmox.writer, userOf(step));
+  const { writer } = step.session.proxmox;
+  if (keepsDataDisk(step)) await checkHandOver(writer, userOf(step));
+  // The driver drains the members of a batch before the engine has decided about their disks.
+  else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
+  else await refuseLostDisks(step);
+}
+
+async function refuseLostDisks(step: Step): Promise<void> {
+  const { writer } = step.session.proxmox;
+  await refuseDetachedDisks(writer, userOf(step));
+  await refuseOwnedDisk(writer, userOf(step), step.ctx.wantsDataDisk === true);
 }
 
 /** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
@@ -50,7 +61,7 @@ export async function noteShutdown(step: Step): Promise<void> {
 
 /** The last action before the VM is deleted. @throws PreconditionFailed if a disk that should stay would be lost. */
 export async function releaseDataDisk(step: Step): Promise<void> {
-  if (!keepsDataDisk(step)) return checkDataDisk(step);
+  if (!keepsDataDisk(step)) return refuseLostDisks(step);
   const volume = await fenced(step, () => handOver(step.session.proxmox.writer, userOf(step)));
   step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
 }

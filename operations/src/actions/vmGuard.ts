@@ -191,3 +191,9 @@ function missingParts(config: Record<string, unknown>, vm: GuardedVm): string[] 
 export function sizeIn(value: unknown): number | undefined {
   return typeof value === 'string' ? (sizeInGib(optionParts(value)['size']) ?? Infinity) : undefined;
 }
+
+/** What the VM lacks of its planned parts. Nothing if it does not exist. */
+export async function shortcomings(access: ProxmoxAccess, vm: GuardedVm): Promise<string[]> {
+  const config = await new ProxmoxClient(access.endpoint, access.token).configOf(vm.vmId);
+  return config ? missingParts(config, vm) : [];
+}

@@ -152,6 +152,7 @@ export async function handOver(api: Api, user: DiskUser): Promise<string> {
   await shutDown(api, user);
   if (!isOwn) return volume;
   await api.task(host, 'POST', `${vm}/move_disk?disk=${DATA_DISK}&target-vmid=${holder.vmid}&target-disk=unused0`);
+  await api.call('PUT', `${pathOf(holder)}/config?protection=1`);
   const moved = await heldVolume(api, holder);
   if (moved === volume) return moved;
   throw wouldBeLost(user, volume, `it as unused0 of VM ${holder.vmid}`, moved ?? 'no disk');

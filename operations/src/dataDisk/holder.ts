@@ -43,17 +43,19 @@ export type Api = Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
 
 /**
  * Finds the node's data disk, or creates it. Safe to repeat after a killed run, and after the state was lost.
+ * @param isReplaced this update replaces the VM, whatever its description is.
  * @returns the volume, like `local-lvm:vm-1008004-disk-0`; empty if the node's VM owns its data disk and keeps it. If this
  * update replaces such a VM, the volume does not exist yet: the holder gets the disk right before the VM is deleted.
  * @throws Error if the disk is missing: it is never silently replaced by an empty one.
  */
-export async function provideDataDisk(api: Api, order: DataDiskOrder): Promise<string> {
+export async function provideDataDisk(api: Api, order: DataDiskOrder, isReplaced = false): Promise<string> {
   const rows = await machines(api);
   const known = await findHolder(api, rows, order);
   if (known) await refuseOtherUser(api, rows, order, known);
   const own = await ownDisk(api, rows, order);
   if (own === undefined) return settle(api, known ?? (await createHolder(api, order, true)), order);
-  if (!(await canMove(api, order, own)) || (known && (await heldVolume(api, known)) !== undefined)) return '';
+  if (!(await canMove(api, order, own, isReplaced)) || (known && (await heldVolume(api, known)) !== undefined))
+    return '';
   const { vmid } = known ?? (await createHolder(api, order, false));
   return volumeAfterMove(own, vmid);
 }
@@ -112,13 +114,18 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
 }
 
 /** Whether this update replaces the VM, and Proxmox can give its disk to another VM: on the same host, without snapshots. */
-async function canMove(api: Api, { vmId, host, description }: DataDiskOrder, volume: string): Promise<boolean> {
+async function canMove(
+  api: Api,
+  { vmId, host, description }: DataDiskOrder,
+  volume: string,
+  isReplaced: boolean,
+): Promise<boolean> {
   if (description === '') return false;
   const path = pathOf({ node: host, vmid: vmId });
   const config = await api.call<Config>('GET', `${path}/config`).catch(() => undefined);
   const running = config?.['description'];
-  if (typeof running !== 'string' || fileIn(config?.[DATA_DISK]) !== volume) return false;
-  if (running.trimEnd() === description) return false;
+  if (fileIn(config?.[DATA_DISK]) !== volume) return false;
+  if (!isReplaced && (typeof running !== 'string' || running.trimEnd() === description)) return false;
   return (await api.call<unknown[]>('GET', `${path}/snapshot`)).length === 1;
 }
 

@@ -2,8 +2,10 @@ import type { LifecycleDiff } from '../diff.js';
 import { type ProxmoxAccess, sizeIn } from '../actions/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 import { withoutTrace } from '../providers.js';
+import { runContext } from '../runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
+import { noteDataDisk } from '../successors.js';
 import { DATA_DISK, type DataDiskOrder, provideDataDisk } from './holder.js';
 
 /** Inputs of the resource for a node's data disk. */
@@ -27,10 +29,11 @@ export interface DataDiskSizeInputs {
 
 /** No method of it deletes a disk. A disk without a node is removed by hand, see `prox-ops orphans`. */
 export function dataDiskProvider() {
-  const provide = async (inputs: DataDiskInputs): Promise<DataDiskInputs> => ({
-    ...inputs,
-    volume: await withoutTrace(() => provideDataDisk(writer(inputs), inputs.order)),
-  });
+  const provide = async (inputs: DataDiskInputs): Promise<DataDiskInputs> => {
+    const { order } = inputs;
+    noteOrder(order);
+    return { ...inputs, volume: await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order))) };
+  };
   return {
     create: async (inputs: DataDiskInputs) => ({ id: inputs.order.node, outs: await provide(inputs) }),
     /**
@@ -39,12 +42,22 @@ export function dataDiskProvider() {
      */
     diff: (_id: string, olds: DataDiskInputs, news: DataDiskInputs): Promise<Partial<LifecycleDiff>> => {
       realProcesses.endWithEngine();
-      const moves = olds.volume === '' && olds.order.description !== news.order.description;
+      noteOrder(news.order);
+      const moves = olds.volume === '' && (olds.order.description !== news.order.description || isReplaced(news.order));
       return Promise.resolve({ changes: moves || olds.order.host !== news.order.host });
     },
     update: async (_id: string, _olds: DataDiskInputs, news: DataDiskInputs) => ({ outs: await provide(news) }),
     delete: () => Promise.resolve(),
   };
+}
+
+/** An order without a description leaves the disk with its VM. */
+function noteOrder(order: DataDiskOrder): void {
+  if (order.description !== '') noteDataDisk(order);
+}
+
+function isReplaced({ node }: DataDiskOrder): boolean {
+  return runContext().replacedVms?.includes(node) === true;
 }
 
 /** Grows the disk. It never shrinks. */

@@ -45,6 +45,13 @@ describe('gate', () => {
       assert.deepEqual(world.proxmox.writes, []);
     });
 
+    it('stops if Proxmox has a holder that waits for a disk which the state does not keep', async () => {
+      world.proxmox.answers.set('/qemu/9001/config', {});
+      world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-8011-disk-1,size=20G' });
+      await expectStepError(check(), /to outlive its VM/, /VM 8011 owns it/, /roll --replace w1/);
+      assert.deepEqual(world.proxmox.writes, []);
+    });
+
     it('stops if a disk was detached from the VM, whose data nothing in the cluster shows', async () => {
       const detached = 'local-lvm:vm-8011-disk-1';
       world.proxmox.answers.set('/qemu/8011/config', { scsi0: 'local-lvm:vm-8011-disk-0', unused0: detached });

@@ -1,0 +1,36 @@
+import { machines } from '../clients/proxmoxGuests.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { handOverProblem } from './handOver.js';
+import {
+  attachedVolume,
+  findHolder,
+  heldVolume,
+  holderName,
+  ownerOf,
+  pathOf,
+  type Api,
+  type DiskUser,
+} from './holder.js';
+
+/**
+ * Call for a VM whose data disk the state does not keep. The state may be old or wrong, so this asks Proxmox who owns the
+ * disk, and whether a holder waits for it. Changes nothing.
+ * @param isWanted the node's next VM has a data disk on the same host.
+ * @throws PreconditionFailed if Proxmox would delete a disk with the VM that should stay.
+ */
+export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolean): Promise<void> {
+  const { node, vmId, host } = user;
+  const volume = await attachedVolume(api, pathOf({ node: host, vmid: vmId }));
+  if (ownerOf(volume) !== vmId) return;
+  const expected = `the data disk of ${node} (${volume}) to outlive its VM`;
+  const found = `VM ${vmId} owns it, so Proxmox would delete it`;
+  const roll = `npx prox-ops roll --replace ${node}, which gives the disk to ${holderName(user)} first`;
+  if (isWanted) throw (await handOverProblem(api, user)) ?? new PreconditionFailed(expected, found, roll);
+  const holder = await findHolder(api, await machines(api), user);
+  if (!holder || (await heldVolume(api, holder)) !== undefined) return;
+  throw new PreconditionFailed(
+    expected,
+    `${found}, although VM ${holder.vmid} (${holderName(user)}) was created to keep it`,
+    `${roll}. If the node no longer needs this disk: delete the empty VM ${holder.vmid} in Proxmox, then npx prox-ops roll`,
+  );
+}

@@ -20,8 +20,18 @@ export function withSettings(config: StackConfig, settings: Settings | undefined
   const absent = given.filter((section) => config[section] === undefined);
   if (absent.length > 0)
     throw new ConfigError(absent.map((section) => new Problem([section], 'this section, because it is set', 'none')));
-  const changed = given.map((section) => [section, { ...config[section], ...settings[section] }]);
+  const changed = given.map((section) => [section, overridden({ ...config[section] }, { ...settings[section] })]);
   return validate({ ...config, ...(Object.fromEntries(changed) as object) });
+}
+
+/** Text for a list adds its entries, which commas separate. */
+function overridden(section: Record<string, unknown>, given: Record<string, unknown>): Record<string, unknown> {
+  const changes = Object.entries(given).map(([key, value]): [string, unknown] => {
+    const list = section[key];
+    if (!Array.isArray(list) || typeof value !== 'string') return [key, value];
+    return [key, [...new Set<unknown>([...(list as unknown[]), ...value.split(',').map((entry) => entry.trim())])]];
+  });
+  return { ...section, ...Object.fromEntries(changes) };
 }
 
 /** Overrides the release slot of single nodes. @throws ConfigError for an unknown node or an empty slot. */

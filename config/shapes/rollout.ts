@@ -41,6 +41,19 @@ export const rollout = z
       .array(form(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'the name of a CSI driver, like disk.csi.example.com'))
       .default([])
       .describe('CSI drivers unknown to prox-ops that keep no data on the disks of a replaced VM.'),
+    acceptMissing: z
+      .array(
+        form(
+          /^[a-z0-9][a-z0-9.-]*(\/[a-z0-9][a-z0-9.-]*|:\w[\w./-]*)$/,
+          'a workload, as NAMESPACE/NAME, or a device or CSI driver, as NODE:NAME',
+        ),
+      )
+      .default([])
+      .describe('Workloads, devices and CSI drivers that need not come back after a node was changed.'),
+    operatorBudgets: z
+      .array(form(/^[a-z0-9][a-z0-9-]*\/[a-z0-9][a-z0-9.-]*$/, 'a PodDisruptionBudget, as NAMESPACE/NAME'))
+      .default([])
+      .describe('Budgets that allow no eviction, because their operator moves the pods of a cordoned node itself.'),
     nodeReadyTimeout: seconds.default(600).describe('Seconds until a new node is Ready.'),
     etcdTimeout: seconds.default(600).describe('Seconds for an etcd member to leave, and for a new one to catch up.'),
     snapshotDirectory: text.default('.prox-ops/snapshots').describe('Directory for etcd snapshots.'),

@@ -1,6 +1,7 @@
 import { runContext, runEnvironment } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { SETTABLE, type Settings } from '../../config/overrides';
+import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
 
 /** A stack's name, its directory, and the environment of its engines. */
@@ -24,7 +25,9 @@ export function settingsFrom(given: string[]): Settings {
     const known = SETTABLE.find((name) => name === section);
     if (known === undefined)
       throw new CommandError(`--set: expected SECTION.KEY=VALUE (sections: ${SECTIONS}), found ${text}`);
-    settings[known] = { ...settings[known], [key]: valueOf(value) };
+    const before = settings[known]?.[key];
+    const adds = typeof before === 'string' && known === 'rollout' && isList(key);
+    settings[known] = { ...settings[known], [key]: adds ? `${before},${value}` : valueOf(value) };
   }
   return settings;
 }
@@ -37,6 +40,10 @@ export function overrideSettings({ workspace }: Pick<StackPlace, 'workspace'>, o
 /** The overridden settings; undefined if there are none. */
 export function settingsOf({ workspace }: Pick<StackPlace, 'workspace'>): Settings | undefined {
   return runContext(workspace.envVars).overrides;
+}
+
+function isList(key: string): boolean {
+  return Object.entries(rollout.parse({})).some(([name, value]) => name === key && Array.isArray(value));
 }
 
 function valueOf(text: string): string | number | boolean {

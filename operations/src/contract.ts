@@ -82,6 +82,10 @@ export interface Settings {
    * node, or on its kept data disk. Absent: none.
    */
   safeDrivers?: string[];
+  /** What may be missing after a change: NAMESPACE/WORKLOAD, or NODE:NAME of a device or CSI driver. Absent: nothing. */
+  acceptMissing?: string[];
+  /** PodDisruptionBudgets, as NAMESPACE/NAME, whose operator moves the pods of a cordoned node. Absent: none. */
+  operatorBudgets?: string[];
   /** From the start of the VM until the node is Ready. */
   nodeReadyTimeout: number;
   /** etcd: member back as a healthy voter. */

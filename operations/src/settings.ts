@@ -40,12 +40,15 @@ export interface StackSettings {
 export function stepSettings({ rollout, linstor }: StackSettings): Settings {
   const known = Object.entries(rollout).filter(([name]) => name in DEFAULT_SETTINGS);
   const { networkProbe = true, probeImage, expendableVolumes = [], safeDrivers = [] } = rollout;
+  const { acceptMissing = [], operatorBudgets = [] } = rollout;
   return {
     ...DEFAULT_SETTINGS,
     ...Object.fromEntries(known),
     ...(networkProbe && probeImage !== undefined && { probeImage }),
     ...(expendableVolumes.length > 0 && { expendableVolumes }),
     ...(safeDrivers.length > 0 && { safeDrivers }),
+    ...(acceptMissing.length > 0 && { acceptMissing }),
+    ...(operatorBudgets.length > 0 && { operatorBudgets }),
     ...(linstor && {
       linstorGuardEnabled: linstor.guardEnabled,
       linstorStoragePool: linstor.storagePool,

@@ -31,6 +31,10 @@ export interface Problem {
   text: string;
   /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
   node?: string;
+  /** Its name for `rollout.acceptMissing`. Absent: it cannot be accepted. */
+  subject?: string;
+  /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
+  occasional?: true;
   /** Storage that copies data: it only needs time. */
   recovering?: true;
 }

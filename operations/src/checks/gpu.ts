@@ -1,4 +1,5 @@
 import type { Node } from '../clients/kubernetesObjects.js';
+import { subjectOn } from '../workloads/accepted.js';
 import { isChecked, skipped, verdict, type Check } from './check.js';
 
 const RESOURCE = 'nvidia.com/gpu';
@@ -18,7 +19,9 @@ export const gpuCheck: Check = {
       const offered = Number(status?.allocatable?.[RESOURCE] ?? 0);
       const built = Math.max(1, Number(status?.capacity?.[RESOURCE] ?? 0));
       const text = `${metadata.name}: ${offered} of ${built} GPUs allocatable`;
-      return offered < built ? [{ key: metadata.name, text, node: metadata.name }] : [];
+      return offered < built
+        ? [{ key: metadata.name, text, node: metadata.name, subject: subjectOn(metadata.name, RESOURCE) }]
+        : [];
     });
     return verdict(problems, 'all GPUs allocatable', `${nodes.length} nodes with GPUs`);
   },

@@ -1,11 +1,13 @@
-import { fullName, holds, type ContainerStatus, type Pod } from '../clients/kubernetesObjects.js';
+import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
+import { isLiving } from '../clients/podLife.js';
+import { workloadOf } from '../storage/objects.js';
+import { subjectOf } from '../workloads/accepted.js';
+import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
 import { isChecked, verdict, type Check, type Problem } from './check.js';
 import { isProbe } from './probe/manifest.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];
-/** How long a pod may be Pending, in milliseconds. */
-const PENDING_FOR = 5 * 60_000;
 const BROKEN = [
   'CrashLoopBackOff',
   'ImagePullBackOff',
@@ -14,15 +16,10 @@ const BROKEN = [
   'CreateContainerError',
 ];
 
-export const podsCheck = podsCheckAfter(PENDING_FOR);
+export const podsCheck = podsCheckWith(podProblems);
+export const podsBeforeCheck = podsCheckWith(earlySigns);
 
-/**
- * Before a node is drained, every Pending pod counts. Otherwise, a pod that is Pending since the previous drain would
- * exceed the limit during this node's replacement and make it fail.
- */
-export const podsBeforeCheck = podsCheckAfter(0);
-
-function podsCheckAfter(pendingFor: number): Check {
+function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
   return {
     id: 'pods',
     describe: 'no pod crashes or stays Pending, and the critical namespaces are Ready',
@@ -33,7 +30,7 @@ function podsCheckAfter(pendingFor: number): Check {
       const pods = all.filter(({ spec }) => isChecked(ctx, spec?.nodeName));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
-        podProblems(pod, now, pendingFor).map((text): Problem => ({ key: ownerOf(pod), text, ...faultOf(pod) })),
+        problemsOf(pod, now).map((text): Problem => ({ key: ownerOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
       );
       return verdict(problems, 'all pods running', `${pods.length} pods`);
     },
@@ -49,6 +46,24 @@ function faultOf({ metadata, spec }: Pod): Pick<Problem, 'node'> {
   return perNode && spec?.nodeName !== undefined ? { node: spec.nodeName } : {};
 }
 
+function excusesOf(pod: Pod): Pick<Problem, 'subject' | 'occasional'> {
+  const workload = workloadOf(pod);
+  if (workload.startsWith('CronJob ')) return { occasional: true };
+  // A static pod is a part of the control plane.
+  return workload.startsWith('Node ') ? {} : { subject: subjectOf(workload) };
+}
+
+/**
+ * Before a node is drained, every pod counts that may fail the check later: one that is Pending for only a moment so far,
+ * and one that is between two crashes.
+ */
+function earlySigns(pod: Pod, now: number): string[] {
+  const problems = podProblems(pod, now, 0);
+  if (problems.length > 0 || !isLiving(pod) || isProbe(pod)) return problems;
+  if (keepsCrashing(pod, now)) return [`${fullName(pod)}: keeps crashing`];
+  return holds(pod, 'Ready') ? [] : [`${fullName(pod)}: not Ready`];
+}
+
 /** A recreated pod has another name, but the same owner. A DaemonSet has one pod per node. */
 function ownerOf({ metadata, spec }: Pod): string {
   const owner =
@@ -58,22 +73,19 @@ function ownerOf({ metadata, spec }: Pod): string {
 }
 
 /** The problems of one pod, as text. */
-export function podProblems(pod: Pod, now: number, pendingFor = PENDING_FOR): string[] {
+export function podProblems(pod: Pod, now: number, pendingFor = STARTS_WITHIN): string[] {
   const phase = pod.status?.phase;
   // The network check reports problems of the probe's pod.
-  if (isProbe(pod)) return [];
-  if (phase === 'Succeeded' || pod.metadata.deletionTimestamp !== undefined) return [];
-  const statuses: ContainerStatus[] = [
-    ...(pod.status?.initContainerStatuses ?? []),
-    ...(pod.status?.containerStatuses ?? []),
-  ];
-  const broken = statuses.map(({ state }) => state?.waiting?.reason ?? '').find((reason) => BROKEN.includes(reason));
+  if (isProbe(pod) || !isLiving(pod)) return [];
+  const broken = containersOf(pod)
+    .map(({ state }) => state?.waiting?.reason ?? '')
+    .find((reason) => BROKEN.includes(reason));
   if (broken !== undefined) return [`${fullName(pod)}: ${broken}`];
   const age = now - Date.parse(pod.metadata.creationTimestamp ?? new Date(now).toISOString());
   if (phase === 'Pending' && age >= pendingFor)
     return [`${fullName(pod)}: Pending for ${Math.round(age / 60_000)} min`];
   const critical = CRITICAL_NAMESPACES.includes(pod.metadata.namespace ?? '');
   const managed = pod.metadata.ownerReferences !== undefined;
-  if (critical && managed && phase !== 'Failed' && !holds(pod, 'Ready')) return [`${fullName(pod)}: not Ready`];
+  if (critical && managed && !holds(pod, 'Ready')) return [`${fullName(pod)}: not Ready`];
   return [];
 }

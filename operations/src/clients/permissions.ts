@@ -99,6 +99,8 @@ const TABLE = [
   // Health of CoreDNS; directories of workloads that are scaled to zero, which would be lost with a node.
   ['everywhere', '/apis/apps/v1', 'deployments', 'list'],
   ['everywhere', '/apis/apps/v1', 'statefulsets', 'list'],
+  // Whether a database of CloudNativePG has its instances again.
+  ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
   // Health of CoreDNS.
   ['kube-system', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
   // Only one rollout at a time: the first one creates the lease, and every write checks it.

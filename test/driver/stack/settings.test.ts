@@ -27,6 +27,14 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     assert.equal(withSettings(before, undefined), before);
   });
 
+  it('add to a list, also when they are repeated', () => {
+    const config = applied('rollout.acceptMissing=media/plex');
+    const more = settingsFrom(['rollout.acceptMissing=w1:usb0, a/b', 'rollout.acceptMissing=c/d']);
+    assert.deepEqual(withSettings(config, more).rollout.acceptMissing, ['media/plex', 'w1:usb0', 'a/b', 'c/d']);
+    assert.throws(() => applied('rollout.acceptMissing=plex'), /expected a workload, as NAMESPACE\/NAME/);
+    assert.throws(() => applied('rollout.operatorBudgets=kafka'), /expected a PodDisruptionBudget/);
+  });
+
   it('are checked with the rules of the stack file', () => {
     for (const [given, expected] of [
       ['rollout.maxRemediation=1', /rollout.*maxRemediation/],

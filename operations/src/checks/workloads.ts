@@ -1,0 +1,32 @@
+import { isAccepted } from '../workloads/accepted.js';
+import { missingOf, readServing } from '../workloads/missing.js';
+import { isEmpty, type Served } from '../workloads/served.js';
+import { textOf, verdict, type Check } from './check.js';
+
+/** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
+export function afterChange(checks: readonly Check[], records: readonly Served[]): Check[] {
+  return [...checks, ...(records.every(isEmpty) ? [] : [workloadsCheck(records)])].map(withoutAcceptedProblems);
+}
+
+function workloadsCheck(records: readonly Served[]): Check {
+  return {
+    id: 'workloads',
+    describe: 'the workloads, devices and CSI drivers that the node served are back',
+    how: 'Kubernetes: Pods and their controllers, allocatable of the Node, its CSINode',
+    run: async ({ session, clock }) => {
+      const missing = missingOf(records, await readServing(session.kubernetes, records), clock.now());
+      return verdict(missing, 'everything that the node served', 'all are back');
+    },
+  };
+}
+
+function withoutAcceptedProblems(check: Check): Check {
+  const run: Check['run'] = async (ctx) => {
+    const result = await check.run(ctx);
+    if (result.outcome !== 'fail' || result.problems === undefined) return result;
+    const left = result.problems.filter(({ subject, occasional }) => !occasional && !isAccepted(subject, ctx.settings));
+    if (left.length === result.problems.length) return result;
+    return verdict(left, result.expected, `ignored: ${textOf(result.problems)}`);
+  };
+  return { ...check, run };
+}

@@ -1,0 +1,20 @@
+import type { Settings } from '../contract.js';
+
+/** The name of a workload in `rollout.acceptMissing`: `media/plex` for `Deployment media/plex`. */
+export function subjectOf(workload: string): string {
+  return workload.slice(workload.indexOf(' ') + 1);
+}
+
+/** The same for a device or a CSI driver of one node. */
+export function subjectOn(node: string, name: string): string {
+  return `${node}:${name}`;
+}
+
+export function isAccepted(subject: string | undefined, { acceptMissing = [] }: Settings): boolean {
+  return subject !== undefined && acceptMissing.includes(subject);
+}
+
+/** The option that accepts these and nothing else. */
+export function howToAccept(subjects: readonly string[]): string {
+  return `--set rollout.acceptMissing=${[...new Set(subjects)].join(',')}`;
+}

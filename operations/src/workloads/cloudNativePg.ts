@@ -1,0 +1,24 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
+import { ownerOf } from '../storage/objects.js';
+
+/** A PostgreSQL cluster of CloudNativePG. It owns its pods directly. */
+export type Database = KubeObject<{ instances?: number }, { readyInstances?: number; instanceNames?: string[] }>;
+
+export function isInstance(pod: Pod): boolean {
+  return ownerOf(pod)?.kind === 'Cluster' && pod.metadata.labels?.['cnpg.io/cluster'] !== undefined;
+}
+
+/** The operator gives this role to another instance when the node is cordoned. */
+export function isPrimary(pod: Pod): boolean {
+  const { labels = {} } = pod.metadata;
+  return isInstance(pod) && (labels['cnpg.io/instanceRole'] ?? labels['role']) === 'primary';
+}
+
+export function wantedInstances({ metadata, spec }: Database): number {
+  return metadata.annotations?.['cnpg.io/hibernation'] === 'on' ? 0 : (spec?.instances ?? 1);
+}
+
+export async function readDatabases(kubernetes: Kubernetes): Promise<Database[]> {
+  return (await kubernetes.list<Database>('/apis/postgresql.cnpg.io/v1/clusters')) ?? [];
+}

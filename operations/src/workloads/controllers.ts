@@ -1,0 +1,31 @@
+import type { V1PodTemplateSpec } from '@kubernetes/client-node';
+import type { Kubernetes } from '../clients/kubernetes.js';
+import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
+import { readDatabases, type Database } from './cloudNativePg.js';
+
+export type Controller = KubeObject<{ replicas?: number; template?: V1PodTemplateSpec; podManagementPolicy?: string }>;
+
+/** The objects that set how many pods a workload should have, by the name of the workload. */
+export interface Controllers {
+  sets: Map<string, Controller>;
+  databases: Map<string, Database>;
+}
+
+/** @param workloads those whose number of pods matters: databases are read only if one is among them. */
+export async function readControllers(kubernetes: Kubernetes, workloads: readonly string[]): Promise<Controllers> {
+  const [deployments = [], statefulSets = [], databases] = await Promise.all([
+    kubernetes.list<Controller>('/apis/apps/v1/deployments'),
+    kubernetes.list<Controller>('/apis/apps/v1/statefulsets'),
+    workloads.some((name) => name.startsWith('Cluster ')) ? readDatabases(kubernetes) : [],
+  ]);
+  return {
+    sets: new Map([...named('Deployment', deployments), ...named('StatefulSet', statefulSets)]),
+    databases: new Map(named('Cluster', databases)),
+  };
+}
+
+function named<T extends KubeObject>(kind: string, objects: T[]): [string, T][] {
+  return objects
+    .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+    .map((object) => [`${kind} ${fullName(object)}`, object]);
+}

@@ -1,0 +1,117 @@
+import type { Problem } from '../checks/check.js';
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { CsiNode, Node, Pod, Volume } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import { subjectOf, subjectOn } from './accepted.js';
+import { wantedInstances } from './cloudNativePg.js';
+import { readControllers, type Controllers } from './controllers.js';
+import { hasJustCrashed, whyNotReady } from './podState.js';
+import { byWorkload } from './replicas.js';
+import { devicesOf, driversOf, isUsed, type Served } from './served.js';
+
+/** What shows whether the things that a node served are back. */
+export interface Serving {
+  nodes: Node[];
+  pods: Pod[];
+  csiNodes: CsiNode[];
+  volumes: Volume[];
+  controllers: Controllers;
+}
+
+export type Missing = Problem & { subject: string };
+
+export async function readServing(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving> {
+  const [nodes = [], pods = [], csiNodes = [], volumes = [], controllers] = await Promise.all([
+    kubernetes.list<Node>('/api/v1/nodes'),
+    kubernetes.list<Pod>('/api/v1/pods'),
+    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    kubernetes.list<Volume>('/api/v1/persistentvolumes'),
+    readControllers(
+      kubernetes,
+      records.flatMap(({ workloads }) => Object.keys(workloads)),
+    ),
+  ]);
+  return { nodes, pods, csiNodes, volumes, controllers };
+}
+
+/** What the nodes served, is still wanted, and is not back. Devices and drivers come first: pods may wait for them. */
+export function missingOf(records: readonly Served[], cluster: Serving, now: number): Missing[] {
+  const living = byWorkload(cluster.pods.filter(isLiving));
+  const all = records.flatMap((served) => {
+    const node = cluster.nodes.find(({ metadata }) => metadata.name === served.node);
+    return [
+      ...(node ? [...missingDevices(served, node, cluster), ...missingDrivers(served, cluster)] : []),
+      ...(node ? served.daemons : []).flatMap((name) => missingDaemon(name, served.node, living.get(name) ?? [], now)),
+      ...Object.entries(served.workloads).flatMap(([name, before]) =>
+        missingPods(name, before, living.get(name) ?? [], cluster.controllers, now),
+      ),
+    ];
+  });
+  return [...new Map(all.map((missing) => [missing.key, missing])).values()];
+}
+
+function missingPods(name: string, before: number, pods: Pod[], controllers: Controllers, now: number): Missing[] {
+  const { wanted, ready } = countPods(name, pods, controllers, now);
+  const expected = Math.min(before, wanted);
+  if (ready >= expected) return [];
+  const late = pods.find((pod) => !isBack(pod, now));
+  const why = late ? whyLate(late) : 'its controller has not replaced the others';
+  return [{ key: name, subject: subjectOf(name), text: `${name} has ${ready} of ${expected} pods Ready (${why})` }];
+}
+
+/** For a deleted workload, and for one of another operator, the pods that exist are the pods that are wanted. */
+function countPods(
+  name: string,
+  pods: Pod[],
+  { sets, databases }: Controllers,
+  now: number,
+): { wanted: number; ready: number } {
+  const ready = pods.filter((pod) => isBack(pod, now)).length;
+  const set = sets.get(name);
+  if (set) return { wanted: set.spec?.replicas ?? 1, ready };
+  const database = databases.get(name);
+  if (!database) return { wanted: pods.length, ready };
+  // The operator's count is out of date while its own pod moves: it holds only if each instance has a Ready pod.
+  const { readyInstances = 0, instanceNames = [] } = database.status ?? {};
+  const isComplete = ready >= Math.max(instanceNames.length, pods.length);
+  return { wanted: wantedInstances(database), ready: isComplete ? readyInstances : Math.min(ready, readyInstances) };
+}
+
+/** Its pod is not evicted. So if there is none, the DaemonSet was deleted or no longer selects the node. */
+function missingDaemon(name: string, node: string, pods: Pod[], now: number): Missing[] {
+  const here = pods.filter(({ spec }) => spec?.nodeName === node);
+  const [first] = here;
+  if (!first || here.some((pod) => isBack(pod, now))) return [];
+  return [{ key: `${name} ${node}`, subject: subjectOf(name), node, text: `${name} is not back (${whyLate(first)})` }];
+}
+
+function missingDevices({ node: name, devices }: Served, node: Node, { pods }: Serving): Missing[] {
+  const offered = devicesOf(node);
+  return Object.entries(devices).flatMap(([device, { count, used }]) => {
+    const found = offered[device] ?? 0;
+    // A kubelet reports a lost device as 0. If its entry is gone together with its users, it was removed on purpose.
+    const isRetired = used && node.status?.allocatable?.[device] === undefined && !isUsed(device, pods);
+    return found >= count || isRetired ? [] : ofNode(name, device, `${name} offers ${found} of ${count} ${device}`);
+  });
+}
+
+function missingDrivers({ node, drivers }: Served, { csiNodes, volumes }: Serving): Missing[] {
+  const present = csiNodes.filter(({ metadata }) => metadata.name === node).flatMap(driversOf);
+  const installed = new Set([...csiNodes.flatMap(driversOf), ...volumes.map(({ spec }) => spec?.csi?.driver)]);
+  return drivers
+    .filter((driver) => !present.includes(driver) && installed.has(driver))
+    .map((driver) => ofNode(node, driver, `CSI driver ${driver} is not registered on ${node}`));
+}
+
+function ofNode(node: string, name: string, text: string): Missing {
+  const subject = subjectOn(node, name);
+  return { key: subject, subject, node, text };
+}
+
+function isBack(pod: Pod, now: number): boolean {
+  return isServing(pod) && !hasJustCrashed(pod, now);
+}
+
+function whyLate(pod: Pod): string {
+  return isServing(pod) ? `${pod.metadata.name} has just crashed` : whyNotReady(pod);
+}

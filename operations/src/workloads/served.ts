@@ -1,0 +1,82 @@
+import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import type { Settings } from '../contract.js';
+import { amounts, requestsOf } from '../preflight/scheduler/requests.js';
+import { ownerOf, workloadOf } from '../storage/objects.js';
+import { isAccepted, subjectOf, subjectOn } from './accepted.js';
+import { keepsCrashing } from './podState.js';
+import { byWorkload, isReplica } from './replicas.js';
+
+/** What a node served before it was changed. Plain JSON, kept in the rollout lease. */
+export interface Served {
+  node: string;
+  /** The release that it ran. */
+  from: string;
+  /** Workloads with a Ready pod on it, with their Ready pods in the whole cluster. */
+  workloads: Record<string, number>;
+  /** DaemonSets with a Ready pod on it. */
+  daemons: string[];
+  /** Its allocatable extended resources. `used`: a pod asked for it. */
+  devices: Record<string, { count: number; used: boolean }>;
+  /** Its CSI drivers. */
+  drivers: string[];
+}
+
+/** A node that is not Ready serves nothing, whatever its last status shows. */
+export function servedBy(node: Node, { pods, csiNodes }: { pods: Pod[]; csiNodes: CsiNode[] }, now: number): Served {
+  const { name } = node.metadata;
+  const identity = { node: name, from: releaseOf(node) };
+  if (!holds(node, 'Ready')) return { ...identity, workloads: {}, daemons: [], devices: {}, drivers: [] };
+  const isHere = ({ spec }: Pod): boolean => spec?.nodeName === name;
+  const working = pods.filter((pod) => isWorking(pod, now));
+  const workloads = [...byWorkload(working.filter(isReplica))].filter(([, own]) => own.some(isHere));
+  const devices = Object.entries(devicesOf(node));
+  return {
+    ...identity,
+    workloads: Object.fromEntries(workloads.map(([workload, own]) => [workload, own.length])),
+    daemons: working.filter((pod) => isHere(pod) && ownerOf(pod)?.kind === 'DaemonSet').map(workloadOf),
+    devices: Object.fromEntries(devices.map(([device, count]) => [device, { count, used: isUsed(device, pods) }])),
+    drivers: csiNodes.filter(({ metadata }) => metadata.name === name).flatMap(driversOf),
+  };
+}
+
+/** Whether the pod must be back after its node was changed. */
+export function isWorking(pod: Pod, now: number): boolean {
+  return isServing(pod) && !keepsCrashing(pod, now);
+}
+
+export function releaseOf({ status }: Node): string {
+  return `${status?.nodeInfo?.osImage ?? ''} ${status?.nodeInfo?.kubeletVersion ?? ''}`;
+}
+
+/** Extended resources are those with a domain: what device plugins offer. */
+export function devicesOf({ status }: Node): Record<string, number> {
+  const all = Object.entries(amounts(status?.allocatable));
+  return Object.fromEntries(all.filter(([name, count]) => name.includes('/') && count > 0));
+}
+
+export function isUsed(device: string, pods: Pod[]): boolean {
+  return pods.some((pod) => isLiving(pod) && (requestsOf(pod)[device] ?? 0) > 0);
+}
+
+export function driversOf({ spec }: CsiNode): string[] {
+  return (spec?.drivers ?? []).map(({ name }) => name);
+}
+
+export function isEmpty({ workloads, daemons, devices, drivers }: Served): boolean {
+  return [workloads, daemons, devices, drivers].every((part) => Object.keys(part).length === 0);
+}
+
+/** The record without what `rollout.acceptMissing` names. */
+export function withoutAccepted<T extends Served>(served: T, settings: Settings): T {
+  const counts = (workload: string): boolean => !isAccepted(subjectOf(workload), settings);
+  const countsHere = (name: string): boolean => !isAccepted(subjectOn(served.node, name), settings);
+  return {
+    ...served,
+    workloads: Object.fromEntries(Object.entries(served.workloads).filter(([name]) => counts(name))),
+    daemons: served.daemons.filter(counts),
+    devices: Object.fromEntries(Object.entries(served.devices).filter(([name]) => countsHere(name))),
+    drivers: served.drivers.filter(countsHere),
+  };
+}

@@ -50,10 +50,12 @@ export function hostAddressProblem(address: string, subnet: string): Mismatch | 
 
 /** Addresses in the cluster's subnet that no node can have. */
 export function reservedAddresses({ cluster, proxmox }: Pick<StackConfig, 'cluster' | 'proxmox'>) {
+  const api = { at: ['proxmox', 'endpoint'], value: hostOf(proxmox.endpoint), owner: 'the Proxmox API' };
   return [
     { at: ['cluster', 'gateway'], value: cluster.gateway, owner: 'the gateway' },
     { at: ['cluster', 'vip'], value: cluster.vip, owner: "the cluster's VIP" },
-    { at: ['proxmox', 'endpoint'], value: hostOf(proxmox.endpoint), owner: 'the Proxmox API' },
+    // A host may route for its own VMs.
+    ...(api.value === cluster.gateway ? [] : [api]),
   ];
 }
 

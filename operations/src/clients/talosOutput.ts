@@ -160,7 +160,7 @@ export function parseLinks(text: string): Link[] {
   return parseObjects<{ metadata?: { id?: string }; spec?: Spec }>(text).map(({ metadata, spec }) => ({
     name: metadata?.id ?? '',
     type: spec?.type ?? '',
-    mac: (spec?.permanentAddr ?? spec?.hardwareAddr ?? '').toLowerCase(),
+    mac: (spec?.permanentAddr || spec?.hardwareAddr || '').toLowerCase(),
     up: spec?.linkState === true,
   }));
 }

@@ -14,12 +14,15 @@ export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader):
       const [registered, discovery] = await Promise.all([
         session.kubernetes.list<Node>('/api/v1/nodes'),
         firstAnswer(access.controlPlanes, (address) => reader.discovered(address)).then(
+          // With discovery on, a machine lists at least itself.
           (members) =>
-            listProblems(
-              'discovery',
-              nodes,
-              members.map(({ hostname }) => hostname),
-            ),
+            members.length === 0
+              ? []
+              : listProblems(
+                  'discovery',
+                  nodes,
+                  members.map(({ hostname }) => hostname),
+                ),
           (error: unknown) => [`discovery: ${messageOf(error)}`],
         ),
       ]);

@@ -4,6 +4,7 @@ import { contractOf, hasHostnameDocument } from '../config/contract';
 import { familyOf } from '../config/ip';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
+import { taintsOf } from '../config/taints';
 
 /**
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
@@ -102,9 +103,21 @@ function nodePatch(config: StackConfig, node: NodePlan): object {
     machine: {
       network: { interfaces },
       ...(Object.keys(node.labels).length > 0 ? { nodeLabels: node.labels } : {}),
-      ...(Object.keys(node.taints).length > 0 ? { nodeTaints: node.taints } : {}),
+      ...(Object.keys(node.taints).length > 0 ? taintSettings(config, node) : {}),
     },
   };
+}
+
+/**
+ * Kubernetes refuses `nodeTaints` of a worker, and the labels with them. Its kubelet registers with the taints, and the
+ * lifecycle resource NodeReady sets later changes.
+ */
+function taintSettings({ talos: { patches } }: StackConfig, node: NodePlan): object {
+  if (node.role === 'controlplane') return { nodeTaints: node.taints };
+  const own = JSON.stringify([patches.cluster, patches.worker, patches[node.variant], node.patches]);
+  // Talos appends the lists of several patches, and a node with the same taint twice cannot register.
+  if (own.includes('"registerWithTaints"')) return {};
+  return { kubelet: { extraConfig: { registerWithTaints: taintsOf(node.taints) } } };
 }
 
 function defaultRoutes({ cluster: { dhcp, gateway, ipv6 } }: StackConfig): object[] {

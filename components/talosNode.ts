@@ -6,6 +6,7 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
 import { targetOf, type NodePlan } from '../config/plan';
+import { taintsOf } from '../config/taints';
 import { after } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
@@ -64,12 +65,14 @@ export class TalosNode extends pulumi.ComponentResource {
       },
       vm: this.vm.id,
     };
+    const taints = node.role === 'worker' ? taintsOf(node.taints) : [];
     let last = controlPlane;
     let inner = after(cni ? [cni] : [], [this.configured, controlPlane]);
     for (const { step } of [...LIFECYCLE].reverse()) {
       if (step === 'etcd' && node.role !== 'controlplane') continue;
       const more = {
         ...(step === 'gate' && config.cluster.cni === 'none' && { ownCni: true }),
+        ...(step === 'gate' && taints.length > 0 && { taints }),
         ...(step === 'turn' && { deletesOnlyItself: true as const }),
       };
       last = new LifecycleResource(step, { ...args, ...more }, { parent: this, dependsOn: inner });

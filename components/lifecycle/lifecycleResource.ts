@@ -1,4 +1,5 @@
 import type { LifecycleInputs, LifecycleStep } from '@prox-ops/operations';
+import type { Taint } from '@prox-ops/operations/dist/actions/taints';
 import { entryOf, typeToken } from '@prox-ops/operations/dist/lifecycle';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
@@ -17,6 +18,8 @@ export interface LifecycleArgs {
   deletesOnlyItself?: true;
   /** Only for NodeReady: the user installs the network, so a first build does not wait until nodes are Ready. */
   ownCni?: boolean;
+  /** Only for NodeReady of a worker. */
+  taints?: Taint[];
 }
 
 /** One step of a node's replacement (operations/src/lifecycle.ts), as a resource that is replaced with the node's VM. */

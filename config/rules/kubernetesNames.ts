@@ -1,4 +1,5 @@
 import { Problem } from '../problem';
+import { taintsOf } from '../taints';
 import { nodesOf, rule, type Rule } from './rule';
 
 const NAME = /^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
@@ -44,12 +45,11 @@ export const LABEL_RULES: Rule[] = [
 
   rule(['nodes'], (config) =>
     nodesOf(config).flatMap(([name, node]) =>
-      Object.entries(node.taints).flatMap(([key, taint]) => {
+      taintsOf(node.taints).flatMap(({ key, value = '', effect }) => {
         const at = ['nodes', name, 'taints', key];
         if (!isQualifiedName(key)) return [new Problem(at, KEY, key)];
-        const [, value = '', effect = ''] = /^(.*?):?([^:]*)$/.exec(taint) ?? [];
         if (!EFFECTS.includes(effect))
-          return [new Problem(at, `value:Effect with one of ${EFFECTS.join(', ')}`, taint)];
+          return [new Problem(at, `value:Effect with one of ${EFFECTS.join(', ')}`, node.taints[key] ?? '')];
         return value === '' || NAME.test(value) ? [] : [new Problem(at, VALUE, `"${value}"`)];
       }),
     ),

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { TaintedInputs } from './actions/taints.js';
 import type { LifecycleStep, LifecycleInputs, NodeTarget } from './contract.js';
 import {
   announceReplacement,
@@ -20,7 +21,7 @@ export interface LifecycleDiff {
 /** The engine's placeholder for a value that is not known yet. */
 export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 
-const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself'] as const;
+const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself', 'taints'] as const;
 
 /** Inputs of a node's identity resource, which is never replaced. */
 export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings'> & { macs: string[] };
@@ -67,8 +68,8 @@ function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<N
  */
 export function diffStep(
   step: LifecycleStep,
-  olds: LifecycleInputs,
-  news: LifecycleInputs,
+  olds: TaintedInputs,
+  news: TaintedInputs,
   processes: Pick<Processes, 'endWithEngine' | 'engineDestroys'> = realProcesses,
   env: Environment = process.env,
 ): LifecycleDiff {

@@ -1,7 +1,9 @@
-import { StepError, type LifecycleInputs, type LifecycleStep } from './contract.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { TaintedInputs } from './actions/taints.js';
+import { StepError, type LifecycleStep } from './contract.js';
 import { diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
-import { join, leave, removeNode } from './steps.js';
+import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from './teardown.js';
 
@@ -17,15 +19,19 @@ interface Provider<T> {
 }
 
 /** Create runs the step's part of joining the cluster, delete that of leaving it. */
-export function lifecycleProvider(step: LifecycleStep): Provider<LifecycleInputs> {
+export function lifecycleProvider(step: LifecycleStep): Provider<TaintedInputs> {
   return {
-    create: async (inputs) => ({
-      id: `${inputs.node.name}/${step}`,
-      outs: { ...inputs, found: await join(step, inputs) },
-    }),
+    create: async (inputs) => {
+      const found = await join(step, inputs);
+      if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs);
+      return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
+    },
     diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news)),
-    // Only stores the new inputs, for a later delete.
-    update: (_id, olds, news) => Promise.resolve({ outs: { ...olds, ...news } }),
+    // Stores the new inputs, for a later delete.
+    update: async (_id, { taints, ...olds }, news) => {
+      if (!isDeepStrictEqual(taints, news.taints)) await withoutTrace(() => taint(news));
+      return { outs: { ...olds, ...news } };
+    },
     delete: (_id, inputs) =>
       withoutTrace(() => {
         refuseBareDestroy(inputs.access.clusterName);

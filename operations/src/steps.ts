@@ -24,6 +24,7 @@ import { checkBeforeDrain } from './actions/checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './actions/forgetOrphan.js';
 import { forgetNode } from './actions/removeNode.js';
 import { restoreSettings } from './actions/storageSettings.js';
+import { setTaints, type TaintedInputs } from './actions/taints.js';
 import { ORPHAN_STEP } from './actions/leaseDecision.js';
 import {
   acquireLease,
@@ -184,6 +185,13 @@ export async function join(stepName: LifecycleStep, inputs: LifecycleInputs, ...
   });
 }
 
+/** Gives a worker the taints of its inputs, and removes those of earlier inputs. @throws StepError. */
+export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
+  await withStepError('taints', inputs, run, AGAIN, ({ session, node }) =>
+    Promise.resolve({ act: () => setTaints(session.kubernetes, node.name, inputs.taints ?? []), undo: notBegun }),
+  );
+}
+
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
 export async function continueStep<T>(
   name: string,
@@ -254,7 +262,7 @@ async function withStepError<T>(
     begun = await begin(step);
     return await begun.act();
   } catch (error) {
-    throw stepError(step, error, await runUndo(error, begun?.undo ?? nothingToUndo), begun?.next ?? next);
+    throw stepError(step, error, await runUndo(error, begun?.undo ?? notBegun), begun?.next ?? next);
   }
 }
 
@@ -415,6 +423,13 @@ async function undoDrain(step: Step): Promise<string> {
   const node = await readNode(step);
   if (node) await withdraw(step, node);
   return uncordon(step);
+}
+
+/** Earlier steps may have drained the node, or removed its etcd member. */
+function notBegun(): Promise<string> {
+  return Promise.resolve(
+    'nothing was changed by this step; npx prox-ops status shows whether a node is out of service',
+  );
 }
 
 function nothingToUndo(): Promise<string> {

@@ -33,11 +33,12 @@ export function urgentConfigurations(
   return urgent;
 }
 
-function unhealthyNodes({ kubernetes, linstor }: Snapshot): string[] {
+function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: Snapshot): string[] {
   const nodes = 'value' in kubernetes ? kubernetes.value.nodes : [];
   const satellites = linstor && 'value' in linstor ? linstor.value.nodes : [];
   return [
     ...nodes.filter((node) => !holds(node, 'Ready')).map(({ metadata }) => metadata.name),
+    ...apiServers.flatMap(({ node = [] }) => node),
     ...satellites.filter(({ connection_status: status }) => status !== 'ONLINE').map(({ name }) => name),
   ];
 }

@@ -1,3 +1,4 @@
+import { awaitApiServer } from './actions/apiServer.js';
 import { etcdCanSpare } from './actions/etcd.js';
 import { rebootMachine, upgradeMachine } from './actions/reboots.js';
 import type { RebootMode } from './clients/talos.js';
@@ -178,7 +179,10 @@ class GuardedChange extends InPlaceRun {
   private async upgrade(change: Upgrade): Promise<InPlaceResult> {
     try {
       await this.phase('change', () => this.step('upgrade', (step) => upgradeMachine(step, change.image)));
-      await this.phase('join', () => this.join('gate'));
+      await this.phase('join', async () => {
+        await this.join('gate');
+        if (this.inputs.node.role === 'controlplane') await this.step('join', (step) => awaitApiServer(step, true));
+      });
     } catch (error) {
       return this.rollBack(change, reasonOf(error));
     }

@@ -1,4 +1,6 @@
+import { awaitApiServer, handOverApi } from './actions/apiServer.js';
 import { kubeletRuns, staticPodsRun } from './actions/kubernetesRuns.js';
+import { readEtcd } from './checks/etcdView.js';
 import { StepError, type LifecycleInputs } from './contract.js';
 import { InPlaceRun, reasonOf, type InPlaceOptions, type InPlaceResult } from './inPlace.js';
 import type { Step } from './step.js';
@@ -54,12 +56,19 @@ class KubernetesUpdate extends InPlaceRun {
   /** @returns why the machine rejected its configuration; it is unchanged then. */
   private async applied(step: Step): Promise<string | undefined> {
     try {
-      await this.phase('change', () => this.change.apply());
+      await this.phase('change', async () => {
+        if (this.change.part === 'control plane')
+          await handOverApi(step, await readEtcd(step.session.talos, this.inputs.access.controlPlanes));
+        await this.change.apply();
+      });
     } catch (error) {
       return reasonOf(error);
     }
     const runs = this.change.part === 'kubelet' ? kubeletRuns : staticPodsRun;
-    await this.phase('join', () => runs(step, this.inputs.release.kubernetes));
+    await this.phase('join', async () => {
+      await runs(step, this.inputs.release.kubernetes);
+      await awaitApiServer(step, true);
+    });
     return undefined;
   }
 }

@@ -2,6 +2,7 @@ import { faults, nodeFaults, sameName } from '../checks/linstorRules.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step.js';
+import { apiServerProblems } from '../checks/apiServers.js';
 import { cordonedByUs, pressuresOn } from '../checks/nodes.js';
 import { type EtcdView, memberAt, memberOf, readEtcd, unhealthyMembers } from '../checks/etcdView.js';
 import { blockingFailures, healthBeforeDrain, inWords, keepBaseline } from './healthBeforeDrain.js';
@@ -59,7 +60,7 @@ function nodeProblems(nodes: Node[], away: string[]): string[] {
   });
 }
 
-/** Every other control plane must have its etcd voter, so that two members are never missing at once. */
+/** Every other control plane must have its etcd voter and its API server, so that two are never missing at once. */
 async function etcdProblems(step: Step, nodes: Node[]): Promise<string[]> {
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const own = step.node.role === 'controlplane' ? memberOf(view, step.node) : undefined;
@@ -69,7 +70,12 @@ async function etcdProblems(step: Step, nodes: Node[]): Promise<string[]> {
     .filter((address) => !leftForGood(address, view, nodes));
   const absent = others.filter((address) => ![...view.live.values()].some((live) => live.address === address));
   const troubles = view.troubles.filter((trouble) => absent.some((address) => trouble.startsWith(`${address}:`)));
-  return [...unhealthyMembers(view, own), ...troubles.map((trouble) => `no etcd member answers at ${trouble}`)];
+  const servers = await apiServerProblems(step.session.apiServers, view, step.node.address);
+  return [
+    ...unhealthyMembers(view, own),
+    ...troubles.map((trouble) => `no etcd member answers at ${trouble}`),
+    ...servers.map(({ text }) => text),
+  ];
 }
 
 /**

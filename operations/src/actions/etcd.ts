@@ -13,14 +13,16 @@ import {
   unhealthyMembers,
   type EtcdView,
 } from '../checks/etcdView.js';
-import { assertEtcdCanSpare } from './onlyControlPlane.js';
+import { awaitApiServer, handOverApi, stopApiServer } from './apiServer.js';
+import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
 import { rebootMachine } from './reboots.js';
+import { restartWatchers } from './staleWatchers.js';
 import { takeSnapshot } from './snapshot.js';
 import { fenced, recordProgress } from './rolloutLease.js';
 
 /**
- * Removes the node from etcd: takes a snapshot, checks the quorum, moves the leadership, then waits until no member
- * lists it.
+ * Removes the node from etcd: takes a snapshot, moves the VIP, checks the quorum, moves the leadership, then waits until
+ * no member lists it.
  */
 export async function leaveEtcd(step: Step): Promise<void> {
   if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
@@ -35,7 +37,8 @@ export async function leaveEtcd(step: Step): Promise<void> {
     return step.report('the only etcd member: it stays until the VM is deleted, and is restored on the next VM');
   const path = await takeSnapshot(step, snapshotSource(before, member));
   step.report(`snapshot verified: ${path}`);
-  // The snapshot may take minutes: check the quorum again.
+  await handOverApi(step, before);
+  // This may have taken minutes: check the quorum again.
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   assertQuorumWithout(view, member);
   await removeMember(step, view, member);
@@ -43,7 +46,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
   step.report('left etcd; the other members are healthy');
 }
 
-/** Before a control plane reboots and keeps its member: takes a snapshot, checks the quorum and moves the leadership. */
+/** Before a control plane reboots and keeps its member: takes a snapshot, checks the quorum, moves VIP and leadership. */
 export async function etcdCanSpare(step: Step): Promise<void> {
   if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
@@ -52,6 +55,7 @@ export async function etcdCanSpare(step: Step): Promise<void> {
   if (!member) return step.report('the node has no etcd member');
   const path = await takeSnapshot(step, snapshotSource(before, member));
   step.report(`snapshot verified: ${path}`);
+  await handOverApi(step, before);
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   assertMayReboot(view, member);
   if (isOnlyMember(view, member))
@@ -79,6 +83,7 @@ async function removeMember(step: Step, view: EtcdView, member: EtcdMember): Pro
   const own = view.live.get(member.id);
   if (!own) return removeDeadMember(step, view, member);
   await fenced(step, () => talos.etcdForfeitLeadership(own.address)).catch((error: unknown) => reportCut(step, error));
+  await stopApiServer(step);
   await fenced(step, () => talos.etcdLeave(own.address)).catch((error: unknown) => reportCut(step, error));
 }
 
@@ -107,7 +112,7 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
 /** Waits until the member is no longer listed and all others are healthy. @throws PreconditionFailed with what is not. */
 export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | undefined): Promise<void> {
   const look = async (): Promise<Look<void>> => {
-    const view = await tryReadEtcd(step);
+    const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
     if ('waiting' in view) return view;
     if (member && view.members.some(({ id }) => id === member.id)) return { waiting: 'its etcd member to be removed' };
     const wrong = unhealthyMembers(view);
@@ -117,7 +122,7 @@ export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | u
   await expectWithin(step, { expected, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
 }
 
-/** Waits until the node's member is a healthy voter that has caught up with the others. */
+/** Waits until the node's member is a healthy voter, and its API server is ready. */
 export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   if (step.node.role !== 'controlplane') return { etcd: 'not a control plane' };
   // A node that is restored on its old machine, while it is still drained.
@@ -125,6 +130,14 @@ export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<R
     step.report('its etcd member has left: rebooting the machine, so that it joins again');
     await rebootMachine(step, step.settings.rebootMode);
   }
+  const joined = await awaitVoter(step, pendingRestore);
+  await awaitApiServer(step, pendingRestore);
+  if (pendingRestore) await restartWatchers(step);
+  return joined;
+}
+
+/** It must also have caught up with the others. */
+async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   let target: number | undefined;
   const look = async (): Promise<Look<Record<string, string>>> => {
     const view = await tryReadEtcd(step);
@@ -161,9 +174,9 @@ async function areOthersHealthy(step: Step): Promise<boolean> {
 export async function hasLeftEtcd(step: Step): Promise<boolean> {
   const { session, node } = step;
   if (node.role !== 'controlplane') return false;
-  const view = await tryReadEtcd(step);
-  if ('waiting' in view || memberOf(view, node)) return false;
-  return (await session.talos.serviceState(node.address, 'etcd').catch(silence)).startsWith('Finished');
+  if (!(await session.talos.serviceState(node.address, 'etcd').catch(silence)).startsWith('Finished')) return false;
+  const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
+  return !('waiting' in view || memberOf(view, node));
 }
 
 /** If the Talos API does not answer, etcd counts as not stopped. */
@@ -173,9 +186,12 @@ function silence(error: unknown): string {
 }
 
 /** While members join and leave, control planes may briefly disagree or not answer: that is waited for. */
-export async function tryReadEtcd(step: Step): Promise<EtcdView | { waiting: string }> {
+export async function tryReadEtcd(
+  step: Step,
+  addresses = step.inputs.access.controlPlanes,
+): Promise<EtcdView | { waiting: string }> {
   try {
-    return await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+    return await readEtcd(step.session.talos, addresses);
   } catch (error) {
     if (error instanceof PreconditionFailed) return { waiting: error.found };
     throw error;

@@ -37,6 +37,8 @@ export interface NodeInProgress {
   before?: Baseline;
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
   memberships?: Memberships;
+  /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
+  savedBoot?: string;
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
   fault?: string;
 }
@@ -70,6 +72,7 @@ const PARTS = [
   ['prox-ops.io/held', 'held'],
   ['prox-ops.io/longhorn-disks', 'longhornDisks'],
   ['prox-ops.io/before', 'before'],
+  ['prox-ops.io/saved-boot', 'savedBoot'],
   ['prox-ops.io/memberships', 'memberships'],
 ] as const satisfies [string, keyof NodeInProgress][];
 

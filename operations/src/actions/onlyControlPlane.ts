@@ -24,6 +24,7 @@ import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { realClock } from '../runtime/clock.js';
 import type { Step, StepDeps, StepInputs } from '../step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
+import { recordProgress } from './rolloutLease.js';
 import { takeSnapshot } from './snapshot.js';
 
 /*
@@ -75,11 +76,12 @@ function refuseTemporaryDisk({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: Env
  */
 export async function saveForNextVm(step: Step): Promise<boolean> {
   const { node, inputs, session } = step;
-  if (node.role !== 'controlplane') return false;
+  if (node.role !== 'controlplane' || (await hasOtherMember(inputs, session.talos))) return false;
   const view = await readEtcd(session.talos, inputs.access.controlPlanes);
   const member = memberOf(view, node);
   if (!isOnlyMember(view, member)) return false;
   assertEtcdCanSpare(step, view, member);
+  await recordProgress(step, { savedBoot: await session.talos.bootId(node.address) });
   const file = snapshotForNextVm(inputs);
   await rename(await takeSnapshot(step, node.address), file);
   step.report(`etcd saved for the next VM, snapshot verified: ${file}`);
@@ -91,17 +93,25 @@ export async function saveForNextVm(step: Step): Promise<boolean> {
  * a replacement that was finished on another machine, when the cluster had only one. Restored, it would start a second etcd.
  */
 async function currentSnapshot(inputs: Place, talos: Recovery['talos']): Promise<string | undefined> {
-  const { node, access } = inputs;
+  const { node } = inputs;
   const file = snapshotForNextVm(inputs);
   if (node.role !== 'controlplane' || !existsSync(file)) return undefined;
-  const others = access.controlPlanes.filter((address) => address !== node.address);
-  const answers = others.map((address) =>
+  return (await hasOtherMember(inputs, talos)) ? undefined : file;
+}
+
+/** Ask these when the node may have left etcd: Talos then waits for its etcd until the request times out. */
+export function otherControlPlanes({ node, access }: Place): string[] {
+  return access.controlPlanes.filter((address) => address !== node.address);
+}
+
+async function hasOtherMember(inputs: Place, talos: Pick<Recovery['talos'], 'etcdMembers'>): Promise<boolean> {
+  const answers = otherControlPlanes(inputs).map((address) =>
     talos.etcdMembers(address).then(
       () => true,
       () => false,
     ),
   );
-  return (await Promise.all(answers)).includes(true) ? undefined : file;
+  return (await Promise.all(answers)).includes(true);
 }
 
 /**

@@ -32,6 +32,8 @@ export class KubernetesUnreachable extends Error {
   override readonly name = 'KubernetesUnreachable';
 }
 
+type Answer = HttpAnswer | KubernetesUnreachable;
+
 interface Connection {
   headers: Record<string, string>;
   agent: Agent;
@@ -44,6 +46,9 @@ const CREDENTIALS_FOR = 60_000;
 const REQUEST_TIMEOUT = 15_000;
 /** When a control plane leaves, the API's virtual address moves and connections break. Requests are retried this long. */
 const RETRY_FOR = 40_000;
+const READY_TIMEOUT = 5_000;
+/** How long requests go to another server after the kubeconfig's has failed. */
+const FALLBACK_FOR = 30_000;
 const RETRY_GAPS = [200, 500, 1000, 2000, 4000];
 /** A watch does not notice a dead connection, so each one is reopened after this time. */
 const WATCH_SECONDS = 60;
@@ -67,17 +72,27 @@ export type Kubernetes = Omit<KubernetesClient, 'notReady'>;
 export class KubernetesClient {
   private readonly config: Kubeconfig;
   private readonly server: URL;
+  /** The kubeconfig's server comes first. */
+  private readonly servers: URL[];
+  private fallback: { server: URL; until: number } | undefined;
   private readonly request: typeof httpRequest;
   private connection: Promise<Connection> | undefined;
 
-  /** @param kubeconfig YAML text. @throws Error if it has no current cluster. */
+  /**
+   * @param kubeconfig YAML text.
+   * @param fallbacks URLs of API servers of the same cluster. After a power loss, no machine has the VIP for a minute.
+   * @throws Error if it has no current cluster.
+   */
   constructor(
     kubeconfig: string,
     private readonly clock: Clock,
     private readonly retryFor = RETRY_FOR,
+    fallbacks: string[] = [],
   ) {
     this.config = readKubeconfig(kubeconfig);
     this.server = new URL(this.config.getCurrentCluster()?.server ?? '');
+    const others = fallbacks.map((url) => new URL(url)).filter(({ protocol }) => protocol === this.server.protocol);
+    this.servers = [this.server, ...others];
     this.request = this.server.protocol === 'http:' ? httpRequest : httpsRequest;
   }
 
@@ -114,7 +129,7 @@ export class KubernetesClient {
   /** Calls `onChange` for every change below `path`. Resolves when the stream ends, also after an error. */
   async watch(path: ApiPath<'watch'>, query: Query, onChange: () => void, signal: AbortSignal): Promise<void> {
     assertPermitted('watch', path);
-    const options = await this.options('GET', path, { ...query, ...WATCH }).catch(() => undefined);
+    const options = await this.options(this.current, 'GET', path, { ...query, ...WATCH }).catch(() => undefined);
     if (!options) return;
     await new Promise<void>((resolve) => {
       const sent = this.request(options);
@@ -140,18 +155,25 @@ export class KubernetesClient {
   /** A byte stream to a port of a pod. */
   async openPort(namespace: string, pod: string, port: number): Promise<Duplex> {
     assertPermitted('get', `/api/v1/namespaces/${namespace}/pods/${pod}/portforward`);
-    return openPort(this.config, namespace, pod, port);
+    const server = this.current.href.replace(/\/$/, '');
+    const config: Kubeconfig = {
+      getCurrentCluster: () => ({ ...this.config.getCurrentCluster(), server }),
+      applyToHTTPSOptions: (options) => this.config.applyToHTTPSOptions(options),
+    };
+    return openPort(config, namespace, pod, port);
   }
 
-  /** Why the API server is not ready; undefined if it is. Every authenticated user has this permission. */
-  async notReady(): Promise<string | undefined> {
+  /** Why this one API server is not ready; undefined if it is. Every authenticated user has this permission. */
+  async notReady(url = this.server.href): Promise<string | undefined> {
+    const server = new URL(url);
     try {
-      const { status, text } = await this.once('GET', '/readyz', {});
+      const options = await this.options(server, 'GET', '/readyz', {});
+      const { status, text } = await exchange(this.request, options, undefined, READY_TIMEOUT, true);
       if (status === 200) return undefined;
       const failing = [...text.matchAll(/^\[-\](\S+)/gm)].map(([, check]) => check);
       return failing.length > 0 ? `not ready: ${failing.join(', ')}` : `/readyz answers ${status}`;
     } catch (error) {
-      return `no answer from ${this.server.host}: ${messageOf(error)}`;
+      return `no answer from ${server.host}: ${messageOf(error)}`;
     }
   }
 
@@ -171,27 +193,60 @@ export class KubernetesClient {
     const giveUp = this.clock.elapsed() + this.retryFor;
     for (let attempt = 0; ; attempt++) {
       const pause = RETRY_GAPS[Math.min(attempt, RETRY_GAPS.length - 1)] ?? 0;
-      const last = this.clock.elapsed() + pause >= giveUp;
-      try {
-        const answer = await this.once(method, path, query, body);
-        if (last || !isTemporary(method, path, answer)) return answer;
-      } catch (error) {
-        // The other connections may be dead, too: their machine was replaced, and the API's address has moved.
-        this.connection = undefined;
-        if (last) throw new KubernetesUnreachable(`${method} ${path} at ${this.server.host}: ${messageOf(error)}`);
+      const answer = await this.askEach(method, path, query, body);
+      if (!(answer instanceof Error || isTemporary(method, path, answer))) return answer;
+      if (this.clock.elapsed() + pause >= giveUp) {
+        if (answer instanceof Error) throw answer;
+        return answer;
       }
       await this.clock.delay(pause);
     }
   }
 
-  private async once(method: string, path: string, query: Query, body?: object): Promise<HttpAnswer> {
-    const text = body && JSON.stringify(body);
-    return exchange(this.request, await this.options(method, path, query, text), text, REQUEST_TIMEOUT, true);
+  /** Asks one server after the other until one serves the request. Otherwise, returns the failure of the kubeconfig's. */
+  private async askEach(method: string, path: string, query: Query, body?: object): Promise<Answer> {
+    const first = this.current;
+    const ask = (server: URL): Promise<Answer> => this.once(server, method, path, query, body);
+    const serves = (answer: Answer): boolean =>
+      !(answer instanceof Error || isTemporary(method, path, answer) || answer.status === 401);
+    let result = await ask(first);
+    if (serves(result)) return result;
+    for (const server of this.servers.filter((other) => other !== first)) {
+      const answer = await ask(server);
+      if (serves(answer)) {
+        this.fallback = { server, until: this.clock.elapsed() + FALLBACK_FOR };
+        return answer;
+      }
+      if (server === this.server) result = answer;
+    }
+    return result;
   }
 
-  private async options(method: string, path: string, query: Query, text?: string): Promise<RequestOptions> {
+  private get current(): URL {
+    return this.fallback && this.clock.elapsed() < this.fallback.until ? this.fallback.server : this.server;
+  }
+
+  private async once(server: URL, method: string, path: string, query: Query, body?: object): Promise<Answer> {
+    const text = body && JSON.stringify(body);
+    try {
+      const options = await this.options(server, method, path, query, text);
+      return await exchange(this.request, options, text, REQUEST_TIMEOUT, true);
+    } catch (error) {
+      // The other connections may be dead, too: their machine was replaced, and the API's address has moved.
+      this.connection = undefined;
+      return new KubernetesUnreachable(`${method} ${path} at ${server.host}: ${messageOf(error)}`);
+    }
+  }
+
+  private async options(
+    server: URL,
+    method: string,
+    path: string,
+    query: Query,
+    text?: string,
+  ): Promise<RequestOptions> {
     const { headers, agent } = await this.connect();
-    const url = new URL(this.server.pathname.replace(/\/$/, '') + path, this.server);
+    const url = new URL(server.pathname.replace(/\/$/, '') + path, server);
     for (const [key, value] of Object.entries(query)) url.searchParams.set(key, String(value));
     return { ...urlToHttpOptions(url), method, headers: { ...headers, ...contentHeaders(method, text) }, agent };
   }
@@ -199,7 +254,7 @@ export class KubernetesClient {
   private async connect(): Promise<Connection> {
     const known = await (this.connection ??= this.credentials());
     if (this.clock.elapsed() - known.at > CREDENTIALS_FOR) this.connection = this.credentials(known.agent);
-    return this.connection;
+    return this.connection ?? known;
   }
 
   private async credentials(known?: Agent): Promise<Connection> {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ClusterAccess, Clock, LinstorAccess } from '../contract.js';
 import { messageOf } from '../runtime/errors.js';
+import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
 import { httpTransport, LinstorClient, type Linstor, type Transport } from './linstor.js';
@@ -12,6 +13,7 @@ import { TalosCli, type Talos } from './talos.js';
 /** The clients of one cluster. */
 export interface Session {
   kubernetes: Kubernetes;
+  apiServers: ApiServers;
   talos: Talos;
   proxmox: Proxmox;
   /** Absent: the cluster has no LINSTOR. */
@@ -53,12 +55,16 @@ async function open(
   patient: boolean,
 ): Promise<Session> {
   const talos = new TalosCli(access.talosconfig);
-  const kubeconfig = identity ?? (access.kubeconfig || (await kubeconfigFromTalos(talos, access.controlPlanes)));
-  const kubernetes = new KubernetesClient(kubeconfig, clock, ...(patient ? [] : [0]));
+  let { kubeconfig } = access;
+  const admin = async (): Promise<string> => (kubeconfig ||= await kubeconfigFromTalos(talos, access.controlPlanes));
+  const fallbacks = patient ? access.controlPlanes.map(apiServerUrl) : [];
+  const kubernetes = new KubernetesClient(identity ?? (await admin()), clock, patient ? undefined : 0, fallbacks);
+  const asAdmin = identity === undefined ? undefined : (text: string) => new KubernetesClient(text, clock);
+  const apiServers = apiServersOf(kubernetes, talos, admin, asAdmin);
   const proxmox = new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken);
   const givenIdentity = identity !== undefined;
   const linstor = access.linstor && new LinstorClient(linstorTransport(kubernetes, access.linstor));
-  return { kubernetes, talos, proxmox, ...(linstor && { linstor }), givenIdentity };
+  return { kubernetes, apiServers, talos, proxmox, ...(linstor && { linstor }), givenIdentity };
 }
 
 /** Connects to the controller's URL if it is set, otherwise through the API server. */

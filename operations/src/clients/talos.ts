@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { messageOf } from '../runtime/errors.js';
+import type { KubeObject } from './kubernetesObjects.js';
 import { secretFile } from './secretFile.js';
 import * as output from './talosOutput.js';
 
@@ -114,6 +115,29 @@ export class TalosCli {
   /** Removes a dead member. @param via address of another member. */
   async etcdRemoveMember(via: string, id: string): Promise<void> {
     await this.run(via, ['etcd', 'remove-member', id], SLOW);
+  }
+
+  /** Its containers keep running. */
+  async restartKubelet(address: string): Promise<void> {
+    await this.run(address, ['service', 'kubelet', 'restart'], SLOW);
+  }
+
+  /** Returns when the container has ended. The kubelet starts it again. @param id NAMESPACE/POD:CONTAINER[:ID] */
+  async stopContainer(address: string, id: string): Promise<void> {
+    await this.run(address, ['restart', '--kubernetes', id], SLOW);
+  }
+
+  /** The static pods that its kubelet should run. Those of the control plane exist only while it has etcd. */
+  async staticPods(address: string): Promise<KubeObject[]> {
+    const text = await this.run(address, ['get', 'staticpods', '-o', 'json'], QUICK);
+    return output.parseObjects<{ spec: KubeObject }>(text).map(({ spec }) => spec);
+  }
+
+  /** What a control plane would install in a new cluster, by the id of the manifest. Has secrets. */
+  async manifests(address: string): Promise<Map<string, KubeObject[]>> {
+    const text = await this.run(address, ['get', 'manifests', '-o', 'json'], QUICK);
+    const found = output.parseObjects<{ metadata: { id: string }; spec: KubeObject[] | null }>(text);
+    return new Map(found.map(({ metadata, spec }) => [metadata.id, spec ?? []]));
   }
 
   /** Starts a reboot and does not wait for it. */

@@ -4,6 +4,7 @@ import { connect } from '../clients/session.js';
 import type { ClusterAccess } from '../contract.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
+import { apiServerFindings } from './apiServers.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { healthFindings } from './health.js';
 import { isHeld, leaseFindings } from './lease.js';
@@ -61,6 +62,7 @@ export function findProblems(
       ? nodeProblems
       : [
           nodeProblems,
+          'value' in kubernetes ? apiServerFindings(snapshot.apiServers ?? [], changes) : [],
           ask(etcd, (view) => etcdFindings(view, controlPlanes, changes)),
           linstor ? ask(linstor, (view) => storageFindings(view, changes, settings, evidence, evacuated)) : [],
           !linstor && settings.linstorGuardEnabled && evidence ? unguardedFindings(evidence) : [],

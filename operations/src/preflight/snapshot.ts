@@ -1,3 +1,5 @@
+import { apiServerProblems } from '../checks/apiServers.js';
+import type { Problem } from '../checks/check.js';
 import { readEtcd, type EtcdView } from '../checks/etcdView.js';
 import { readView, type LinstorView } from '../checks/linstorPlacement.js';
 import type { HealthReport } from '../checks/runner.js';
@@ -40,6 +42,8 @@ export interface Snapshot {
   at: number;
   kubernetes: Read<KubernetesState>;
   etcd: Read<EtcdView>;
+  /** API servers that are not ready. Absent: not known. */
+  apiServers?: Problem[];
   proxmox: Read<ProxmoxSite>;
   /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
   linstor?: Read<LinstorView>;
@@ -64,7 +68,8 @@ export async function takeSnapshot(
     linstor && settings.linstorGuardEnabled ? read(() => readView(linstor)) : undefined,
   ]);
   const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value) : {};
-  return { at: now, kubernetes, etcd, proxmox, ...(storage && { linstor: storage }), dataDisks };
+  const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
+  return { at: now, kubernetes, etcd, apiServers, proxmox, ...(storage && { linstor: storage }), dataDisks };
 }
 
 /** A machine that does not answer has none: then its volumes count as lost with its VM. */

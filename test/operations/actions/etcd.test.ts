@@ -28,7 +28,11 @@ describe('etcd membership (I2, R003-4)', () => {
 
   it('saves a verified private snapshot, moves the leadership, leaves, and checks the other members', async () => {
     await leaveEtcd();
-    assert.deepEqual(world.talos.writes, ['forfeit 10.0.0.1', 'leave 10.0.0.1']);
+    assert.deepEqual(world.talos.writes, [
+      'forfeit 10.0.0.1',
+      'stop kube-system/kube-apiserver-c1:kube-apiserver',
+      'leave 10.0.0.1',
+    ]);
     const [file] = files();
     assert.match(file ?? '', /^etcd-test-c1-.*\.db$/);
     assert.equal(statSync(joinPath(world.snapshots, file ?? '')).mode & 0o777, 0o600);
@@ -161,7 +165,7 @@ describe('etcd membership (I2, R003-4)', () => {
         machine.member = mine;
       };
       assert.deepEqual(await rejoin(), { etcd: 'voter a1' });
-      assert.deepEqual(world.talos.writes.slice(2), ['reboot 10.0.0.1 powercycle']);
+      assert.deepEqual(world.talos.writes.slice(3), ['reboot 10.0.0.1 powercycle']);
       assert.match(world.log, /its etcd member has left/);
     });
 

@@ -61,6 +61,44 @@ describe('replacing the only control plane', () => {
     assert.deepEqual(readdirSync(world.snapshots), ['etcd-test-c1-for-next-vm.db']);
   });
 
+  describe('after the restore', () => {
+    const rejoin = (): Promise<unknown> => world.clock.run(join('etcd', world.inputs('c1'), run.ctx, run.deps));
+    const evicted: [string, number][] = [];
+
+    beforeEach(async () => {
+      evicted.length = 0;
+      for (const app of ['kube-proxy', 'kube-dns', 'web'])
+        for (const node of ['w1', 'w2'])
+          world.pod(`${app}-${node}`, node, { metadata: { labels: { 'k8s-app': app } } });
+      world.kubernetes.onEvict = ({ metadata: { name, labels }, spec }) => {
+        evicted.push([name, world.clock.elapsed()]);
+        world.clock.after(9_000, () => world.pod(`${name}-new`, spec.nodeName, { metadata: { labels } }));
+      };
+      await takeAll();
+    });
+
+    it('restarts the kubelets, kube-proxy and CoreDNS of the workers once, one at a time', async () => {
+      world.machine('c1').bootId = 'next VM';
+      await rejoin();
+      await rejoin();
+      assert.deepEqual(
+        world.talos.writes,
+        [1, 2, 3].map((host) => `restart kubelet 10.0.1.${host}`),
+      );
+      assert.deepEqual(
+        evicted.map(([name]) => name),
+        ['kube-proxy-w1', 'kube-proxy-w2', 'kube-dns-w1', 'kube-dns-w2'],
+      );
+      assert.ok(evicted[3]![1] - evicted[2]![1] >= 9_000);
+      assert.match(world.log, /other controllers on workers may remember/);
+    });
+
+    it('restarts nothing if the old VM returns to service', async () => {
+      await rejoin();
+      assert.deepEqual([world.talos.writes, evicted], [[], []]);
+    });
+  });
+
   it('does not pass the last step without a complete snapshot', async () => {
     for (const step of ['turn', 'drain', 'etcd'] as const) await take(step);
     world.talos.snapshot = world.talos.snapshot.subarray(0, 4096);
@@ -168,7 +206,11 @@ describe('replacing the only control plane', () => {
       await takeAll();
       assert.equal(world.machine('c1').member, undefined);
       await restore();
-      assert.deepEqual(world.talos.writes, ['forfeit 10.0.0.1', 'leave 10.0.0.1']);
+      assert.deepEqual(world.talos.writes, [
+        'forfeit 10.0.0.1',
+        'stop kube-system/kube-apiserver-c1:kube-apiserver',
+        'leave 10.0.0.1',
+      ]);
     });
 
     it('and takes all leave steps of a node whose VM was deleted by hand', async () => {

@@ -19,7 +19,13 @@ describe('health checks (R004-FR7)', () => {
     const { settings, access } = world.inputs('w1');
     const { kubernetes, talos, proxmox, linstor, clock } = world;
     return {
-      session: { kubernetes, talos, proxmox, ...(world.withoutLinstor ? {} : { linstor }) },
+      session: {
+        apiServers: world.talos.apiServers,
+        kubernetes,
+        talos,
+        proxmox,
+        ...(world.withoutLinstor ? {} : { linstor }),
+      },
       access,
       settings,
       clock,

@@ -43,7 +43,13 @@ describe('network check: a Job on one node (R004-FR7)', () => {
   const context = (made: NetworkProbe | undefined = probe()): CheckContext => {
     const { settings, access } = world.inputs('w1');
     const { kubernetes, talos, proxmox, linstor, clock } = world;
-    return { session: { kubernetes, talos, proxmox, linstor }, access, settings, clock, ...(made && { probe: made }) };
+    return {
+      session: { apiServers: world.talos.apiServers, kubernetes, talos, proxmox, linstor },
+      access,
+      settings,
+      clock,
+      ...(made && { probe: made }),
+    };
   };
   const look = async (ctx = context()): Promise<string> => {
     const result: CheckResult = await world.clock.run(networkCheck.run(ctx));

@@ -47,6 +47,26 @@ describe('Kubernetes client', () => {
     own.close();
   });
 
+  for (const [what, fail] of [
+    ['does not answer', (response: ServerResponse) => void response.socket?.end('no HTTP')],
+    ['has no etcd', (response: ServerResponse) => answer(response, 500, { message: 'etcdserver: request timed out' })],
+  ] as const)
+    it(`uses another control plane for a while if the API server at the VIP ${what}`, async () => {
+      const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const asked: string[] = [];
+      handle = ({ url = '' }, response) => {
+        asked.push(url.split('/')[1] ?? '');
+        return url.startsWith('/c2') ? answer(response, 200, {}) : fail(response);
+      };
+      client = new KubernetesClient(kubeconfig(`${base}/vip`), clock, 0, [`${base}/c1`, `${base}/c2`]);
+      await client.get(LEASE);
+      await client.get(LEASE);
+      assert.notEqual(await client.notReady(), undefined);
+      await clock.run(clock.delay(31_000));
+      await client.get(LEASE);
+      assert.equal(asked.join(' '), 'vip c1 c2 c2 vip vip c1 c2');
+    });
+
   it('uses a connection again, unless the server has closed it', async () => {
     handle = (_, response) => answer(response, 200, {});
     for (let request = 0; request < 3; request++) await client.get(LEASE);

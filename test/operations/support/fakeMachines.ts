@@ -35,6 +35,10 @@ export interface FakeMachine {
   member?: EtcdMember & { raftIndex: number; raftAppliedIndex: number; errors: string };
   /** Its member has left, so etcd is stopped until the next boot. */
   etcdStopped?: boolean;
+  /** Why its API server is not ready, although it has etcd. */
+  apiTrouble?: string | undefined;
+  /** Version of the settings of its static pods. */
+  configVersion?: string;
 }
 
 /** A complete etcd snapshot: a bolt database with its checksum. */
@@ -43,6 +47,8 @@ export function snapshotBytes(): Buffer {
   database.writeUInt32LE(0xed0cdaed, 16);
   return Buffer.concat([database, createHash('sha256').update(database).digest()]);
 }
+
+export const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 
 export class FakeTalos implements Talos {
   readonly machines = new Map<string, FakeMachine>();
@@ -168,6 +174,47 @@ export class FakeTalos implements Talos {
   async serviceState(address: string): Promise<string> {
     const { etcdStopped } = this.reached(address);
     return Promise.resolve(etcdStopped ? 'Finished: Service finished successfully' : 'Preparing: Running pre state');
+  }
+
+  /** The address of the machine that has the VIP. */
+  vip: string | undefined;
+  /** So many restarts of the kubelet do not move the VIP. */
+  ignoredRestarts = 0;
+
+  readonly apiServers = {
+    notReady: (address = this.vip): Promise<string | undefined> => {
+      const machine = this.machines.get(address ?? '');
+      return Promise.resolve(!machine || machine.member ? machine?.apiTrouble : 'not ready: etcd');
+    },
+    holdsVip: (address: string): Promise<boolean> => Promise.resolve(this.vip === address),
+  };
+
+  async restartKubelet(address: string): Promise<void> {
+    const machine = this.reached(address);
+    this.writes.push(`restart kubelet ${address}`);
+    if (this.vip === address && machine.member && this.ignoredRestarts-- <= 0)
+      this.vip = [...this.machines.values()].find((other) => other !== machine && other.member)?.address ?? address;
+    return Promise.resolve();
+  }
+
+  async stopContainer(address: string, id: string): Promise<void> {
+    this.reached(address);
+    this.writes.push(`stop ${id}`);
+    return Promise.resolve();
+  }
+
+  async staticPods(address: string): ReturnType<Talos['staticPods']> {
+    const { member, configVersion } = this.reached(address);
+    const annotations = configVersion === undefined ? {} : { 'talos.dev/config-version': configVersion };
+    return Promise.resolve(member ? STATIC_PODS.map((name) => ({ metadata: { name, annotations } })) : []);
+  }
+
+  /** What each control plane would install. */
+  manifestsAt: (address: string) => Awaited<ReturnType<Talos['manifests']>> = () => new Map();
+
+  async manifests(address: string): ReturnType<Talos['manifests']> {
+    this.reached(address);
+    return Promise.resolve(this.manifestsAt(address));
   }
 
   async reboot(address: string, mode: string): Promise<void> {

@@ -7,7 +7,7 @@ import type { StepDeps } from '../../../operations/src/step';
 import { continueStep } from '../../../operations/src/steps';
 import { FakeKubernetes } from './fakeKubernetes';
 import { FakeLinstor } from './fakeLinstor';
-import { FakeProxmox, FakeTalos, type FakeMachine } from './fakeMachines';
+import { FakeProxmox, FakeTalos, STATIC_PODS, type FakeMachine } from './fakeMachines';
 import { VirtualClock } from './virtualClock';
 
 export const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
@@ -65,6 +65,9 @@ export class World {
   }
 
   inputs(name: string, node: Partial<LifecycleInputs['node']> = {}): LifecycleInputs {
+    // Only for a control plane that a test works on, so that other tests have only their own pods.
+    const mirror = `/api/v1/namespaces/kube-system/pods/kube-apiserver-${name}`;
+    if (this.controlPlanes.includes(name) && !this.kubernetes.at(mirror)) this.staticPods(name);
     return {
       node: { ...this.target(name), ...node },
       access: {
@@ -87,7 +90,14 @@ export class World {
   run(id: string): Run {
     const { kubernetes, talos, proxmox, linstor } = this;
     const { givenIdentity } = this;
-    const session = { kubernetes, talos, proxmox, givenIdentity, ...(this.withoutLinstor ? {} : { linstor }) };
+    const session = {
+      kubernetes,
+      apiServers: talos.apiServers,
+      talos,
+      proxmox,
+      givenIdentity,
+      ...(this.withoutLinstor ? {} : { linstor }),
+    };
     return {
       ctx: { runId: id, holder: `tester@here:${id}`, clock: this.clock, report: (line) => void this.lines.push(line) },
       deps: {
@@ -133,6 +143,21 @@ export class World {
       spec: { nodeName: node, ...more.spec },
       status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }], ...more.status },
     });
+  }
+
+  /** The mirror pods of a control plane. */
+  staticPods(node: string, version = '1'): void {
+    const annotations = { 'kubernetes.io/config.mirror': 'hash', 'talos.dev/config-version': version };
+    for (const name of STATIC_PODS)
+      this.kubernetes.put(`/api/v1/namespaces/kube-system/pods/${name}-${node}`, {
+        metadata: {
+          namespace: 'kube-system',
+          annotations,
+          ownerReferences: [{ kind: 'Node', name: node, controller: true }],
+        },
+        spec: { nodeName: node },
+        status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+      });
   }
 
   ready(name: string, ready: boolean, why = 'kubelet is down'): void {

@@ -32,7 +32,7 @@ describe('R002-6 verification over the network', () => {
   const look = async (id: string, proxmoxEndpoint = ''): Promise<string> => {
     const { settings, access } = world.inputs('w1');
     const { kubernetes, talos, proxmox } = world;
-    const session = { kubernetes, talos, proxmox };
+    const session = { apiServers: world.talos.apiServers, kubernetes, talos, proxmox };
     const context: CheckContext = { session, access: { ...access, proxmoxEndpoint }, settings, clock: realClock };
     // These checks need neither machines nor VMs.
     const none = {} as Parameters<typeof verifyChecks>[1];

@@ -110,7 +110,13 @@ describe('R002-6 verification', () => {
   const context = (): CheckContext => {
     const { settings, access } = world.inputs('w1');
     const { kubernetes, talos, proxmox, linstor, clock } = world;
-    const session = { kubernetes, talos, proxmox, ...(world.withoutLinstor ? {} : { linstor }) };
+    const session = {
+      apiServers: world.talos.apiServers,
+      kubernetes,
+      talos,
+      proxmox,
+      ...(world.withoutLinstor ? {} : { linstor }),
+    };
     return { session, access, settings, clock };
   };
 

@@ -1,0 +1,23 @@
+import type { ApiServers } from '../clients/apiServers.js';
+import type { Problem } from './check.js';
+import type { EtcdView } from './etcdView.js';
+
+/**
+ * The running etcd members whose API server is not ready. Only `/readyz` at a node's own address shows that: before Talos
+ * 1.14 the pod has no probe, so it is Ready between two crashes. Such a problem is never excused.
+ * @param except the address of the node that leaves. Its replacement may be the cure.
+ */
+export async function apiServerProblems(servers: ApiServers, view: EtcdView, except?: string): Promise<Problem[]> {
+  const asked = view.members.map(async ({ id, hostname: node }): Promise<Problem[]> => {
+    const address = view.live.get(id)?.address;
+    const why = address === undefined || address === except ? undefined : await servers.notReady(address);
+    return why === undefined ? [] : [{ key: `API server of ${node}`, text: `API server of ${node}: ${why}`, node }];
+  });
+  return (await Promise.all(asked)).flat();
+}
+
+/** Our own client falls back to the nodes' addresses. All other clients need the VIP. */
+export async function vipProblems(servers: ApiServers): Promise<string[]> {
+  const why = await servers.notReady();
+  return why === undefined ? [] : [`API server at the VIP: ${why}`];
+}

@@ -1,0 +1,47 @@
+import type { KubernetesClient } from './kubernetes.js';
+import { readKubeconfig } from './kubeconfig.js';
+import type { TalosCli } from './talos.js';
+
+/** The API servers of the control planes, each by itself. Other requests go to any that answers. */
+export interface ApiServers {
+  /** Why the API server of this control plane is not ready; undefined if it is. Without an address: that of the VIP. */
+  notReady(address?: string): Promise<string | undefined>;
+  /** Whether this control plane has the VIP now. */
+  holdsVip(address: string): Promise<boolean>;
+}
+
+type Probe = Pick<KubernetesClient, 'notReady'>;
+
+/** What an API server answers to a kubeconfig that was made for a proxy in front of it. */
+const OTHER_CREDENTIALS = /certificate|answers 401/;
+
+export function apiServerUrl(address: string): string {
+  return `https://${address.includes(':') ? `[${address}]` : address}:6443`;
+}
+
+/**
+ * @param admin the administrator's kubeconfig, which names the VIP.
+ * @param asAdmin only if `client` has another identity.
+ */
+export function apiServersOf(
+  client: Probe,
+  talos: Pick<TalosCli, 'linkAddresses'>,
+  admin: () => Promise<string>,
+  asAdmin?: (kubeconfig: string) => Probe,
+): ApiServers {
+  return {
+    notReady: async (address) => {
+      if (address === undefined) return client.notReady();
+      const why = await client.notReady(apiServerUrl(address));
+      if (!asAdmin || !OTHER_CREDENTIALS.test(why ?? '')) return why;
+      return asAdmin(await admin()).notReady(apiServerUrl(address));
+    },
+    holdsVip: async (address) => {
+      const { hostname } = new URL(readKubeconfig(await admin()).getCurrentCluster()?.server ?? '');
+      const vip = hostname.replace(/^\[|\]$/g, '');
+      // The endpoint of an adopted cluster may be the node's own address.
+      if (vip === address) return false;
+      return (await talos.linkAddresses(address)).some((found) => found.address.split('/')[0] === vip);
+    },
+  };
+}

@@ -1,0 +1,18 @@
+import type { Problem } from '../checks/check.js';
+import { findingsAbout, type Finding } from './finding.js';
+import { blocksRollout } from './nodes.js';
+import type { NodeChange } from './request.js';
+
+const { blocker, warning } = findingsAbout('node');
+
+export function apiServerFindings(problems: Problem[], changes: NodeChange[]): Finding[] {
+  return problems.map(({ node = '', text }) => {
+    const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
+    return (blocksRollout(node, changes) ? blocker : warning)({
+      object: `node ${node}`,
+      expected: 'all other API servers ready before a node is drained',
+      found: text,
+      remedy: `correct its patches, then prox-ops roll; or replace it first: prox-ops roll ${option} ${node}`,
+    });
+  });
+}

@@ -9,7 +9,7 @@ interface Endpoint {
 }
 
 /**
- * Serves the Kubernetes API on the address of each running control plane, and on the virtual IP as long as one runs.
+ * Serves the Kubernetes API on the address of each running control plane, and on the virtual IP if its holder serves.
  * These are TCP proxies to the real API server. So a machine that stops loses its connections, and without etcd quorum
  * all are lost.
  */
@@ -84,10 +84,8 @@ export class ApiEndpoints {
     const serving = this.machines().hasQuorum() ? this.machines().apiServers() : [];
     const wanted = new Map(serving.map((machine) => [machine.address, machine.node]));
     const { virtual } = this.target;
-    if (serving.length === 0 || wanted.has(virtual)) return wanted;
-    const before = this.endpoints.get(virtual)?.holder;
-    const kept = serving.find((machine) => machine.node === before) ?? serving[0]!;
-    return wanted.set(virtual, kept.node);
+    const holder = serving.find(({ holdsVip }) => holdsVip);
+    return holder && !wanted.has(virtual) ? wanted.set(virtual, holder.node) : wanted;
   }
 
   private add(address: string, holder: string, target: { host: string; port: number }): void {

@@ -41,6 +41,12 @@ export class Kubelets {
     private readonly api: Gate<Session>,
     private readonly onChange: (node: string) => void,
   ) {
+    world.events.on('machine.static-pods', ({ node, version, revision }) => {
+      const [{ session }, machine] = [this, this.runs.get(node)?.machine];
+      if (!machine || machine.staticPodsRevision === revision) return;
+      Object.assign(machine, { staticPods: version, staticPodsRevision: revision });
+      if (session) this.enqueue(node, () => this.recreateMirrorPods(session, machine));
+    });
     world.faults.onChange(({ name, subject }, change) => {
       if (name === 'never-ready' && change === 'cleared') this.enqueue(subject, () => this.clearNeverReady(subject));
     });
@@ -178,10 +184,11 @@ export class Kubelets {
   }
 
   private async putMirrorPods({ connection }: Session, machine: Machine, node: V1Node): Promise<void> {
+    const areRunning = machine.staticPods !== '';
     for (const pod of mirrorPods(machine, node, new Date(this.world.clock.now()))) {
       const shown = await ifExists(connection.get<V1Pod>(podPath(pod)));
       if (shown && isOutdated(shown, pod)) await ifExists(connection.delete(podPath(pod), { gracePeriodSeconds: 0 }));
-      await ifMissing(connection.create('/api/v1/namespaces/kube-system/pods', pod));
+      if (areRunning) await ifMissing(connection.create('/api/v1/namespaces/kube-system/pods', pod));
     }
   }
 

@@ -8,6 +8,7 @@ import { NETWORK_NOT_READY } from './stages.js';
 /** Talos lists here which of a Node's labels and taints come from its machine configuration. */
 const OWNED_LABELS = 'talos.dev/owned-labels';
 const OWNED_TAINTS = 'talos.dev/owned-taints';
+const ATTACH_DETACH = { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' };
 const NVIDIA = '10de:';
 const MIB = 2 ** 20;
 /** What Talos reserves for the system: memory in MiB, CPU in millicores. */
@@ -18,12 +19,31 @@ const RESERVED = { memory: 512, cpu: 50 };
  * still cordoned if the old one was.
  */
 export function registeredNode(machine: Machine, existing?: V1Node): V1Node {
-  const metadata = existing?.metadata ?? {};
+  const byKubelet: V1Node = existing ?? {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name: machine.node, labels: kubeletLabels(machine), annotations: ATTACH_DETACH },
+    spec: { taints: machine.registerWithTaints ?? [] },
+  };
+  const byTalos = updatedByTalos(machine, byKubelet);
+  // Talos sends one update, on a worker as the kubelet. NodeRestriction refuses all of it if it changes a taint.
+  return machine.role === 'worker' && taintsOf(byTalos) !== taintsOf(byKubelet) ? byKubelet : byTalos;
+}
+
+function taintsOf({ spec }: V1Node): string {
+  return (spec?.taints ?? [])
+    .map(({ key, value = '', effect }) => `${key}=${value}:${effect}`)
+    .sort()
+    .join();
+}
+
+function updatedByTalos(machine: Machine, existing: V1Node): V1Node {
+  const metadata = existing.metadata ?? {};
   const labels = { ...metadata.labels };
   for (const label of names(metadata.annotations?.[OWNED_LABELS])) delete labels[label];
   const ownLabels = talosLabels(machine);
   const ownTaints = talosTaints(machine);
-  const foreignTaints = withoutOwned(existing?.spec?.taints ?? [], metadata.annotations?.[OWNED_TAINTS], ownTaints);
+  const foreignTaints = withoutOwned(existing.spec?.taints ?? [], metadata.annotations?.[OWNED_TAINTS], ownTaints);
   return {
     ...existing,
     apiVersion: 'v1',
@@ -36,10 +56,10 @@ export function registeredNode(machine: Machine, existing?: V1Node): V1Node {
         ...metadata.annotations,
         [OWNED_LABELS]: JSON.stringify(Object.keys(ownLabels).sort()),
         [OWNED_TAINTS]: JSON.stringify(ownTaints.map((taint) => taint.key)),
-        'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
+        ...ATTACH_DETACH,
       },
     },
-    spec: { ...existing?.spec, taints: [...foreignTaints, ...ownTaints] },
+    spec: { ...existing.spec, taints: [...foreignTaints, ...ownTaints] },
   };
 }
 

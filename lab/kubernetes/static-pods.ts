@@ -5,6 +5,13 @@ import type { Machine } from '../world/world.js';
 /** Talos runs etcd as a service, so it is not among the static pods. */
 const COMPONENTS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const MIRROR = 'kubernetes.io/config.mirror';
+const REVISION = 'talos.dev/config-version';
+
+/** The static pods as Talos defines them, by name. */
+export function staticPodsOf(revision: string): Record<string, V1Pod> {
+  const annotations = { [REVISION]: revision };
+  return Object.fromEntries(COMPONENTS.map((name) => [name, { metadata: { name, annotations } }]));
+}
 
 /** The kubelet creates mirror pods, so that the API shows a control plane's static pods. */
 export function mirrorPods(machine: Machine, node: V1Node, seen: Date): V1Pod[] {
@@ -21,8 +28,8 @@ export function isMirrorPod(pod: V1Pod): boolean {
 }
 
 function mirrorPod(component: string, machine: Machine, node: V1Node, seen: Date): V1Pod {
-  const version = machine.staticPods;
-  const hash = createHash('md5').update(`${component} ${machine.node} ${version}`).digest('hex');
+  const { staticPods: version, staticPodsRevision: revision = '1' } = machine;
+  const hash = createHash('md5').update(`${component} ${machine.node} ${version} ${revision}`).digest('hex');
   return {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -35,7 +42,7 @@ function mirrorPod(component: string, machine: Machine, node: V1Node, seen: Date
         'kubernetes.io/config.hash': hash,
         'kubernetes.io/config.seen': seen.toISOString(),
         'kubernetes.io/config.source': 'file',
-        'talos.dev/config-version': '1',
+        [REVISION]: revision,
       },
       ownerReferences: [
         { apiVersion: 'v1', kind: 'Node', name: machine.node, uid: node.metadata!.uid!, controller: true },

@@ -140,6 +140,7 @@ export class Boot {
   refresh(): void {
     if (this.signal.aborted) return;
     this.node.updateEtcdService();
+    this.node.staticPods.update();
     if (this.currentStage === 'booting' && this.up && this.node.started) return this.bootDone();
     const status = machineStatus(this.currentStage, this.services, this.node.readiness());
     const changed = JSON.stringify(status) !== JSON.stringify(this.status);
@@ -161,7 +162,10 @@ export class Boot {
       schematic: this.system.schematic,
       extensions: this.fleet.images.extensionsOf(this.system.schematic),
       kubelet: this.node.kubeletVersion,
-      staticPods: configuration?.role === 'controlplane' ? configuration.clusterPki.kubernetesVersion : '',
+      staticPods: this.node.staticPods.started?.version ?? '',
+      staticPodsRevision: this.node.staticPods.started?.revision ?? '',
+      holdsVip: this.fleet.vip.holder === guest.node,
+      registerWithTaints: configuration?.v1alpha1.machine?.kubelet?.extraConfig?.registerWithTaints ?? [],
       nodeLabels: configuration?.nodeLabels ?? {},
       nodeTaints: configuration?.nodeTaints ?? {},
       uuid: guest.hardware.uuid,

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
 import { CONTROL_PLANE } from '../kubernetes/names.js';
-import type { ClusterPki } from '../world/world.js';
+import type { ClusterPki, Machine } from '../world/world.js';
 
 export type Role = 'controlplane' | 'worker';
 
@@ -16,7 +16,7 @@ interface V1Alpha1 {
     type?: string;
     ca?: Keys;
     certSANs?: string[];
-    kubelet?: { image?: string };
+    kubelet?: { image?: string; extraConfig?: Pick<Machine, 'registerWithTaints'> };
     nodeLabels?: Record<string, string>;
     nodeTaints?: Record<string, string>;
     network?: {
@@ -98,6 +98,12 @@ export class MachineConfiguration {
   /** Version in the kubelet's image tag. */
   get kubelet(): string {
     return tagOf(this.v1alpha1.machine?.kubelet?.image);
+  }
+
+  get staticPods(): { version: string; revision: string } {
+    const settings = JSON.stringify(this.v1alpha1.cluster?.apiServer ?? {});
+    const revision = createHash('sha256').update(settings).digest('hex').slice(0, 8);
+    return { version: this.clusterPki.kubernetesVersion, revision };
   }
 
   get nodeLabels(): Record<string, string> {

@@ -5,6 +5,7 @@ import type { Guest } from './guest.js';
 import type { Methods } from './rpc/call.js';
 import type { Peers } from './rpc/router.js';
 import type { Trust } from './trust.js';
+import type { VipElection } from './vip-election.js';
 
 /** What all machines of a fleet share. */
 export interface FleetContext {
@@ -17,6 +18,7 @@ export interface FleetContext {
   readonly images: ImageFactory;
   readonly trust: Trust;
   readonly etcd: EtcdRegistry;
+  readonly vip: VipElection;
   readonly methods: Methods;
   readonly peers: Peers;
   /** Machines that are powered on. */

@@ -7,6 +7,7 @@ import type { Peers } from './rpc/router.js';
 import { METHODS } from './rpc/methods.js';
 import { unavailable } from './rpc/status.js';
 import { Trust } from './trust.js';
+import { VipElection } from './vip-election.js';
 import { isAbort } from './waiting.js';
 
 export interface FleetDependencies {
@@ -36,6 +37,7 @@ export class TalosFleet implements Machines, Peers {
       world,
       trust: new Trust(),
       etcd,
+      vip: this.election(),
       methods: METHODS,
       peers: this,
       guests: () => this.poweredOn(),
@@ -73,7 +75,9 @@ export class TalosFleet implements Machines, Peers {
   }
 
   apiServers(): Machine[] {
-    return this.booted().flatMap(({ boot }) => (boot?.up && boot.etcd?.healthy ? [boot.machine()] : []));
+    return this.booted().flatMap(({ boot }) =>
+      boot?.up && boot.etcd?.healthy && boot.node.staticPods.serves ? [boot.machine()] : [],
+    );
   }
 
   reach(from: Guest, address: string): Guest {
@@ -84,6 +88,21 @@ export class TalosFleet implements Machines, Peers {
     if (guest.boot.reachable && guest.boot.configuration?.osAuthority.crt === authority) return guest;
     const handshake = 'transport: authentication handshake failed: tls: failed to verify certificate';
     throw unavailable(`connection error: desc = "${handshake}: x509: certificate signed by unknown authority"`);
+  }
+
+  private election(): VipElection {
+    const { clock, durations, events, signal } = this.world;
+    let holder = '';
+    const election: VipElection = new VipElection(
+      (expire) => void clock.delay(durations.vipLease, signal).then(expire, () => undefined),
+      () => {
+        if ((election.holder ?? '') === holder) return;
+        holder = election.holder ?? '';
+        events.emit({ type: 'machine.vip', node: holder });
+        this.notify();
+      },
+    );
+    return election;
   }
 
   private followVms(): () => void {

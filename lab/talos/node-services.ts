@@ -3,6 +3,7 @@ import type { Boot } from './boot.js';
 import type { MachineConfiguration } from './configuration.js';
 import { EtcdService } from './etcd/service.js';
 import { parseVersion } from './factory/version.js';
+import { StaticPods } from './static-pods.js';
 import type { Readiness } from './status.js';
 import { until } from './waiting.js';
 
@@ -11,13 +12,16 @@ const NODE_POLL_INTERVAL = 250;
 
 /** Runs a configured machine's etcd, kubelet and LINSTOR satellite during one boot. */
 export class NodeServices {
+  readonly staticPods: StaticPods;
   private kubelet: 'off' | 'waiting' | 'up' = 'off';
   private satellite = false;
   private nodeReady = false;
   private kubeletStopped = new AbortController();
   private wrongVersion: string | undefined;
 
-  constructor(private readonly boot: Boot) {}
+  constructor(private readonly boot: Boot) {
+    this.staticPods = new StaticPods(boot);
+  }
 
   /** The version that the kubelet reports. The fault wrong-kubelet-version changes it. */
   get kubeletVersion(): string {
@@ -42,7 +46,11 @@ export class NodeServices {
 
   /** Stops kubelet, satellite and etcd. */
   stop(): void {
+    const { signal, fleet, guest } = this.boot;
+    // Only in a shutdown, not when the power is cut.
+    if (!signal.aborted) fleet.vip.resign(guest.node);
     this.stopKubelet();
+    this.staticPods.remove();
     this.boot.etcd?.stop();
   }
 
@@ -84,15 +92,15 @@ export class NodeServices {
     services.set('etcd', etcd.state, etcd.message, etcd.state === 'Running' ? etcd.healthy : undefined);
   }
 
-  /** Restarts the kubelet when its version, the static pods, or the node's labels or taints change. */
+  /** Restarts the kubelet when its version or the node's labels or taints change. */
   configurationChanged(before: MachineConfiguration, next: MachineConfiguration): void {
-    const relevant = ({ kubelet, nodeLabels, nodeTaints, clusterPki }: MachineConfiguration) => ({
+    const relevant = ({ kubelet, nodeLabels, nodeTaints }: MachineConfiguration) => ({
       kubelet,
       nodeLabels,
       nodeTaints,
-      staticPods: clusterPki.kubernetesVersion,
     });
     if (this.kubelet !== 'up' || isDeepStrictEqual(relevant(before), relevant(next))) return;
+    if (before.kubelet !== next.kubelet) this.boot.fleet.vip.resign(this.boot.guest.node);
     this.boot.fleet.kubernetes.kubeletUp(this.boot.machine());
   }
 

@@ -25,6 +25,10 @@ export interface Durations {
   etcdJoin: number;
   /** Learner until its promotion to voter. */
   etcdPromote: number;
+  /** Healthy etcd, or a new configuration, until the kubelet starts the static pods. */
+  staticPods: number;
+  /** How long a machine without etcd keeps its place in the election for the VIP. */
+  vipLease: number;
   /** Machine running until its node is Ready. */
   kubelet: number;
   /** Node Ready until its LINSTOR satellite is ONLINE. */
@@ -53,6 +57,8 @@ export const FASTEST: Durations = {
   install: 60,
   etcdJoin: 40,
   etcdPromote: 40,
+  staticPods: 200,
+  vipLease: 1000,
   kubelet: 60,
   satellite: 60,
   reconcile: 300,
@@ -73,7 +79,9 @@ export const REALISTIC: Durations = {
   boot: 18_000,
   install: 35_000,
   etcdJoin: 8_000,
-  etcdPromote: 6_000,
+  etcdPromote: 45_000,
+  staticPods: 20_000,
+  vipLease: 60_000,
   kubelet: 20_000,
   satellite: 15_000,
   reconcile: 60_000,

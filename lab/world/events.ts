@@ -57,6 +57,10 @@ export type WorldEvent =
       schematic: string;
       kubelet: string;
     }
+  /** `version` is empty when the control plane has no static pods. `serves`: its API server is ready. */
+  | { type: 'machine.static-pods'; node: string; version: string; revision: string; serves: boolean }
+  /** `node` is empty when no machine has the VIP. */
+  | { type: 'machine.vip'; node: string }
   | { type: 'machine.down'; vmid: number; node: string; address: string }
   | {
       type: 'etcd.member';

@@ -12,6 +12,7 @@ export const FAULTS = {
   'boot-stalls': { scope: 'node', says: 'the machine hangs in stage booting until it is rebooted through Talos' },
   'never-ready': { scope: 'node', says: 'the kubelet registers, but never reports Ready' },
   'wrong-kubelet-version': { scope: 'node', says: 'the kubelet reports a different version than configured' },
+  'api-server-crashes': { scope: 'node', says: 'the next API server of the node never answers, but its pod is Ready' },
   'pdb-never-allows': { scope: 'none', says: 'a PodDisruptionBudget never allows evictions of the web workload' },
   'pod-never-terminates': { scope: 'node', says: 'one evicted pod of the node stays in Terminating' },
   'pod-network-down': { scope: 'node', says: 'pods on the node have no network' },

@@ -84,11 +84,15 @@ export interface Machine {
   extensions: string[];
   /** Kubelet version from the configuration's image tag, e.g. v1.34.1. */
   kubelet: string;
-  /** Version of the control plane images; empty on a worker. */
+  /** Version of the control plane images; empty while it runs none. */
   staticPods: string;
+  staticPodsRevision?: string;
+  holdsVip?: boolean;
   /** Node labels, annotations and taints from the configuration. */
   nodeLabels: Record<string, string>;
   nodeTaints: Record<string, string>;
+  /** The kubelet sets these only when it creates the Node. */
+  registerWithTaints?: { key: string; value?: string; effect: string }[];
   /** SMBIOS UUID. `bootId` changes with every boot. */
   uuid: string;
   bootId: string;
@@ -101,7 +105,7 @@ export interface Machines {
   running(): Machine[];
   /** Whether a majority of the etcd voters is running. */
   hasQuorum(): boolean;
-  /** Control plane nodes whose Kubernetes API server answers: running, with a started voter. */
+  /** Control plane nodes whose Kubernetes API server answers. */
   apiServers(): Machine[];
 }
 

@@ -25,7 +25,7 @@ export type Fault =
   /** Another machine of the cluster loses its power. */
   | { kind: 'power cut'; node: string; seconds: number }
   /** The next new machine has a fault. */
-  | { kind: 'bad machine'; how: 'kubelet' | 'boot' }
+  | { kind: 'bad machine'; how: 'kubelet' | 'boot' | 'API server' }
   /** A disk is full: of a node, or all storage pools. */
   | { kind: 'full disk'; node?: string; seconds: number }
   /** DRBD makes no progress. */
@@ -76,7 +76,7 @@ export class Faults {
   private readonly silent = new Map<System, number>();
   /** Until when writes of a kind are refused. */
   private readonly refused = new Map<string, number>();
-  private badMachine: 'kubelet' | 'boot' | undefined;
+  private badMachine: 'kubelet' | 'boot' | 'API server' | undefined;
   private left: Event[];
   private over = false;
 

@@ -8,6 +8,11 @@ const at = (step: string, request: number, fault: Schedule['events'][number]['fa
 
 /** Schedules that once lost data or a node, or left one out of service. Each title says what must not happen. */
 export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
+  'a control plane does not leave etcd with the VIP': { nodes: ['c1', 'c2', 'c3'], events: [] },
+  'no control plane leaves while the API server of a new one crashes': {
+    nodes: ['c1', 'c2'],
+    events: [at('deleting c1-drain', 1, { kind: 'bad machine', how: 'API server' })],
+  },
   'a wrong storage pool does not disable the LINSTOR guard': {
     nodes: ['w2'],
     events: [at('deleting w2-drain', 1, { kind: 'wrong setting', what: 'storage pool' })],

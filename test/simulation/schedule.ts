@@ -93,7 +93,7 @@ function faultOf(random: Random, nodes: string[]): Fault {
     () => ({ kind: 'refused write' }),
     () => ({ kind: 'silent', system: random.pick(SYSTEMS), seconds }),
     () => ({ kind: 'power cut', node: random.pick(others), seconds }),
-    () => ({ kind: 'bad machine', how: random.pick(['kubelet', 'boot'] as const) }),
+    () => ({ kind: 'bad machine', how: random.pick(['kubelet', 'boot', 'API server'] as const) }),
     () => ({ kind: 'full disk', ...(random.chance(0.5) && { node: random.pick(others) }), seconds }),
     () => ({ kind: 'stuck sync', seconds: random.pick(TIMES.slice(0, 4)) }),
     () => ({ kind: 'Ceph recovers', seconds }),

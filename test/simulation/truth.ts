@@ -8,9 +8,9 @@ const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-o
 /** Milliseconds between the last look at the lease and the end of a write. */
 const GRACE = 1_000;
 /** Not those that only report or clean up. */
-const NEEDS_LEASE = /eviction$|^linstor |^talosctl (etcd|reboot)|^delete VM/;
+const NEEDS_LEASE = /eviction$|^linstor |^talosctl (etcd|reboot|restart|service)|^delete VM/;
 /** What a lifecycle step changes under the lease. */
-const FENCED = /eviction$|^linstor |^talosctl (etcd|reboot)/;
+const FENCED = /eviction$|^linstor |^talosctl (etcd|reboot|restart|service)/;
 const CORDONED_BY = 'prox-ops.io/cordoned-by';
 
 /** The rules that no run may break, whatever else goes wrong. It looks at the world itself, not at what a client shows. */
@@ -19,6 +19,8 @@ export class Truth {
   private holder: { run: string | undefined; since: number } = { run: undefined, since: 0 };
   /** Nodes that may be out of service at the same time. */
   batch: readonly string[] = [];
+  /** A request was late or failed. The VIP may then stay on a node that leaves, or return to it. */
+  hadTrouble = false;
   /** Nodes whose VM a run has deleted, until they serve again. */
   private readonly deleted = new Set<string>();
 
@@ -138,10 +140,21 @@ export class Truth {
     return node?.metadata.annotations?.[CORDONED_BY] !== undefined;
   }
 
+  /** Call before a member leaves. */
+  private checkApi(address: string): void {
+    const { machines, plan } = this.world;
+    const name = machines.at(address)?.name;
+    if (machines.controlPlanes.vip.holder === name && !this.hadTrouble) this.violate(`${name} left etcd with the VIP`);
+    for (const other of plan.controlPlanes)
+      if (other.name !== name && machines.of(other.name)?.broken === 'API server')
+        this.violate(`${name} left etcd while the API server of ${other.name} crashes`);
+  }
+
   leaveEtcd(process: Process, address: string): void {
     const { etcd } = this.world.machines;
     const before = etcd.hasQuorum();
     this.world.tell(`${process.name} removes ${this.world.machines.at(address)?.name ?? address} from etcd`);
+    this.checkApi(address);
     etcd.leave(address);
     if (before && !etcd.hasQuorum()) this.violate('etcd lost its quorum when a member was removed');
   }

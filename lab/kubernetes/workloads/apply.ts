@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterPki } from '../../world/world.js';
 import { ApiError, Connection } from '../connection.js';
 import { applications } from './applications.js';
 import { shapeOf, type WorkloadNode } from './cluster-shape.js';
@@ -15,8 +16,8 @@ import {
   type CustomObject,
 } from './operators.js';
 import { storageWorkloads } from './storage.js';
-import { cilium, flannel } from './network.js';
-import { clusterDns, dnsBudget } from './system.js';
+import { cilium } from './network.js';
+import { clusterDns, dnsBudget, talosManifests } from './system.js';
 
 /** Plural names of the built-in kinds that the workloads use. */
 const PLURALS: Record<string, string> = {
@@ -75,8 +76,9 @@ export async function applyWorkloads(
 }
 
 /** What Talos applies after the bootstrap. Without a network, cluster DNS waits for one. */
-export async function applyTalosManifests(connection: Connection, options: { flannel: boolean }): Promise<void> {
-  await applyAll(connection, [...clusterDns(), ...(options.flannel ? flannel() : [])]);
+export async function applyTalosManifests(connection: Connection, cluster: ClusterPki): Promise<void> {
+  const manifests = Object.values(talosManifests(cluster)).flat();
+  await Promise.all(manifests.map((manifest) => apply(connection, manifest, 'talos')));
 }
 
 /** Installs Cilium, like `kubectl apply`. Without a network plugin, no node is ever Ready. */
@@ -110,11 +112,11 @@ async function applyCustom(connection: Connection, { object, status }: CustomObj
   await connection.patch(`${pathOf(object)}/status`, 'merge', { status: { ...status, ...further } });
 }
 
-async function apply<T>(connection: Connection, manifest: Manifest): Promise<T> {
+async function apply<T>(connection: Connection, manifest: Manifest, manager = 'flux'): Promise<T> {
   const deadline = Date.now() + RETRY_TIMEOUT;
   for (;;) {
     try {
-      return await connection.patch<T>(`${pathOf(manifest)}?fieldManager=flux&force=true`, 'apply', manifest);
+      return await connection.patch<T>(`${pathOf(manifest)}?fieldManager=${manager}&force=true`, 'apply', manifest);
     } catch (error) {
       if (!isTooEarly(error) || Date.now() > deadline) throw error;
       await sleep(PAUSE);

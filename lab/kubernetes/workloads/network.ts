@@ -12,14 +12,14 @@ export function isNetworkPod(pod: { metadata?: { labels?: Record<string, string>
 }
 
 /** What Talos applies after the bootstrap if the machine configuration requests flannel. */
-export function flannel(): Manifest[] {
+export function flannel(kubernetes: string): Record<string, Manifest[]> {
   const pod = { hostNetwork: true, priorityClassName: 'system-node-critical', tolerations: EVERYWHERE };
   const plugin = (name: string, app: string, image: string): Manifest =>
     daemonSet({ name, namespace: 'kube-system', image, labels: { 'k8s-app': app }, pod });
-  return [
-    plugin('kube-flannel', 'flannel', 'ghcr.io/siderolabs/flannel:v0.27.4'),
-    plugin('kube-proxy', 'kube-proxy', 'registry.k8s.io/kube-proxy:v1.34.1'),
-  ];
+  return {
+    '05-flannel': [plugin('kube-flannel', 'flannel', 'ghcr.io/siderolabs/flannel:v0.27.4')],
+    '10-kube-proxy': [plugin('kube-proxy', 'kube-proxy', `registry.k8s.io/kube-proxy:${kubernetes}`)],
+  };
 }
 
 /** The manifests of the lab's chart, to apply them without Helm. */

@@ -1,4 +1,11 @@
+import type { ClusterPki } from '../../world/world.js';
 import { budget, deployment, ON_CONTROL_PLANES, ratherApart, service, type Manifest } from './manifest.js';
+import { flannel } from './network.js';
+
+/** What Talos creates in a new cluster, by the id of the manifest. It never updates them. */
+export function talosManifests(cluster: Pick<ClusterPki, 'flannel' | 'kubernetesVersion'>): Record<string, Manifest[]> {
+  return { ...(cluster.flannel && flannel(cluster.kubernetesVersion)), '11-core-dns': clusterDns() };
+}
 
 /** Cluster DNS as Talos installs it. */
 export function clusterDns(): Manifest[] {

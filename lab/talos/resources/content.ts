@@ -17,6 +17,11 @@ export interface Facts {
   configuration?: string;
   /** Addresses in the machine configuration in CIDR notation, by MAC address in lower case. */
   configured: Record<string, string[]>;
+  /** The VIP in CIDR notation, while the machine has it. */
+  vip: string[];
+  /** Specs by id. */
+  staticPods: Record<string, object>;
+  manifests: Record<string, object>;
   talosVersion: string;
   schematic: string;
   /** Extensions with their versions. */
@@ -40,6 +45,8 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.service, new Map(facts.services.map((service) => [service.id, serviceContent(service)]))],
     [TYPES.hostname, new Map([['hostname', hostname(facts.hostname)]])],
     [TYPES.nodename, facts.nodename === undefined ? new Map() : new Map([['nodename', nodename(facts.nodename)]])],
+    [TYPES.staticPod, plain(facts.staticPods)],
+    [TYPES.manifest, plain(facts.manifests)],
     [TYPES.address, addresses(facts)],
     [TYPES.link, links(facts.hardware)],
     [TYPES.member, new Map(facts.members.map((member) => [member.node, memberContent(member)]))],
@@ -48,6 +55,10 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.disk, disks(facts.hardware)],
     [TYPES.discovered, discovered(facts.hardware)],
   ];
+}
+
+function plain(specs: Record<string, object>): Contents {
+  return new Map(Object.entries(specs).map(([id, yaml]) => [id, { yaml }]));
 }
 
 /** sda, sdb ... in the order of the disks' slots. */
@@ -138,17 +149,19 @@ function nodename(name: string): Content {
 }
 
 /** Addresses from cloud-init and from the machine configuration. */
-function addresses({ hardware, configured }: Facts): Contents {
+function addresses({ hardware, configured, vip }: Facts): Contents {
   const { nics, ipConfigs } = hardware;
   const places = Array.from({ length: Math.max(nics.length, ipConfigs.length) }, (_, index) => index);
   const own = places.flatMap((index) => {
     const platform = ipConfigs[index]?.address;
     const given = configured[nics[index]?.mac.toLowerCase() ?? ''] ?? [];
-    return [...new Set([...(platform === undefined ? [] : [platform]), ...given])].map((address) => ({
-      link: `eth${index}`,
-      address,
-      index,
-    }));
+    return [...new Set([...(platform === undefined ? [] : [platform]), ...given, ...(index === 0 ? vip : [])])].map(
+      (address) => ({
+        link: `eth${index}`,
+        address,
+        index,
+      }),
+    );
   });
   return new Map(
     [{ link: 'lo', address: '127.0.0.1/8', index: -1 }, ...own].map(({ link, address, index }): [string, Content] => [

@@ -1,3 +1,5 @@
+import { staticPodsOf } from '../../kubernetes/static-pods.js';
+import { talosManifests } from '../../kubernetes/workloads/system.js';
 import type { Boot } from '../boot.js';
 import { extensionVersion } from '../factory/releases.js';
 import type { MachineStatus } from '../status.js';
@@ -9,11 +11,16 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
   const { hardware } = guest;
   const isMissing = fleet.world.faults.has('data-disk-missing', guest.node);
   const names = fleet.images.extensionsOf(system.schematic);
+  const { defined } = boot.node.staticPods;
+  const vip = fleet.vip.holder === guest.node ? (configuration?.virtualAddresses ?? []) : [];
   return {
     status,
     hostname: guest.node,
     ...(configuration ? { nodename: guest.node, role: configuration.role, configuration: configuration.text } : {}),
     configured: configuration?.addresses ?? {},
+    vip: vip.map((address) => `${address}/${address.includes(':') ? 128 : 32}`),
+    staticPods: defined ? staticPodsOf(defined.revision) : {},
+    manifests: configuration?.role === 'controlplane' ? talosManifests(configuration.clusterPki) : {},
     talosVersion: system.version,
     schematic: system.schematic,
     extensions: names.map((name) => ({ name, version: extensionVersion(name, system.version) ?? system.version })),

@@ -97,6 +97,8 @@ export const TYPES = {
     [['Nodename', '{.nodename}']],
     'resources.NodenameSpec',
   ),
+  staticPod: type('StaticPods.kubernetes.talos.dev', 'k8s', 'StaticPod', [], []),
+  manifest: type('Manifests.kubernetes.talos.dev', 'controlplane', 'Manifest', [], []),
   address: type(
     'AddressStatuses.net.talos.dev',
     'network',

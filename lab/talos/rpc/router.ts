@@ -18,6 +18,8 @@ const WRITES = new Set([
   '/machine.MachineService/EtcdRemoveMemberByID',
   '/machine.MachineService/ImagePull',
   '/machine.MachineService/Reboot',
+  '/machine.MachineService/Restart',
+  '/machine.MachineService/ServiceRestart',
   '/machine.MachineService/Shutdown',
   '/machine.MachineService/Upgrade',
   '/machine.ImageService/Pull',

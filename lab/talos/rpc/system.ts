@@ -4,7 +4,7 @@ import type { Service } from '../services.js';
 import type { Guest } from '../guest.js';
 import type { CallContext, Methods, Send } from './call.js';
 import { SendQueue } from './send-queue.js';
-import { notFound } from './status.js';
+import { notFound, unknown } from './status.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const M = '/machine.MachineService';
@@ -14,6 +14,8 @@ export const systemMethods: Methods = {
   unary: {
     [`${M}/Version`]: version,
     [`${M}/ServiceList`]: (guest) => ({ messages: [{ services: guest.boot!.services.list().map(serviceInfo) }] }),
+    [`${M}/ServiceRestart`]: restartService,
+    [`${M}/Restart`]: stopContainer,
     '/storage.StorageService/Disks': disks,
   },
   streaming: {
@@ -27,6 +29,22 @@ function version({ boot }: Guest): object {
   const info = { tag, sha: '', built: '', go_version: 'go1.26.2', os: 'linux', arch: 'amd64' };
   const features = boot!.configuration ? { features: { rbac: true } } : {};
   return { messages: [{ version: info, platform: { name: 'nocloud', mode: 'cloud' }, ...features }] };
+}
+
+function restartService({ boot, node }: Guest, { id }: { id: string }): object {
+  if (id !== 'kubelet') throw unknown(`service "${id}" doesn't support restart operation via API`);
+  // Talos resigns when it loses sight of the API server's pod.
+  if (boot!.node.staticPods.started) boot!.fleet.vip.resign(node);
+  return { messages: [{ resp: `Service "${id}" restarted` }] };
+}
+
+/** Only API servers have a process in the lab. */
+function stopContainer({ boot, node }: Guest, { id }: { id: string }): object {
+  const { staticPods } = boot!.node;
+  if (!staticPods.started || !id.startsWith(`kube-system/kube-apiserver-${node}:kube-apiserver`))
+    throw unknown(`container "${id}" not found`);
+  staticPods.stopApiServer();
+  return { messages: [{}] };
 }
 
 function serviceInfo({ id, state, message, healthy, changed }: Service): object {

@@ -34,11 +34,23 @@ describe('lab/kubernetes: the Node of a machine', () => {
 
   it("has Talos' taints in every format of the configuration", () => {
     const taints = { dedicated: 'gpu:NoSchedule', maintenance: ':NoExecute', spare: 'PreferNoSchedule' };
-    assert.deepEqual(registeredNode(machine({ ...WORKER, taints })).spec?.taints, [
+    assert.deepEqual(registeredNode(machine({ ...WORKER, role: 'controlplane', taints })).spec?.taints?.slice(0, 3), [
       { key: 'dedicated', value: 'gpu', effect: 'NoSchedule' },
       { key: 'maintenance', effect: 'NoExecute' },
       { key: 'spare', effect: 'PreferNoSchedule' },
     ]);
+  });
+
+  it('gets neither taints nor labels from Talos if it is a worker with taints', () => {
+    const node = registeredNode(machine({ ...WORKER, taints: { gpu: 'NoSchedule' }, labels: { zone: 'a' } }));
+    assert.deepEqual([node.spec?.taints, node.metadata?.labels?.['zone']], [[], undefined]);
+  });
+
+  it('gets the taints of its kubelet only when it is created', () => {
+    const registerWithTaints = [{ key: 'gpu', effect: 'NoSchedule' }];
+    const tainted = { ...machine(WORKER), registerWithTaints };
+    assert.deepEqual(registeredNode(tainted).spec?.taints, registerWithTaints);
+    assert.deepEqual(registeredNode(tainted, registeredNode(machine(WORKER))).spec?.taints, []);
   });
 
   it('offers no GPU after a boot until the device plugin runs again', () => {

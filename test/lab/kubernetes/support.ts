@@ -67,7 +67,9 @@ export class FakeMachines implements Machines {
   }
 
   apiServers(): Machine[] {
-    return this.running().filter((machine) => this.serving.has(machine.node));
+    return this.running()
+      .filter((machine) => this.serving.has(machine.node))
+      .map((machine, index) => ({ ...machine, holdsVip: index === 0 }));
   }
 
   /** Boots the machine with a new disk. */

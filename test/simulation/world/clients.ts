@@ -6,6 +6,7 @@ import {
   type Kubernetes,
   type Linstor,
   type Proxmox,
+  type Session as Clients,
   type Talos,
 } from '@prox-ops/operations';
 import type { Process } from '../process';
@@ -16,6 +17,7 @@ import type { World } from './world';
 
 export interface Session {
   kubernetes: Kubernetes;
+  apiServers: Clients['apiServers'];
   talos: Talos;
   proxmox: Proxmox;
   linstor?: Linstor;
@@ -28,9 +30,22 @@ const GIVES_UP = { kubernetes: 40_000 };
 export function sessionOf(world: World, process: Process): Session {
   return {
     kubernetes: new KubernetesClient(world, process),
+    apiServers: apiServersOf(world),
     talos: talosOf(world, process),
     proxmox: proxmoxOf(world, process),
     linstor: linstorOf(world, process),
+  };
+}
+
+function apiServersOf({ machines }: World): Session['apiServers'] {
+  const { controlPlanes, etcd } = machines;
+  return {
+    notReady: (address) => {
+      const node = address === undefined ? controlPlanes.vip.holder : machines.at(address)?.name;
+      const isReady = etcd.hasQuorum() && controlPlanes.serving().includes(node ?? '');
+      return Promise.resolve(isReady ? undefined : 'connection refused');
+    },
+    holdsVip: (address) => Promise.resolve(controlPlanes.vip.holder === (machines.at(address)?.name ?? '')),
   };
 }
 
@@ -118,7 +133,7 @@ function notServed(request: string): never {
 
 export function talosOf(world: World, process: Process): Talos {
   const { machines } = world;
-  const { etcd } = machines;
+  const { etcd, controlPlanes } = machines;
   const unreachable = (why: string): Error => new TalosError('unreachable', why);
   /** @param insecure whether a machine without a configuration answers. */
   const on = <T>(
@@ -158,6 +173,14 @@ export function talosOf(world: World, process: Process): Talos {
     etcdLeave: (address) => on(address, 'etcd leave', () => world.truth.leaveEtcd(process, address), write),
     etcdRemoveMember: (via, id) => on(via, `etcd remove-member ${id}`, () => etcd.remove(id), write),
     serviceState: (address) => on(address, 'service etcd', () => etcd.serviceState(address)),
+    restartKubelet: (address) =>
+      on(address, 'service kubelet restart', (vm) => controlPlanes.vip.resign(vm.name), write),
+    stopContainer: (address) => on(address, 'restart', (vm) => controlPlanes.restartApiServer(vm), write),
+    staticPods: (address) =>
+      on(address, 'get staticpods', (vm) =>
+        controlPlanes.isDefined(vm.name) ? [{ metadata: { name: 'kube-apiserver' } }] : [],
+      ),
+    manifests: (address) => on(address, 'get manifests', () => new Map()),
     reboot: (address) => on(address, 'reboot', (vm) => machines.reboot(vm), write),
     pullImage: (address) => on(address, 'image pull', () => undefined, write),
     upgrade: (address) => on(address, 'upgrade', (vm) => machines.reboot(vm), write),

@@ -33,6 +33,7 @@ export class Etcd {
   constructor(
     private readonly clock: VirtualClock,
     private readonly isRunning: (address: string) => boolean,
+    private readonly onVoter: (address: string, runs: boolean) => void,
   ) {}
 
   bootstrap(place: Place): void {
@@ -56,8 +57,9 @@ export class Etcd {
   /** The machine has booted. Its member continues with the data on its disk, or joins as a new one. */
   start(place: Place): void {
     this.finished.delete(place.address);
-    if (this.members.some(({ address, disk }) => address === place.address && disk === place.disk)) return;
-    this.clock.after(JOINS, () => this.join(place));
+    const own = this.members.find(({ address, disk }) => address === place.address && disk === place.disk);
+    if (!own) this.clock.after(JOINS, () => this.join(place));
+    else if (!own.learner) this.onVoter(own.address, true);
   }
 
   stop(address: string): void {
@@ -78,7 +80,8 @@ export class Etcd {
   private promote(member: Member): void {
     if (!this.members.includes(member)) return;
     if (this.isRunning(member.address) && this.hasQuorum()) member.learner = false;
-    else this.clock.after(PROMOTED, () => this.promote(member));
+    if (member.learner) this.clock.after(PROMOTED, () => this.promote(member));
+    else this.onVoter(member.address, true);
   }
 
   private memberFor({ name, address, disk }: Place, learner: boolean): Member {
@@ -113,7 +116,10 @@ export class Etcd {
     const voters = rest.filter(({ learner }) => !learner);
     if (this.live(voters).length <= voters.length / 2)
       throw new TalosError('other', 'etcdserver: re-configuration failed due to not enough started members');
-    for (const { disk } of this.members.filter((member) => member.id === id)) this.removed.add(disk);
+    for (const { disk, address } of this.members.filter((member) => member.id === id)) {
+      this.removed.add(disk);
+      this.onVoter(address, false);
+    }
     this.members = rest;
   }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { VirtualClock } from '../clock';
 import type { Any, ApiServer } from './apiServer';
+import { ControlPlanes } from './controlPlanes';
 import { Etcd } from './etcd';
 import type { LinstorWorld } from './linstor';
 import type { DiskStorage } from './diskStorage';
@@ -35,8 +36,8 @@ export interface Vm {
   /** The node that it was configured as. */
   node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
   bootId: string;
-  /** What goes wrong with it: its kubelet never reports, or its Talos API does not answer. */
-  broken?: 'kubelet' | 'boot' | undefined;
+  /** What goes wrong with it: its kubelet never reports, or its Talos API or API server does not answer. */
+  broken?: 'kubelet' | 'boot' | 'API server' | undefined;
   /** A rollback may have been decided before it was repaired. */
   wasBroken?: true;
   /** The engine got an error while it created the VM or configured it. So a run may roll it back until it has returned. */
@@ -57,6 +58,7 @@ const DATA_BYTES = 100 * 2 ** 30;
 export class Machines {
   readonly vms = new Map<number, Vm>();
   readonly etcd: Etcd;
+  readonly controlPlanes: ControlPlanes;
   readonly storage: DiskStorage[] = [];
   private generation = 1;
 
@@ -66,7 +68,16 @@ export class Machines {
     private readonly workloads: Workloads,
     private readonly linstor: LinstorWorld,
   ) {
-    this.etcd = new Etcd(clock, (address) => this.at(address)?.stage === 'running');
+    this.controlPlanes = new ControlPlanes(clock, api);
+    this.etcd = new Etcd(
+      clock,
+      (address) => this.at(address)?.stage === 'running',
+      (address, runs) => {
+        const vm = this.at(address);
+        if (vm && runs) this.controlPlanes.start(vm);
+        else if (vm) this.controlPlanes.stop(vm.name);
+      },
+    );
     workloads.isAlive = (name) => this.serves(name);
   }
 
@@ -145,6 +156,7 @@ export class Machines {
   }
 
   reboot(vm: Vm): void {
+    this.controlPlanes.vip.resign(vm.name);
     this.leave(vm);
     if (vm.broken === 'boot') vm.broken = undefined;
     this.boot(vm);
@@ -195,6 +207,7 @@ export class Machines {
       spec: this.api.at(path)?.spec ?? (role === 'controlplane' ? { taints: [CONTROL_PLANE] } : {}),
       status: nodeStatus(vm),
     });
+    if (this.controlPlanes.serving().includes(name)) this.controlPlanes.mirror(name);
     this.workloads.restart(name);
     for (const storage of this.storage) storage.update();
   }
@@ -204,6 +217,7 @@ export class Machines {
     const { node } = vm;
     if (!node) return;
     if (node.role === 'controlplane') this.etcd.stop(vm.address);
+    this.controlPlanes.stop(node.name);
     this.linstor.satelliteDown(node.name);
     for (const storage of this.storage) storage.update();
     this.clock.after(SILENT_AFTER, () => {

@@ -72,7 +72,9 @@ export class Workloads {
 
   /** Pods of the node that a drain has to evict. */
   evictable(node: string): Any[] {
-    return this.podsOn(node).filter(({ metadata }) => metadata.ownerReferences[0].kind !== 'DaemonSet');
+    return this.podsOn(node).filter(
+      ({ metadata }) => !['DaemonSet', 'Node'].includes(metadata.ownerReferences[0].kind),
+    );
   }
 
   podsOn(node: string): Any[] {

@@ -50,13 +50,14 @@ export class World implements Surroundings {
 
   readonly onCall = (call: Call): Trouble => {
     const trouble = this.trouble(call);
+    this.truth.hadTrouble ||= trouble.late !== undefined || trouble.answer !== undefined;
     this.truth.noteCall(call);
     return trouble;
   };
 
-  /** The API server needs etcd. */
+  /** Our client uses any API server that is ready. */
   isApiUp(): boolean {
-    return this.machines.etcd.hasQuorum();
+    return this.machines.etcd.hasQuorum() && this.machines.controlPlanes.serving().length > 0;
   }
 
   tell(what: string): void {
@@ -100,6 +101,7 @@ export class World implements Surroundings {
     if (node.hardware.dataDisk !== undefined && this.keepsDisks) vm.disks = { scsi1: this.addHolder(node) };
     if (role === 'controlplane') this.machines.etcd.bootstrap({ name, address, disk: vm.generation });
     this.machines.register(vm, vm.node);
+    if (role === 'controlplane') this.machines.controlPlanes.start(vm, true);
     if (satellite)
       this.linstor.satelliteUp({ node: name, address, generation: this.machines.dataOf(vm), dataBytes: 100 * GIB });
   }

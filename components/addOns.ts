@@ -66,23 +66,8 @@ export class AddOns extends Component<AddOnsArgs> {
 
   private createProvider(name: string): k8s.Provider {
     const { config, kubeconfig } = this.args;
-    return new k8s.Provider(
-      `${name}-kubernetes`,
-      {
-        kubeconfig,
-        // Without it, a renewed kubeconfig would look like another cluster, and all objects would be recreated.
-        clusterIdentifier: config.cluster.name,
-        enableServerSideApply: true,
-        // Without it, objects that exist already (from Flux, or in an adopted cluster) would cause an error.
-        upsertExistingObjects: true,
-        // Without it, a changed ConfigMap is replaced by one of the same name, which the provider then deletes.
-        enableConfigMapMutable: true,
-        // Nodes can still be fixed while the API is down. The add-ons are updated next time.
-        skipUpdateUnreachable: true,
-        kubeClientSettings: { timeout: API_TIMEOUT },
-      },
-      { parent: this, hooks: this.guards.provider },
-    );
+    const options = { parent: this, hooks: this.guards.provider };
+    return kubernetesProvider(`${name}-kubernetes`, config.cluster.name, kubeconfig, options);
   }
 
   /** Gives containers access to the GPU. `nvidia` is the handler that the Talos toolkit extension adds to containerd. */
@@ -121,6 +106,31 @@ export class AddOns extends Component<AddOnsArgs> {
       { ...this.object, parent: this },
     );
   }
+}
+
+export function kubernetesProvider(
+  name: string,
+  cluster: string,
+  kubeconfig: pulumi.Input<string>,
+  opts: pulumi.ResourceOptions,
+): k8s.Provider {
+  return new k8s.Provider(
+    name,
+    {
+      kubeconfig,
+      // Without it, a renewed kubeconfig would look like another cluster, and all objects would be recreated.
+      clusterIdentifier: cluster,
+      enableServerSideApply: true,
+      // Without it, objects that exist already (from Flux, or in an adopted cluster) would cause an error.
+      upsertExistingObjects: true,
+      // Without it, a changed ConfigMap is replaced by one of the same name, which the provider then deletes.
+      enableConfigMapMutable: true,
+      // Nodes can still be fixed while the API is down. The add-ons are updated next time.
+      skipUpdateUnreachable: true,
+      kubeClientSettings: { timeout: API_TIMEOUT },
+    },
+    opts,
+  );
 }
 
 /** Set by NVIDIA's feature discovery, or in the stack file. */

@@ -32,6 +32,8 @@ export class Cluster extends Component<ClusterArgs> {
   /** Secret. Undefined in an update that ends before etcd is bootstrapped. */
   readonly kubeconfig: pulumi.Output<string> | undefined;
   readonly secrets: TalosSecrets;
+  /** The bootstrap of etcd, and the last join step of each node. Undefined like `kubeconfig`. */
+  protected running: { bootstrap: pulumi.Resource; joined: pulumi.Resource[] } | undefined;
   private readonly proxmox: proxmox.Provider;
   private readonly talos: talos.Provider;
   private readonly guards: VmGuards;
@@ -110,6 +112,7 @@ export class Cluster extends Component<ClusterArgs> {
     const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
     const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));
     addOns?.installGitOps(joined);
+    this.running = { bootstrap: bootstrapped.bootstrap, joined };
     return bootstrapped.kubeconfig;
   }
 

@@ -62,7 +62,9 @@ export function savedEtcd(stack: ReadableStack, config: StackConfig): string | u
 export async function clusterAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
-    throw new CommandError('The stack has no kubeconfig and talosconfig yet. Build the cluster first: prox-ops up');
+    throw new CommandError(
+      'The stack has no kubeconfig and talosconfig yet. Build the cluster first: prox-ops up\nIf it is built, check that index.ts exports both.',
+    );
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);
   const { linstor } = config;

@@ -6,6 +6,7 @@ import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
 import { isKnown } from './planDigest';
 import { STEP_TYPES } from '../run/phases';
+import { isUsersResource } from '../run/urn';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../engine/state';
 
 /** A planned change of one node. */
@@ -112,7 +113,8 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   }
   const shared = changes.touched().filter((change) => change.node === undefined && isOwnResource(change));
   // An unused template is deleted last: a rollback may need it.
-  const isLast = (change: Change) => isOnlyDeleted(change) || isProvider(change);
+  // The user's resources may depend on the new nodes.
+  const isLast = (change: Change) => isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn);
   inPlace.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
   return { nodes: nodes.sort(byReplacementOrder), prepare, inPlace };

@@ -20,6 +20,8 @@ export function planDigest(stack: Stack): string {
   const checkout = dirname(OWN_PACK);
   for (const path of PROGRAM) addTree(hash, join(checkout, path));
   const directory = stack.workspace.workDir;
+  const usersProgram = readdirSync(directory).filter((name) => /\.[cm]?[jt]s$|^package-lock\.json$/.test(name));
+  for (const name of usersProgram.sort()) addTree(hash, join(directory, name));
   for (const file of ['Pulumi.yaml', `Pulumi.${stack.name}.yaml`, `Pulumi.${stack.name}.policies.json`])
     hash.update(`${file}\0${textOf(join(directory, file))}\0`);
   return hash.digest('hex');

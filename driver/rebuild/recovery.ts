@@ -25,6 +25,7 @@ import { changeState } from '../engine/stateChange';
 import { SECRETS_TYPE } from '../engine/stateEntries';
 import { contextOf } from '../rollout/update';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
+import { CLUSTER_TARGETS } from '../run/urn';
 import { type Session, stage } from '../run/session';
 
 export interface RecoveryOptions {
@@ -78,7 +79,12 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
   await preview(stack, { run: { ...contextOf(session), planOnly: true }, policyPacks, signal });
   const run = { ...contextOf(session), beforeKubernetes: true };
-  await update(stack, { run, onEvent, signal, message: 'prox-ops rebuild: machines' }, session.log.reconciled);
+  // The user's own resources may need Kubernetes.
+  await update(
+    stack,
+    { targets: CLUSTER_TARGETS, run, onEvent, signal, message: 'prox-ops rebuild: machines' },
+    session.log.reconciled,
+  );
 }
 
 async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: Session): Promise<void> {

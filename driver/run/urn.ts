@@ -1,3 +1,4 @@
+const CLUSTER_COMPONENT = 'prox-ops:cluster:Cluster';
 const NODE_COMPONENT = 'prox-ops:node:TalosNode';
 
 /** Splits a URN. `types` are those of the resource's parents and its own. */
@@ -14,4 +15,17 @@ export function nodeOf(urn: string, parent: string | undefined): string | undefi
   if (parent === undefined || parent === '') return undefined;
   const above = splitUrn(parent);
   return above.type === NODE_COMPONENT ? above.name : undefined;
+}
+
+/** Targets for an update of the whole cluster that skips the user's own resources. */
+export const CLUSTER_TARGETS = [
+  `**::${CLUSTER_COMPONENT}::**`,
+  `**::${CLUSTER_COMPONENT}$prox-ops:**`,
+  `**::${CLUSTER_COMPONENT}$pulumi:providers:**`,
+];
+
+/** Whether the user's program has added the resource, next to the cluster or as its child. */
+export function isUsersResource(urn: string): boolean {
+  const [top, below] = splitUrn(urn).types;
+  return top !== CLUSTER_COMPONENT || (below !== undefined && !/^(prox-ops|pulumi:providers):/.test(below));
 }

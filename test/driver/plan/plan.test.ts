@@ -54,6 +54,15 @@ function planOf(...events: EngineEvent[]) {
 }
 
 describe('driver/plan', () => {
+  it("changes the user's own resources after the nodes", () => {
+    for (const parent of ['urn:pulumi:lab::prox-ops::', `${CLUSTER}$`]) {
+      const event = step('update', 'dns:index:Record', 'mine', '');
+      event.resourcePreEvent!.metadata.urn = `${parent}dns:index:Record::mine`;
+      const { prepare, inPlace } = planOf(event);
+      assert.deepEqual([prepare, inPlace.map(({ name }) => name)], [[], ['mine']]);
+    }
+  });
+
   it('R000-1 puts control planes first', () => {
     const plan = planOf(
       vm('replace', 'w1', 'worker', 8004),

@@ -1,0 +1,3 @@
+/** What `import ... from 'prox-ops'` gives. Loading it reads no stack and creates no resource. See docs/library.md. */
+export { Cluster } from './stackCluster';
+export type { ClusterFacts, ClusterNode, ClusterOptions } from './stackCluster';

@@ -1,0 +1,125 @@
+import { runContext } from '@prox-ops/operations/dist/runContext';
+import * as pulumi from '@pulumi/pulumi';
+import { load } from '../config/load';
+import { markNodes } from '../config/marks';
+import { narrowToTargets } from '../config/narrowing';
+import { planCluster, type ClusterPlan } from '../config/plan';
+import type { StackConfig } from '../config/schema';
+import { after } from './after';
+import { Cluster as PlannedCluster } from './cluster';
+import { refuseTeardown } from './teardown';
+
+/** A node as the stack file describes it. */
+export interface ClusterNode {
+  /** Its name in Kubernetes. */
+  name: string;
+  role: 'controlplane' | 'worker';
+  /** Id of its VM in Proxmox. */
+  vmId: number;
+  /** The Proxmox host of its VM. */
+  host: string;
+  /** Its IP address, without a prefix length. */
+  address: string;
+  /** The versions that it should run, like v1.13.9. */
+  release: { talos: string; kubernetes: string };
+}
+
+/** A summary of the stack file, without secrets. */
+export interface ClusterFacts {
+  name: string;
+  /** URL of the Kubernetes API. */
+  endpoint: string;
+  /** The two release slots, and which one is active. */
+  releases: StackConfig['releases'];
+  nodes: ClusterNode[];
+}
+
+/** Pulumi's options for a component. A cluster has no parent, because `prox-ops` finds its resources by their URNs. */
+export type ClusterOptions = Omit<pulumi.ComponentResourceOptions, 'parent'>;
+
+/** Without a kubeconfig, Pulumi's Kubernetes provider would use the cluster in ~/.kube/config. */
+const NO_CLUSTER = 'apiVersion: v1\nkind: Config\n';
+
+/**
+ * The Talos cluster that the stack file describes. A stack has one. The program must export `kubeconfig` and
+ * `talosconfig`, because the `prox-ops` command reads them from the stack.
+ *
+ * @example
+ * const cluster = new Cluster('home');
+ * export const { kubeconfig, talosconfig } = cluster;
+ */
+export class Cluster extends PlannedCluster {
+  /** Admin kubeconfig. Secret. It has no value while a restore has not started etcd; that update skips your resources. */
+  declare readonly kubeconfig: pulumi.Output<string>;
+  /** Admin talosconfig. Secret. */
+  readonly talosconfig: pulumi.Output<string>;
+  /** All nodes, also while a rollout updates only one of them. */
+  readonly nodes: pulumi.Output<ClusterNode[]>;
+  /** Plain values, to create a resource for each node. */
+  readonly facts: ClusterFacts;
+  private inKubernetes: pulumi.CustomResourceOptions | undefined;
+
+  /**
+   * @param name must be `prox-ops:cluster.name` of the stack file. Leave it out in a program that serves several stacks.
+   * @param args none: all settings are in the stack file, where the `prox-ops` command reads them, too.
+   * @throws RunError with all problems of the stack file.
+   */
+  constructor(name?: string, args: Record<string, never> = {}, opts?: ClusterOptions) {
+    refuseTeardown();
+    const loaded = load();
+    const { config } = loaded;
+    checkArguments(config.cluster.name, name, args, opts);
+    const run = runContext();
+    const plan = markNodes(planCluster(config), run);
+    const planned = { ...loaded, plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
+    super(config.cluster.name, planned, opts);
+    this.kubeconfig ??= pulumi.output<string>(undefined as never);
+    this.talosconfig = this.secrets.talosconfig;
+    this.facts = factsOf(config, plan);
+    this.nodes = pulumi.output(this.facts.nodes);
+  }
+
+  /**
+   * Options for your own Kubernetes resources. These are then created after the nodes have joined, and survive a renewed
+   * kubeconfig. `destroy` does not delete them one by one, which would wipe their volumes on the data disks.
+   */
+  get kubernetesOptions(): pulumi.CustomResourceOptions {
+    if (this.inKubernetes) return this.inKubernetes;
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, because the Kubernetes SDK is large
+    const { kubernetesProvider } = require('./addOns') as typeof import('./addOns');
+    const { prefix, running } = this;
+    const kubeconfig = running ? this.kubeconfig : NO_CLUSTER;
+    const options = { parent: this, dependsOn: after(running?.joined ?? [], []) };
+    const provider = kubernetesProvider(`${prefix}-applications`, prefix, kubeconfig, options);
+    this.inKubernetes = { provider, ...(running && { deletedWith: running.bootstrap }) };
+    return this.inKubernetes;
+  }
+}
+
+/** Pulumi does not check the types of the program, and another name or parent would give every machine another URN. */
+function checkArguments(
+  wanted: string,
+  name: string | undefined,
+  args: object,
+  opts: pulumi.ComponentResourceOptions = {},
+): void {
+  const refuse = (problem: string): never => {
+    throw new pulumi.RunError(`new Cluster(): ${problem}`);
+  };
+  if (name !== undefined && name !== wanted)
+    refuse(
+      `expected the name "${wanted}" (prox-ops:cluster.name), found ${JSON.stringify(name)}. Use that name, or none.`,
+    );
+  const keys = Object.keys(args);
+  if (keys.length > 0) refuse(`expected no settings, found ${keys.join(', ')}. Put them into the stack file.`);
+  if (opts.parent) refuse('expected no parent, found one. Create the cluster at the top of the program.');
+}
+
+function factsOf({ cluster, releases }: StackConfig, { endpoint, nodes }: ClusterPlan): ClusterFacts {
+  return {
+    name: cluster.name,
+    endpoint,
+    releases,
+    nodes: nodes.map(({ name, role, vmId, host, address, release }) => ({ name, role, vmId, host, address, release })),
+  };
+}

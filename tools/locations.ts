@@ -16,3 +16,10 @@ export function root(from = __dirname): string {
 export function defaultCacheDirectory(env: NodeJS.ProcessEnv = process.env): string {
   return env['PROX_OPS_CACHE'] || join(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'prox-ops');
 }
+
+/** The nearest node_modules with a package, as Node searches it from a folder. */
+export function modulesWith(name: string, from: string): string | undefined {
+  const modules = join(from, 'node_modules');
+  if (existsSync(join(modules, name, 'package.json'))) return modules;
+  return dirname(from) === from ? undefined : modulesWith(name, dirname(from));
+}

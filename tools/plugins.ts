@@ -1,6 +1,8 @@
 import { accessSync, constants, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { ToolsError } from './errors';
+import { modulesWith } from './locations';
 
 /** A provider plugin of Pulumi, as described in the package.json of its SDK. */
 export interface Plugin {
@@ -17,7 +19,10 @@ export const KUBERNETES_PROVIDER = '@pulumi/kubernetes';
 
 /** The plugin of an SDK package that is installed in `project`. */
 export function pluginOf(project: string, sdk: string): Plugin {
-  const { pulumi } = JSON.parse(readFileSync(join(project, 'node_modules', sdk, 'package.json'), 'utf8')) as {
+  const modules = modulesWith(sdk, project);
+  if (modules === undefined)
+    throw new ToolsError(`${project}: expected ${sdk} in node_modules, found none. Next: npm install`);
+  const { pulumi } = JSON.parse(readFileSync(join(modules, sdk, 'package.json'), 'utf8')) as {
     pulumi: Plugin;
   };
   return pulumi;

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { runEnvironment } from '@prox-ops/operations';
 import { parseDocument } from 'yaml';
-import type { Project } from '../engine/project';
+import { modulesWith, root as packageRoot } from '../../tools/locations';
+import { enclosingProject, type Project } from '../engine/project';
 import type { Deployment } from '../engine/deployment';
 import { parsePlan, type PlannedResource } from '../engine/enginePlan';
 import { runPulumi } from '../engine/pulumiCli';
@@ -49,11 +50,14 @@ export class Scratch {
     const scratch = new Scratch(root, project.stackName, environment);
     try {
       for (const folder of ['state', 'project']) mkdirSync(join(root, folder), { mode: 0o700 });
-      const document = parseDocument(readFileSync(join(project.directory, 'Pulumi.yaml'), 'utf8'));
+      // A folder becomes a project only after the trial. Until then, the package's program stands for its index.ts.
+      const program = enclosingProject(project.directory) ?? packageRoot();
+      const document = parseDocument(readFileSync(join(program, 'Pulumi.yaml'), 'utf8'));
       const main = document.get('main');
-      document.set('main', resolve(project.directory, typeof main === 'string' ? main : '.'));
+      document.set('main', resolve(program, typeof main === 'string' ? main : '.'));
       writeFileSync(join(scratch.directory, 'Pulumi.yaml'), document.toString({ lineWidth: 0 }));
-      symlinkSync(join(project.directory, 'node_modules'), join(scratch.directory, 'node_modules'));
+      const modules = modulesWith('@prox-ops/operations', project.directory) ?? join(program, 'node_modules');
+      symlinkSync(modules, join(scratch.directory, 'node_modules'));
       await scratch.pulumi(['stack', 'init', project.stackName]);
       scratch.salt = readFileSync(scratch.stackFile, 'utf8');
       scratch.describe(stackFile);

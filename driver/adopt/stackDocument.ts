@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import { Document, isMap, isScalar, visit, type Node } from 'yaml';
 
 /** First line of the stack file until the adoption has finished. A file with this line may be overwritten. */
@@ -6,6 +7,7 @@ export const UNFINISHED = ' prox-ops adopt was interrupted here: run it again.';
 const HEADER = [
   ' Created by `prox-ops adopt`. Every value was read from Proxmox, Talos or Kubernetes.',
   ' It describes the nodes after their replacement. Until then, `prox-ops:adopted` keeps them as they are.',
+  ` yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}`,
 ].join('\n');
 
 const COMMENTS: Record<string, string> = {
@@ -16,7 +18,7 @@ const COMMENTS: Record<string, string> = {
   releases: ' Slot a is the current release. `npx prox-ops release VERSION` adds another one in slot b.',
   roles: ' The hardware of most nodes. `hardware` of a single node has the differences.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
-  addons: ' Objects that `npx prox-ops up` can create in Kubernetes: docs/add-ons.md.',
+  addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/add-ons.md')}.`,
   'prox-ops:adopted':
     ' Existing VMs and templates. `keep` lists properties that are not changed until the VM is replaced. To change one\n' +
     ' now, remove it there, or remove keepConfiguration. The output of `npx prox-ops adopt` shows which restart the VM.',

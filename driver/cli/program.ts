@@ -85,6 +85,7 @@ function build(program: Command): void {
     .option('--repository-token <file>', 'file with a token for a private repository')
     .addOption(new Option('--gitops <tool>', 'what installs them').choices(['flux', 'argocd']).default('flux'))
     .option('--image-factory <url>', 'image factory, if it is not the public one')
+    .option('--project-only', 'write only Pulumi.yaml, index.ts and .gitignore, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(run(async () => (await import('./commands/init.js')).initCommand));
   confirmable(withPolicies(audited(program.command('up'))))

@@ -5,6 +5,7 @@ import {
   findPlugin,
   installation,
   KUBERNETES_PROVIDER,
+  type Plugin,
   pluginOf,
   printProgress,
   PROVIDERS,
@@ -79,7 +80,7 @@ export async function provideTalosctl(report: ToolReporter = printProgress()): P
 /** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */
 export async function installPlugins(project: string, install = runPulumi, report = toStderr): Promise<void> {
   for (const sdk of [...PROVIDERS, KUBERNETES_PROVIDER]) {
-    const plugin = pluginOf(project, sdk);
+    const plugin = neededPlugin(project, sdk);
     if (findPlugin(plugin, process.env) !== undefined) continue;
     const command = installation(plugin);
     report(`Installing the provider plugin ${plugin.name} ${plugin.version} …`);
@@ -89,6 +90,14 @@ export async function installPlugins(project: string, install = runPulumi, repor
           `download its archive on another machine, then run: pulumi ${command.join(' ')} --file ARCHIVE`,
       );
     });
+  }
+}
+
+function neededPlugin(project: string, sdk: string): Plugin {
+  try {
+    return pluginOf(project, sdk);
+  } catch (error) {
+    throw error instanceof ToolsError ? new CommandError(error.message) : error;
   }
 }
 

@@ -27,7 +27,11 @@ export function findProject(from: string, stackName: string | undefined): Projec
 
 /** Like `findProject`, but the stack file does not have to exist yet. */
 export function projectFor(from: string, stackName: string | undefined): Project {
-  const directory = findDirectory(from);
+  return projectIn(findDirectory(from), stackName);
+}
+
+/** Like `projectFor`, for a directory that may not have a Pulumi.yaml yet. */
+export function projectIn(directory: string, stackName: string | undefined): Project {
   const saved = savedStacks(directory);
   const name = [stackName, process.env.PULUMI_STACK, saved.length === 1 ? saved[0] : undefined].find(Boolean);
   if (name === undefined)
@@ -44,13 +48,17 @@ export function projectFor(from: string, stackName: string | undefined): Project
 /** Searches upward for the project's directory. @throws CommandError when there is none. */
 export function findDirectory(start: string): string {
   const from = resolve(start);
-  for (let directory = from; ; directory = dirname(directory)) {
-    if (existsSync(join(directory, 'Pulumi.yaml'))) return directory;
-    if (dirname(directory) === directory)
-      throw new CommandError(
-        `No project: there is no Pulumi.yaml in ${from} or above it. Set the directory with --cwd.`,
-      );
-  }
+  const directory = enclosingProject(from);
+  if (directory !== undefined) return directory;
+  throw new CommandError(
+    `No project: there is no Pulumi.yaml in ${from} or above it. Set the directory with --cwd. To make one: prox-ops init`,
+  );
+}
+
+/** The nearest directory with a Pulumi.yaml, from an absolute path upward. */
+export function enclosingProject(directory: string): string | undefined {
+  if (existsSync(join(directory, 'Pulumi.yaml'))) return directory;
+  return dirname(directory) === directory ? undefined : enclosingProject(dirname(directory));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import {
   idProblem,
   nodeOfHolder,
@@ -21,6 +22,7 @@ import { findUsed, freeBlock, hasRoom, range } from './addresses';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';
 import { place, proposeSize, type Size } from './placement';
+import { folderOfCiliumValues } from './scaffold';
 import { nameserversFor, readSite, type Site } from './site';
 import { stackText, type NewStack } from './stackText';
 import { chooseStorages, type Storages } from './storages';
@@ -74,7 +76,7 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
   if (!network)
     throw refused(
       `Expected a bridge with an address and a gateway on ${site.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
-        'copy Pulumi.prod.yaml and describe the cluster there',
+        `run prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
     );
   const connected = site.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
   const storages = chooseStorages(connected, answers.storage);
@@ -154,7 +156,7 @@ const OPTIONS: [path: string, option: string][] = [
 
 /** @throws CommandError with the first problem. The user has not seen the text yet, so it names no line. */
 function configOf(text: string, { directory }: Project): StackConfig {
-  const { config, problems } = checkStackText(text, directory);
+  const { config, problems } = checkStackText(text, folderOfCiliumValues(directory));
   const [problem] = problems;
   if (config && !problem) return config;
   const { path = '', expected = 'a valid stack file', found = 'another one' } = problem ?? {};

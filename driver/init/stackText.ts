@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import type { GitOpsTool, IdRules } from '@prox-ops/operations';
 import { stringify } from 'yaml';
 import { newestContract } from '../../config/contract';
@@ -35,9 +36,9 @@ export function stackText(stack: NewStack): string {
   const ids = chooseIds(stack);
   const { disk } = placement;
   const [vip = '', ...addresses] = range(stack.firstAddress, countOf(placement) + 1);
-  return `# yaml-language-server: $schema=config/schemas/stack.schema.json
+  return `# yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}
 # Created by \`prox-ops init\`. The hosts are as Proxmox reported them. Edit it as you like, then run: npx prox-ops up
-# docs/config-changes.md says what each change does to running nodes.
+# ${packagePath('docs/config-changes.md')} says what each change does to running nodes.
 config:
   prox-ops:cluster:
     name: ${scalar(name)}
@@ -47,7 +48,7 @@ config:
     gateway: ${network.gateway}
 ${network.vlan === undefined ? '' : `    vlan: ${network.vlan}\n`}    nameservers: [${stack.nameservers.join(', ')}]
     timeServers: [time.cloudflare.com]
-    # The pod network. Change it before the first build: docs/cni.md.
+    # The pod network. Change it before the first build: ${packagePath('docs/cni.md')}.
     cni: ${cni}
 ${cni === 'cilium' ? CILIUM : ''}${gitopsText(stack.gitops)}  prox-ops:proxmox:
     endpoint: ${endpoint}
@@ -81,7 +82,7 @@ ${nodeLines(stack, ids.first, addresses).join('\n')}
 `;
 }
 
-const CILIUM = `  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: docs/cni.md.
+const CILIUM = `  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: ${packagePath('docs/cni.md')}.
   prox-ops:cilium:
     chart: oci://quay.io/cilium/charts/cilium
     version: 1.20.1
@@ -90,7 +91,7 @@ const CILIUM = `  # The first build installs this Cilium. After that it belongs 
 
 function gitopsText(gitops: NewStack['gitops']): string {
   if (!gitops) return '';
-  return `  # The first build installs the applications in this folder. After that this belongs to you: docs/gitops.md.
+  return `  # The first build installs the applications in this folder. After that this belongs to you: ${packagePath('docs/gitops.md')}.
   prox-ops:gitops:
     tool: ${gitops.tool}
     repository: ${scalar(gitops.repository)}

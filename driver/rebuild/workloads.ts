@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import {
   awaitHealthy,
   connect,
@@ -81,4 +82,4 @@ export function storageLines({ degraded, lost, unknown, nodes }: StorageReport):
   ];
 }
 
-const RESTORE = "Restore it from a backup: docs/runbooks/rebuild.md, 'Volumes that are lost'";
+const RESTORE = `Restore it from a backup: ${packagePath('docs/runbooks/rebuild.md')}, 'Volumes that are lost'`;

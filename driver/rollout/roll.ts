@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { kustomizations } from '../../config/kustomizations';
 import { planCluster } from '../../config/plan';
@@ -237,7 +238,7 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
   return stopped(
     ExitCode.blocked,
     `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in docs/automation.md, or run elsewhere: prox-ops roll`,
+      `the affinity in ${packagePath('docs/automation.md')}, or run elsewhere: prox-ops roll`,
   );
 }
 

@@ -9,7 +9,10 @@ import { differencesTable, grouped } from '../../adopt/findings';
 import { importState } from '../../engine/pulumiCli';
 import { UNFINISHED } from '../../adopt/stackDocument';
 import { CommandError, ExitCode } from '../../run/exit';
-import { openStack, type Project, projectFor } from '../../engine/project';
+import { enclosingProject, openStack, type Project, projectIn } from '../../engine/project';
+import { useSavedAccess } from '../../engine/savedAccess';
+import { saveAccess } from '../../init/save';
+import { projectDirectory, scaffold } from '../../init/scaffold';
 import type { CommonOptions } from './options';
 
 export interface AdoptCommandOptions extends CommonOptions {
@@ -24,11 +27,17 @@ export interface AdoptCommandOptions extends CommonOptions {
 
 /** `prox-ops adopt`: imports an existing cluster without changing it. */
 export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCode> {
-  const project = projectFor(options.cwd ?? process.cwd(), options.stack);
+  const directory = projectDirectory(options.cwd ?? process.cwd());
+  const isNew = enclosingProject(directory) === undefined;
+  const project = projectIn(directory, options.stack ?? (isNew ? process.env.PULUMI_STACK || 'home' : undefined));
   const overwriteState = checkStackFileIsOurs(project, options);
   const json = options.json === true;
-  const adoption = await adopt({ ...accessFrom(options), project, report: json ? () => undefined : report });
-  if (options.dryRun !== true) await write(project, adoption, overwriteState);
+  const access = accessFrom(options);
+  const adoption = await adopt({ ...access, project, report: json ? () => undefined : report });
+  if (options.dryRun !== true) {
+    if (isNew) makeProject(project, access.proxmoxToken);
+    await write(project, adoption, overwriteState);
+  }
   const { findings, nodes, templates, creates } = adoption;
   process.stdout.write(
     json
@@ -36,6 +45,17 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
       : adoptionText(project, adoption, options),
   );
   return ExitCode.ok;
+}
+
+/** As after `init`, the state is in the project, unless the user has named a backend. */
+function makeProject(project: Project, proxmoxToken: string): void {
+  const written = scaffold(project.directory);
+  if (process.env.PULUMI_BACKEND_URL === undefined) {
+    saveAccess(project, proxmoxToken);
+    useSavedAccess(project.directory, project.stackName);
+    written.push(`and the credentials in .prox-ops/stacks/${project.stackName}`);
+  }
+  report(`New project: ${written.join(', ')}.`);
 }
 
 function report(line: string): void {

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { openStack, projectFor } from '../../engine/project';
+import { openStack, projectIn } from '../../engine/project';
 import { type Answers, propose } from '../../init/init';
 import { keychainStep } from '../../init/keychain';
 import { saveStack } from '../../init/save';
+import { addCiliumValues, projectDirectory, scaffold } from '../../init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { setSecret } from '../../engine/stackSecrets';
 import { stackText } from '../../show/stackCheck';
@@ -14,35 +15,48 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
   stack?: string;
   tokenFile?: string;
   repositoryToken?: string;
+  projectOnly?: boolean;
   yes?: boolean;
 }
 
 /** `prox-ops init`: describes a new cluster in a stack file. Changes nothing in Proxmox. */
 export async function initCommand(options: InitCommandOptions): Promise<ExitCode> {
-  const { cwd, stack, tokenFile, repositoryToken, yes = false, ...answers } = options;
-  const project = projectFor(cwd ?? process.cwd(), stack ?? (process.env.PULUMI_STACK || 'home'));
-  const { directory, stackName, stackFile } = project;
+  const { cwd, stack, tokenFile, repositoryToken, projectOnly = false, yes = false, ...answers } = options;
+  const directory = projectDirectory(cwd ?? process.cwd());
+  if (projectOnly) return onlyProject(directory);
+  const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
+  const { stackName, stackFile } = project;
   if (existsSync(stackFile))
     throw new Blocked(
       `${stackFile} already exists. Nothing was changed. To build its cluster: prox-ops up --stack ${stackName}. ` +
-        'To describe another one: prox-ops init --stack NAME',
+        'To describe another one: prox-ops init --stack NAME. To add a missing Pulumi.yaml: prox-ops init --project-only',
     );
-  const report = (text: string): void => void process.stdout.write(`${text}\n`);
   const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');
   const given = { ...answers, ...(proxmox && { proxmox }), ...(token && { token }) };
   const proposal = await propose(project, given, { ask: yes ? proposed : answerTo, report });
+  const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
   saveStack(project, proposal.text, proposal.token);
   report(`\n${stackText(proposal.config)}`);
   report(
-    `Written: ${relative(process.cwd(), stackFile)}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
+    `Written: ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
   );
-  if (key !== undefined) await setSecret(await openStack(projectFor(directory, stackName), true), GITOPS_KEY, key);
+  if (key !== undefined) await setSecret(await openStack(projectIn(directory, stackName), true), GITOPS_KEY, key);
   const step = keychainStep(project, proposal.config.proxmox.certificate);
   if (step !== undefined) report(step);
   report('Nothing was changed in Proxmox yet. Look at the file, then build the cluster: npx prox-ops up');
   return ExitCode.ok;
+}
+
+function onlyProject(directory: string): ExitCode {
+  const written = scaffold(directory);
+  report(written.length > 0 ? `Written: ${written.join(', ')}.` : `${directory} is already a project.`);
+  return ExitCode.ok;
+}
+
+function report(text: string): void {
+  process.stdout.write(`${text}\n`);
 }
 
 /** With --yes, every question has the answer that is proposed, as without a terminal. */

@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import { AWAITS_CNI, ProxmoxClient } from '@prox-ops/operations';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../init/checks';
@@ -68,7 +69,7 @@ const NEXT_APPLICATIONS = {
   flux: 'Flux now installs them: kubectl get kustomizations --all-namespaces',
   argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
 };
-const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (docs/cni.md), then run: prox-ops health`;
+const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: prox-ops health`;
 
 /** Whether a node has joined without a network, which `cluster.cni: none` allows in a first build. */
 function awaitsCni({ resOutputsEvent }: EngineEvent): boolean {

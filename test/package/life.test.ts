@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { readCertificate } from '../../driver/init/certificate';
+import { productionInventory } from '../../lab/inventory/production';
+import { generations } from '../support/engine-cluster';
+import { EngineLab, type Finished } from '../support/engine-lab';
+import { testNetwork } from '../support/network';
+import { REPOSITORY } from '../support/stack-files';
+
+const BASE = 191;
+const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
+/** What the lab sets for its users, and a new user does not have. */
+const STATE = ['PULUMI_STACK', 'PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'];
+const PROXMOX = ['PROXMOX_VE_ENDPOINT', 'PROXMOX_VE_API_TOKEN', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
+const PROJECT = ['.gitignore', 'Pulumi.home.yaml', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
+
+/** Each test continues the one before. PROX_OPS_TEST_PACKAGE names another source than the packed checkout, like a Git URL. */
+describe('the life of a cluster with the installed package', () => {
+  let engine: EngineLab;
+  let folder: string;
+  let unset = [...STATE, ...PROXMOX];
+
+  function attempt(...command: string[]): Promise<Finished> {
+    return engine.runWith({}, 'env', '-C', folder, ...unset.flatMap((name) => ['-u', name]), ...command);
+  }
+
+  async function run(...command: string[]): Promise<string> {
+    const { code, stdout, output } = await attempt(...command);
+    assert.equal(code, 0, `${command.join(' ')}\n${output}`);
+    return stdout.trim();
+  }
+
+  const proxOps = (...args: string[]) => run('node_modules/.bin/prox-ops', ...args);
+  const get = (what: string, path: string) =>
+    run('kubectl', '--kubeconfig', 'kubeconfig', 'get', what, '-o', `jsonpath={${path}}`);
+  const useExample = (name: string) =>
+    copyFileSync(join(folder, 'node_modules/prox-ops/docs/examples', name), join(folder, 'index.ts'));
+  const machines = () => generations(engine);
+
+  function enter(name: string): void {
+    folder = join(dirname(engine.project), name);
+    mkdirSync(folder);
+  }
+
+  async function assertProject(): Promise<void> {
+    await run('git', 'init', '--quiet');
+    assert.deepEqual((await run('git', 'ls-files', '--others', '--exclude-standard')).split('\n'), PROJECT);
+    const text = ['Pulumi.home.yaml', 'index.ts'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+    assert.match(text, /^# yaml-language-server: \$schema=/m);
+    for (const [file] of text.matchAll(/[\w./-]+\.(md|schema\.json)/g)) assert.ok(existsSync(join(folder, file)), file);
+  }
+
+  before(async () => {
+    const hosts = productionInventory(testNetwork(BASE)).hosts.slice(0, 1);
+    // Without these nodes, the lab adds no workloads.
+    const nodes = ['a node that is never built'];
+    engine = await EngineLab.start({ base: BASE, nodes, withoutStackFile: true, inventory: { hosts } });
+    enter('home');
+  });
+
+  after(() => engine?.close());
+
+  it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
+    const pack = async () => `../${await run('npm', 'pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
+    const source = process.env.PROX_OPS_TEST_PACKAGE ?? (await pack());
+    await run('npm', 'init', '--yes');
+    await run('npm', 'install', source, '--engine-strict', '--prefer-offline', '--no-audit');
+    const paths = Object.keys(JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages);
+    assert.deepEqual(
+      paths.filter((path) => /@pulumi\/(pulumi|aws)$/.test(path)),
+      ['node_modules/@pulumi/pulumi'],
+    );
+    assert.equal(await run('node', '-p', 'Object.keys(require("prox-ops")).join()'), 'Cluster');
+    // As the provider code in a state does.
+    await run('node', '-e', 'require("@prox-ops/operations")');
+  });
+
+  it('makes a project with init, and keeps the credentials out of Git', async () => {
+    const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
+    const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
+    writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
+    const site = ['--proxmox', endpoint, '--fingerprint', fingerprint256, '--token-file', 'token'];
+    const cluster = ['--control-planes', '1', '--workers', '1', '--talos', OLD];
+    await proxOps('init', ...site, ...cluster, '--image-factory', engine.lab.world.network.imageFactoryUrl);
+    await assertProject();
+  });
+
+  it("builds the cluster with the user's own resource", async () => {
+    useExample('objects.ts');
+    await proxOps('up');
+    await proxOps('kubeconfig', 'kubeconfig');
+    assert.equal(await get('configmap/nodes', '.data.*'), `${OLD} ${OLD}`);
+  });
+
+  it('plans a new release', async () => {
+    await proxOps('release', NEW);
+    assert.match(await proxOps('plan'), /home-ctrl-1[^]*home-work-1/);
+  });
+
+  it('upgrades the control plane in place', async () => {
+    const before = machines();
+    await proxOps('upgrade', 'home-ctrl-1', '--yes');
+    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${OLD})`);
+    assert.deepEqual(machines(), before);
+  });
+
+  it("replaces the worker, and updates the user's resource", async () => {
+    const [before, uid] = [machines(), await get('configmap/nodes', '.metadata.uid')];
+    await proxOps('roll', '--strategy', 'replace', '--yes');
+    assert.equal(await get('nodes', '..osImage'), `Talos (${NEW}) Talos (${NEW})`);
+    assert.deepEqual(
+      Object.keys(before).filter((name) => machines()[name] !== before[name]),
+      ['home-work-1'],
+    );
+    assert.equal(await get('configmap/nodes', '.data.*'), `${NEW} ${NEW}`);
+    assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
+  });
+
+  it('destroys the cluster and rebuilds it from its last snapshot, for the same kubeconfig', async () => {
+    const uid = await get('configmap/nodes', '.metadata.uid');
+    await proxOps('destroy', '--yes');
+    assert.deepEqual(machines(), {});
+    const snapshots = join(folder, '.prox-ops', 'snapshots');
+    await proxOps('rebuild', '--yes', '--snapshot', join(snapshots, readdirSync(snapshots).sort().at(-1)!));
+    assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
+  });
+
+  it('adopts the cluster in another empty folder, and changes no machine', async () => {
+    await proxOps('talosconfig', 'talosconfig');
+    const [first, before] = [folder, machines()];
+    enter('adopted');
+    for (const name of ['node_modules', 'package.json', 'package-lock.json', 'talosconfig'])
+      renameSync(join(first, name), join(folder, name));
+    unset = STATE;
+    await proxOps('adopt', '--talosconfig', 'talosconfig', '--image-factory', engine.lab.world.network.imageFactoryUrl);
+    await assertProject();
+    await proxOps('up', '--yes');
+    assert.deepEqual(machines(), before);
+  });
+
+  it('refuses what a policy forbids', async () => {
+    useExample('objects.ts');
+    const role = `{ metadata: { name: 'all' }, rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['*'] }] }`;
+    appendFileSync(join(folder, 'index.ts'), `new k8s.rbac.v1.ClusterRole('all', ${role}, cluster.kubernetesOptions);`);
+    const { code, output } = await attempt('node_modules/.bin/prox-ops', 'check');
+    assert.equal(code, 2, output);
+    assert.match(output, /rbac-without-wildcards/);
+  });
+});

@@ -36,6 +36,8 @@ export interface Guest {
   tags: string[];
   /** Proxmox then refuses to delete it. */
   protected: boolean;
+  /** Its PCI mappings, by slot. */
+  pci?: Record<string, string>;
   /** Seconds since the epoch, if known. */
   created?: number;
 }

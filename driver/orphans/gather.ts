@@ -98,6 +98,10 @@ function noteAttached(found: Evidence, guest: string, config: Options): void {
 function guestOf(vmId: number, host: string, name: string, template: boolean, config: Options): Guest {
   const text = (key: string): string => (typeof config[key] === 'string' ? config[key] : '');
   const created = optionParts(config['meta'])['ctime'];
+  const pci = Object.keys(config).flatMap((slot) => {
+    const mapping = /^hostpci\d+$/.test(slot) ? optionParts(config[slot])['mapping'] : undefined;
+    return mapping === undefined ? [] : [[slot, mapping] as const];
+  });
   return {
     vmId,
     host,
@@ -107,6 +111,7 @@ function guestOf(vmId: number, host: string, name: string, template: boolean, co
     description: text('description'),
     tags: tagsIn(text('tags')),
     protected: config.protection === 1,
+    ...(pci.length > 0 && { pci: Object.fromEntries(pci) }),
     ...(created !== undefined && { created: Number(created) }),
   };
 }

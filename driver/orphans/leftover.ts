@@ -4,9 +4,12 @@ export const KINDS = [
   'snippet',
   'boot image',
   'template',
+  'PCI mapping',
+  'PCI device',
   'Kubernetes node',
   'LINSTOR node',
   'etcd member',
+  'DNS record',
 ] as const;
 export type Kind = (typeof KINDS)[number];
 

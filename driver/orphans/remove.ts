@@ -36,7 +36,7 @@ export async function removeOrphans(surveyed: Surveyed, listed: Leftover[], sess
 
 /** @throws CommandError if it may have an owner now. It is not deleted, and neither are the following ones. */
 async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Leftover & { target: Target }> {
-  const now = (await survey(surveyed)).leftovers.find((found) => isSame(found, leftover));
+  const now = (await survey(surveyed, true)).leftovers.find((found) => isSame(found, leftover));
   if (now?.target !== undefined) return { ...now, target: now.target };
   const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
   throw new CommandError(

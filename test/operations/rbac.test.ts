@@ -116,8 +116,7 @@ describe('the RBAC roles of the driver', () => {
       ['delete', '/api/v1/nodes'],
       ['create', '/api/v1/namespaces/a/pods/b/exec'],
       ['get', '/apis/apps/v1/namespaces/default/deployments/web'],
-      ['list', '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices'],
-      ['list', '/apis/discovery.k8s.io/v1/endpointslices'],
+      ['delete', '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/web'],
       ['get', '/healthz'],
     ] as const;
     for (const [verb, path] of refused)

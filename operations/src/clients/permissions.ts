@@ -103,6 +103,9 @@ const TABLE = [
   ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
   // Health of CoreDNS.
   ['kube-system', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
+  // `orphans`: names that lead to a machine that no longer exists.
+  ['everywhere', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
+  ['everywhere', '/apis/externaldns.k8s.io/v1alpha1', 'dnsendpoints', 'list'],
   // Only one rollout at a time: the first one creates the lease, and every write checks it.
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'create'],
   ['lease', '/apis/coordination.k8s.io/v1', 'leases', 'get watch update', LEASE_NAME],

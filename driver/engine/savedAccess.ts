@@ -3,6 +3,7 @@ import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations';
 import { parse } from 'yaml';
+import { projectBackend } from './backend';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
 export interface SavedAccess {
@@ -35,7 +36,8 @@ export function savedStacks(directory: string): string[] {
 export function useSavedAccess(directory: string, stackName: string, environment = process.env): void {
   const { state, passphrase, token } = savedAccess(directory, stackName);
   if (!existsSync(passphrase)) return;
-  environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
+  const wasMoved = !existsSync(state) && projectBackend(directory) !== undefined;
+  if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
   environment.PULUMI_CONFIG_PASSPHRASE_FILE ??= passphrase;
   if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= readFileSync(token, 'utf8').trim();
 }

@@ -1,6 +1,7 @@
 import { LOST_STATE } from '@prox-ops/operations';
 import { StackNotFoundError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, type ExitCode } from '../run/exit';
+import { shownBackend } from './backend';
 
 /** Replaces the CLI's error with one that names the stack and the backend. Keeps our own errors, such as a missing CLI. */
 export function unreadableState(stackName: string, error: unknown, exitCode: ExitCode): unknown {
@@ -11,7 +12,7 @@ export function unreadableState(stackName: string, error: unknown, exitCode: Exi
         LOST_STATE,
     );
   const reason = /(?:^|\n) ?stderr: ?([\s\S]*?)(?:\n err\?:|$)/.exec(error.message)?.[1] ?? error.message;
-  const backend = process.env.PULUMI_BACKEND_URL ?? "the one of 'pulumi login'";
+  const backend = shownBackend(process.env.PULUMI_BACKEND_URL ?? "the one of Pulumi.yaml or 'pulumi login'");
   return new CommandError(
     `The state of stack '${stackName}' cannot be read. Nothing can be changed without it.\nBackend: ${backend}\n${reason.trim()}`,
     exitCode,

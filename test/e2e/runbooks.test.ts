@@ -38,7 +38,8 @@ describe('the commands of the runbooks, in the lab', () => {
   });
 
   it('include every runbook', () => {
-    assert.deepEqual(runbooks().sort(), [...ORDER].sort());
+    // test/compat/format2.test.ts runs the last one, which needs a stack of `init`.
+    assert.deepEqual(runbooks().sort(), [...ORDER, 'move-state.md'].sort());
   });
 
   for (const file of ORDER) {

@@ -3,6 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { CommandError } from '../../run/exit';
+import { notLockable } from '../backend';
 import { filesAt, type BackendFiles } from './files';
 import { stateLocation } from './location';
 
@@ -29,11 +30,7 @@ export function lockStore(stack: Stack): Promise<StackLocks> {
 async function openStore(stack: Stack): Promise<StackLocks> {
   const { url } = await stack.workspace.whoAmI();
   const location = stateLocation(url ?? '', stack.workspace.workDir);
-  if (!location)
-    throw new CommandError(
-      `Cannot read the locks of this backend: expected file:// or s3://, found ${url ?? 'no address'}. ` +
-        `When you are sure that no run is active: pulumi cancel --stack ${stack.name}`,
-    );
+  if (!location) throw notLockable({ url: url ?? 'no address', source: 'pulumi whoami' });
   const { name: project } = await stack.workspace.projectSettings();
   return new StackLocks(filesAt(location), `.pulumi/locks/organization/${project}/${stack.name}`);
 }

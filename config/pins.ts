@@ -27,7 +27,7 @@ const shape = z.strictObject(
       .describe('System extensions, by the name that nodes report.'),
     tools: z.record(name, version, mapping).describe('Programs, by name.'),
     images: z.record(name, image, mapping).describe('Container images, by name.'),
-    charts: z.record(name, image, mapping).describe('Helm charts in registries, by name.'),
+    charts: z.record(name, image, mapping).default({}).describe('Helm charts in registries, by name.'),
   },
   mapping,
 );
@@ -77,7 +77,7 @@ export function pinnedChart(chart: string): { chart: string; version: string } {
   const { charts } = pins();
   const [, place, version] = /^(.+):([^:]+)$/.exec(charts[chart] ?? '') ?? [];
   if (place !== undefined && version !== undefined) return { chart: `oci://${place}`, version };
-  throw new PinsError(PINS_FILE, [`charts: expected '${chart}', found ${Object.keys(charts).join(', ')}`]);
+  throw new PinsError(PINS_FILE, [`charts: expected '${chart}', found ${Object.keys(charts).join(', ') || 'none'}`]);
 }
 
 /** @throws PinsError with all problems of the text. */

@@ -1,10 +1,14 @@
+import { formatProblem } from '@prox-ops/operations/dist/migrations/events';
 import { version } from '../package.json';
+import { CommandError } from '../run/exit';
 import { fail, buildProgram } from './program';
 import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
 
 async function main(): Promise<void> {
   ignoreClosedOutput();
+  const problem = formatProblem(process.env);
+  if (problem !== undefined) throw new CommandError(problem);
   const program = buildProgram(version);
   const [name = '', ...rest] = process.argv.slice(2);
   const known = program.commands.some((command) => command.name() === name || command.aliases().includes(name));

@@ -4,7 +4,7 @@ import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { nodeOf } from '../run/urn';
 import { ExitCode } from '../run/exit';
-import { withCurrentTypes } from './earlierTypes';
+import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/dist/migrations/state';
 import { unreadableState } from './unreadableState';
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -217,20 +217,9 @@ export class StackState {
       if (properties?.clone) properties.clone.vmId = template;
   }
 
-  /**
-   * A delete uses the options in the state, not those in the program. With the options of earlier versions, Proxmox
-   * would also delete unreferenced disks, which may hold data. @returns how many VMs were corrected.
-   */
+  /** Migrates the options with which VMs are deleted. @returns how many VMs were corrected. */
   spareUnreferencedDisks(): number {
-    const vms = (this.exported.deployment.resources ?? []).filter(({ type }) => type === VM_TYPE);
-    const wrong = vms.filter(({ outputs }) => {
-      const { deleteUnreferencedDisksOnDestroy, purgeOnDestroy } = (outputs ?? {}) as Record<string, unknown>;
-      return deleteUnreferencedDisksOnDestroy !== false || purgeOnDestroy !== false;
-    });
-    for (const { inputs, outputs } of wrong)
-      for (const properties of [inputs, outputs])
-        if (properties) Object.assign(properties, { deleteUnreferencedDisksOnDestroy: false, purgeOnDestroy: false });
-    return wrong.length;
+    return spareUnreferencedDisks((this.exported.deployment.resources ?? []).filter(({ type }) => type === VM_TYPE));
   }
 
   /** The state without pending operations. */

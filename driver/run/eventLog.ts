@@ -1,3 +1,4 @@
+import { withCurrentNames } from '@prox-ops/operations/dist/migrations/events';
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EVENT_VERSION, recordedEvent, runEvent, type Recorded } from './events';
@@ -54,7 +55,7 @@ const TYPES = new Set<string>(runEvent.options.map((option) => option.shape.type
 
 function parsed(line: string): { v?: unknown; type?: unknown } | undefined {
   try {
-    const value = JSON.parse(line) as unknown;
+    const value = JSON.parse(line, withCurrentNames) as unknown;
     return typeof value === 'object' && value !== null ? value : undefined;
   } catch {
     return undefined;

@@ -32,9 +32,7 @@ export const OUTCOMES = [
   'unfinished',
 ] as const;
 
-/** `held` is the earlier name of `locked`. Event logs of earlier runs have it. */
-const outcome = z.preprocess((value) => (value === 'held' ? 'locked' : value), z.enum(OUTCOMES));
-
+const outcome = z.enum(OUTCOMES);
 const ms = z.number().nonnegative().describe('duration in milliseconds');
 const phase = z.enum(ALL_PHASES);
 const node = z.string().describe('name of the node');

@@ -1,3 +1,4 @@
+import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type Recorded, type RunEvent } from './events';
@@ -44,7 +45,7 @@ export class RunLog {
     const at = new Date().toISOString();
     const recorded: Recorded = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
     this.events.push(recorded);
-    const failure = this.append(`${JSON.stringify(recorded)}\n`);
+    const failure = this.append(`${JSON.stringify(recorded, withChosenNames)}\n`);
     this.notify(recorded);
     if (failure !== undefined)
       this.notify({ v: EVENT_VERSION, run: this.runId, at, type: 'notice', subject: 'event log', message: failure });

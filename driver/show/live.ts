@@ -1,3 +1,4 @@
+import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import { printable } from '../run/format';
@@ -112,7 +113,7 @@ const LINES: View = { aside: (act) => act(), close: () => undefined };
 
 /** Prints each event of the run as a line of JSON, as in the event log. */
 export function jsonView(log: RunLog, out: NodeJS.WritableStream): View {
-  log.listen((event) => out.write(`${JSON.stringify(event)}\n`));
+  log.listen((event) => out.write(`${JSON.stringify(event, withChosenNames)}\n`));
   return LINES;
 }
 

@@ -1,7 +1,9 @@
+import { withCurrentSchema } from '@prox-ops/operations/dist/migrations/stackFile';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import semver from 'semver';
 import type { Document } from 'yaml';
+import { root } from '../../tools/locations';
 import { newestContract } from '../../config/contract';
 import { withSettings } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
@@ -118,7 +120,8 @@ export async function forgetAdopted(path: string, node: string): Promise<void> {
 }
 
 async function writeIfValid(path: string, document: Document): Promise<void> {
-  const text = document.toString({ lineWidth: 0 });
+  const schema = join(root(), 'config/schemas/stack.schema.json');
+  const text = withCurrentSchema(document.toString({ lineWidth: 0 }), path, schema);
   requireValid(checkStackText(text), path);
   await writeFile(path, text);
 }

@@ -1,3 +1,4 @@
+import { withUnjudged } from '@prox-ops/operations/dist/migrations/fields';
 import { readFile, writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import { checkStack, isBlocked, type PolicyReport } from '../../policyCheck/check';
@@ -18,7 +19,7 @@ export interface CheckCommandOptions extends CommonOptions, PolicyOptions {
 }
 
 const FORMATS: Record<string, (report: PolicyReport, lines: Lines) => string> = {
-  '.json': (report) => `${JSON.stringify(report, null, 2)}\n`,
+  '.json': (report) => `${JSON.stringify(withUnjudged(report), null, 2)}\n`,
   '.sarif': (report, lines) => `${JSON.stringify(sarifReport(report, lines), null, 2)}\n`,
   '.md': markdownReport,
   '.txt': (report, lines) => `${textReport(report, lines)}\n`,

@@ -1,3 +1,4 @@
+import { renamedVariable } from '@prox-ops/operations/dist/migrations/variables';
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -95,7 +96,7 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
  */
 export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
   const exitCode = await rollCommand({ ...options, ...rollInputs() });
-  const handedOver = exitCode === ExitCode.handedOver && process.env.ROLL_CAN_HAND_OVER === 'true';
+  const handedOver = exitCode === ExitCode.handedOver && renamedVariable('ROLL_CAN_HAND_OVER') === 'true';
   setOutputs({ 'handed-over': `${handedOver}` });
   return handedOver ? ExitCode.ok : exitCode;
 }

@@ -1,5 +1,6 @@
+import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
 import type { REPORT_FORMATS } from '../../run/choices';
-import { ExitCode } from '../../run/exit';
+import { ExitCode, messageOf } from '../../run/exit';
 import type { Recorded } from '../../run/events';
 import { runEvents, runIds } from '../../run/eventLog';
 import { writeAtomically } from '../../show/report/files';
@@ -20,7 +21,7 @@ export interface ReportCommandOptions extends CommonOptions {
 
 const FORMATS: Record<ReportCommandOptions['format'], (events: Recorded[]) => string> = {
   text: (events) => `${reportText(reportOf(events))}\n`,
-  json: (events) => `${JSON.stringify(reportOf(events), null, 2)}\n`,
+  json: (events) => `${JSON.stringify(reportOf(events), withChosenNames, 2)}\n`,
   html: (events) => htmlReport(reportOf(events), events),
   prometheus: (events) => metricsText(reportOf(events)),
 };
@@ -43,10 +44,16 @@ function formatOf({ json, format }: ReportCommandOptions): ReportCommandOptions[
 }
 
 async function listText(project: string, options: ReportCommandOptions): Promise<string> {
-  const logs = await Promise.all((await runIds(project)).map((id) => runEvents(project, id)));
+  const logs = await Promise.all((await runIds(project)).map((id) => runEvents(project, id).catch(skipped)));
   const reports = logs.filter((events) => events.length > 0).map(reportOf);
   const chosen = reports.filter(({ stack }) => options.stack === undefined || stack === options.stack);
-  return `${formatOf(options) === 'json' ? JSON.stringify(chosen.map(summary), null, 2) : listTable(chosen)}\n`;
+  return `${formatOf(options) === 'json' ? JSON.stringify(chosen.map(summary), withChosenNames, 2) : listTable(chosen)}\n`;
+}
+
+/** One damaged log must not hide the other runs. */
+function skipped(error: unknown): Recorded[] {
+  process.stderr.write(`prox-ops: skipped ${messageOf(error)}\n`);
+  return [];
 }
 
 function summary({ nodes, ...run }: RunReport): object {

@@ -1,3 +1,4 @@
+import { withOpenNodes } from '@prox-ops/operations/dist/migrations/fields';
 import { listed, type ClusterState, type Schematics } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
 import { ExitCode } from '../../run/exit';
@@ -30,7 +31,7 @@ function statusJson(planned: NodePlan[], state: ClusterState, installed: Schemat
       differs,
     };
   });
-  return { ...state, nodes };
+  return { ...state, nodes, lease: state.lease && withOpenNodes(state.lease) };
 }
 
 function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nodes'][number] | undefined {

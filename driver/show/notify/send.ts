@@ -1,3 +1,4 @@
+import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface SendOptions {
@@ -42,7 +43,7 @@ async function post(url: string, body: unknown, options: SendOptions): Promise<R
     const response = await (options.fetch ?? fetch)(url, {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'user-agent': 'prox-ops' },
-      body: JSON.stringify(body),
+      body: JSON.stringify(body, withChosenNames),
       // A redirect would turn the POST into a GET and could leak the URL.
       redirect: 'manual',
       signal,

@@ -1,3 +1,4 @@
+import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -33,7 +34,7 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
   if (report.nodes.length === 0) return files;
   const json = log.file.replace(/jsonl$/, 'json');
   const html = log.file.replace(/jsonl$/, 'html');
-  if (write('JSON report', json, () => `${JSON.stringify(report, null, 2)}\n`, 0o600)) files.json = json;
+  if (write('JSON report', json, () => `${JSON.stringify(report, withChosenNames, 2)}\n`, 0o600)) files.json = json;
   if (write('HTML report', html, () => htmlReport(report, log.events), 0o600)) files.html = html;
   return files;
 }

@@ -1,3 +1,4 @@
+import { chosenName } from '@prox-ops/operations/dist/migrations/events';
 import { OUTCOMES } from '../../run/events';
 import type { NodeReport, RunReport } from '../../run/runReport';
 
@@ -44,7 +45,7 @@ function nodesByOutcome({ nodes }: RunReport, labels: Labels): Metric {
     name: 'prox_ops_run_nodes',
     help: 'Nodes of the last run by outcome.',
     samples: STATES.map((outcome) => ({
-      labels: { ...labels, outcome },
+      labels: { ...labels, outcome: chosenName('outcome', outcome) },
       value: nodes.filter((node) => node.outcome === outcome).length,
     })),
   };
@@ -66,7 +67,7 @@ function phaseDurations({ nodes }: RunReport, labels: Labels): Metric {
     help: 'Duration of the phases of a node replacement in the last run.',
     samples: nodes.flatMap(({ name, role, phases }) =>
       Object.entries(phases).map(([phase, ms]) => ({
-        labels: { ...labels, node: name, role, phase },
+        labels: { ...labels, node: name, role, phase: chosenName('phase', phase) },
         value: ms / 1000,
       })),
     ),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { currentUrn, withCurrentTypes } from '../../../driver/engine/earlierTypes';
+import { currentUrn, withCurrentTypes } from '../../../operations/src/migrations/state';
 
 const urn = (type: string, name: string) =>
   `urn:pulumi:prod::prox-ops::prox-ops:node:TalosNode$pulumi-nodejs:dynamic/prox-ops:${type}::${name}`;
@@ -9,7 +9,7 @@ const entry = (type: string, name: string, dependencies: string[] = []) => ({
   dependencies,
 });
 
-describe('driver/engine/earlierTypes', () => {
+describe('the types in a state of format 1', () => {
   it('gives each lifecycle resource its current type', () => {
     assert.equal(currentUrn(urn('HealthGate', 'w1-gate')), urn('NodeReady', 'w1-gate'));
     assert.equal(currentUrn(urn('RolloutTurn', 'w1-turn')), urn('HealthGate', 'w1-turn'));

@@ -1,8 +1,10 @@
 import {
   findProblems,
   dataDiskFindings,
+  ProxmoxClient,
   ProxmoxWriter,
   realClock,
+  vmDeviceFindings,
   type Finding,
   type NodeStorage,
   type Preflight,
@@ -57,6 +59,7 @@ export async function preflightReport(
     ...missingFor(plan, context),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
+    ...(await lostDevices(stack, request, context)),
     ...(await keptDisks(stack, request, context)),
     ...(await usedAddresses(
       request.changes.filter(({ vmId }) => !halfMade.includes(vmId)),
@@ -89,6 +92,16 @@ function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token }: Rollo
 function assessPlan(request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {
   if ('unbuilt' in snapshot) return { findings: [], replicas: {}, storage: {} };
   return findProblems(snapshot, request, controlPlanes);
+}
+
+async function lostDevices(
+  stack: Stack,
+  request: PreflightRequest,
+  { config, token, snapshot }: RolloutContext,
+): Promise<Finding[]> {
+  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  return vmDeviceFindings(proxmox, request, snapshot.kubernetes.value.nodes);
 }
 
 async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: RolloutContext): Promise<Finding[]> {

@@ -3,7 +3,8 @@ import { LinstorError } from './clients/linstor.js';
 import { ProxmoxError } from './clients/proxmox.js';
 import type { Session } from './clients/session.js';
 import { TalosError } from './clients/talos.js';
-import { awaitHealthy, type HealthReport, ownFaults } from './checks/runner.js';
+import { afterChange } from './checks/workloads.js';
+import { awaitHealthy, CHECKS, type HealthReport, ownFaults } from './checks/runner.js';
 import { rejoinLinstor, undoEvacuation } from './actions/linstorJoin.js';
 import { cordonedByUs } from './checks/nodes.js';
 import { readNode, uncordon } from './actions/cordon.js';
@@ -23,6 +24,7 @@ import { probeDuringJoin } from './actions/networkProbes.js';
 import { checkBeforeDrain } from './actions/checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './actions/forgetOrphan.js';
 import { forgetNode } from './actions/removeNode.js';
+import { expectedBack, orAccept, releaseWithRecord } from './actions/servedRecords.js';
 import { restoreSettings } from './actions/storageSettings.js';
 import { setTaints, type TaintedInputs } from './actions/taints.js';
 import { ORPHAN_STEP } from './actions/leaseDecision.js';
@@ -178,9 +180,8 @@ export async function join(stepName: LifecycleStep, inputs: LifecycleInputs, ...
       return STEPS[stepName].join(step, true);
     };
     const state = 'the rollout lease is still held for this node, so no other node is replaced';
-    const rollback = `npx prox-ops rollback ${step.node.name}, which replaces it by the previous release`;
     // If its storage does not return, another replacement would only move more data.
-    const next = USES_DATA.includes(stepName) ? FINISH : `${FINISH}; or ${rollback}`;
+    const next = USES_DATA.includes(stepName) ? FINISH : finishOrRollBack(step);
     return { act, undo: () => Promise.resolve(state), next };
   });
 }
@@ -190,6 +191,10 @@ export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
   await withStepError('taints', inputs, run, AGAIN, ({ session, node }) =>
     Promise.resolve({ act: () => setTaints(session.kubernetes, node.name, inputs.taints ?? []), undo: notBegun }),
   );
+}
+
+function finishOrRollBack({ node }: Step): string {
+  return `${FINISH}; or npx prox-ops rollback ${node.name}, which replaces it by the previous release`;
 }
 
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
@@ -363,11 +368,12 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const probe = probeDuringJoin(step);
   const context = { session, settings, access, clock: ctx.clock, probe, excused: await otherMembersOut(step) };
   const baseline = (await ownRecord(step))?.before;
-  const health = await awaitHealthy(context, { signal: ctx.signal, report: step.report, baseline });
+  const checks = afterChange(CHECKS, await expectedBack(step));
+  const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });
   if (!health.ok) await unhealthy(step, health);
   step.report(health.summary);
   await fileSnapshot(step.inputs, step.ctx.clock);
-  await releaseLease(step);
+  await releaseWithRecord(step, 'healthy');
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
 
@@ -379,11 +385,14 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const { node, settings } = step;
   const fault = ownFaults(health, node.name);
   await recordProgress(step, { fault });
-  const keep = `fix the problem, then npx prox-ops roll. ${node.name} itself is healthy: do not roll it back`;
+  const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
+  // The new release may be why a workload is not back. Only a person can decide that.
+  const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
+  const next = mayBeRelease ? finishOrRollBack(step) : `${FINISH}. ${node.name} itself is healthy: do not roll it back`;
   throw new PreconditionFailed(
     `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
     health.summary,
-    fault === '' ? keep : undefined,
+    next + orAccept(failed.flatMap(({ problems = [] }) => problems)),
   );
 }
 

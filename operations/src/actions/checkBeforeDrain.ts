@@ -1,5 +1,6 @@
 import { faults, nodeFaults, sameName } from '../checks/linstorRules.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { refuseLostDevices } from '../preflight/vmDevices.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step.js';
 import { apiServerProblems } from '../checks/apiServers.js';
@@ -11,8 +12,9 @@ import { checkDataDisk } from './dataDisk.js';
 import { keepsDataDisk, prepareAbsence } from './keptStorage.js';
 import { assertEtcdCanSpare } from './onlyControlPlane.js';
 import { plannedVm } from './plannedVm.js';
+import { recordServed } from './servedRecords.js';
 import { refuseLastCopies } from './storageGuard.js';
-import { type HeldLease, otherMembersOut } from './rolloutLease.js';
+import { type HeldLease, otherMembersOut, recordProgress } from './rolloutLease.js';
 
 /** Seconds for LINSTOR to answer. Short, because no drain has moved its controller yet. */
 const LINSTOR_ANSWERS = 10;
@@ -26,6 +28,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
+  if (hasVm && lease.wasInService) await refuseLostDevices(step);
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   const away = [step.node.name, ...(await otherMembersOut(step))];
   const [health, ...asked] = await Promise.all([
@@ -44,6 +47,11 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   if (!ctx.keepsVm) await refuseLastCopies(step);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, health);
+  if (!(await recordServed(step, lease, nodes))) {
+    // What it has waited for is in that baseline.
+    if (lease.wasInService) await recordProgress(step, { before: {} });
+    return checkBeforeDrain(step, lease);
+  }
   step.report('all checks passed');
 }
 

@@ -7,6 +7,8 @@ import type { Holder } from '../runtime/processes.js';
 import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
 import type { DeletedDisks } from '../storage/longhornObjects.js';
+import type { EarlierNode } from '../workloads/earlierNodes.js';
+import type { Served } from '../workloads/served.js';
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
 export const LEASE_SECONDS = 30;
@@ -35,6 +37,8 @@ export interface NodeInProgress {
   longhornDisks?: DeletedDisks;
   /** Failures from before the replacement, which its health checks ignore. */
   before?: Baseline;
+  /** What must be back before the lease is released. Absent in a lease of an earlier release. */
+  served?: Served;
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
   memberships?: Memberships;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
@@ -56,6 +60,8 @@ export interface RolloutLease {
   inProgress: NodeInProgress[];
   /** The workers that the run replaces as a batch. Absent: one node at a time. */
   batch?: string[];
+  /** What the nodes served that this rollout has changed. It stays while the lease is free. */
+  earlier?: EarlierNode[];
   transitions: number;
   acquiredAt: number;
   resourceVersion?: string;
@@ -73,6 +79,7 @@ const PARTS = [
   ['prox-ops.io/longhorn-disks', 'longhornDisks'],
   ['prox-ops.io/before', 'before'],
   ['prox-ops.io/saved-boot', 'savedBoot'],
+  ['prox-ops.io/served', 'served'],
   ['prox-ops.io/memberships', 'memberships'],
 ] as const satisfies [string, keyof NodeInProgress][];
 
@@ -85,7 +92,7 @@ export function withNode(record: RolloutLease, node: NodeInProgress): RolloutLea
 
 /** The record when no node is in progress. */
 export function freeRecord(
-  { transitions, seconds, resourceVersion, acquiredAt }: RolloutLease,
+  { transitions, seconds, resourceVersion, acquiredAt, earlier }: RolloutLease,
   renewedAt: number,
 ): RolloutLease {
   return {
@@ -96,6 +103,7 @@ export function freeRecord(
     seconds,
     transitions,
     inProgress: [],
+    ...(earlier && { earlier }),
     ...(resourceVersion !== undefined && { resourceVersion }),
   };
 }
@@ -116,6 +124,7 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
   const first = firstNode(annotations);
   const others = parse<NodeInProgress[]>(annotations['prox-ops.io/mates']) ?? [];
   const batch = parse<string[]>(annotations['prox-ops.io/batch']);
+  const earlier = parse<EarlierNode[]>(annotations['prox-ops.io/earlier']);
   return {
     holder: spec.holderIdentity ?? '',
     run: annotations['prox-ops.io/run'] ?? '',
@@ -126,6 +135,7 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
     ...(process && { process }),
     inProgress: first ? [first, ...others] : [],
     ...(batch && { batch }),
+    ...(earlier && { earlier }),
     ...(metadata.resourceVersion !== undefined && { resourceVersion: metadata.resourceVersion }),
   };
 }
@@ -173,7 +183,7 @@ export function toLease(record: RolloutLease, namespace: string, base?: Lease): 
 }
 
 /** The first node has its own annotations. `mates` is the earlier name of the others: existing leases have it. */
-function annotationsOf({ run, process, inProgress, batch }: RolloutLease): Record<string, string> {
+function annotationsOf({ run, process, inProgress, batch, earlier = [] }: RolloutLease): Record<string, string> {
   const [first, ...others] = inProgress;
   const values: Record<string, string> = {
     ...(run && { 'prox-ops.io/run': run }),
@@ -188,6 +198,7 @@ function annotationsOf({ run, process, inProgress, batch }: RolloutLease): Recor
     ...(first?.fault && { 'prox-ops.io/fault': first.fault }),
     ...(others.length > 0 && { 'prox-ops.io/mates': JSON.stringify(others) }),
     ...(batch && { 'prox-ops.io/batch': JSON.stringify(batch) }),
+    ...(earlier.length > 0 && { 'prox-ops.io/earlier': JSON.stringify(earlier) }),
   };
   for (const [key, part] of PARTS) if (first?.[part] !== undefined) values[key] = JSON.stringify(first[part]);
   return values;

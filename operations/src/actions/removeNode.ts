@@ -10,7 +10,8 @@ import { memberOf, readEtcd } from '../checks/etcdView.js';
 import { plannedVm } from './plannedVm.js';
 import { guardedLinstor, LINSTOR_POLL, reach, reachTimeout } from './linstorGuard.js';
 import { reportBackupJobs } from './memberships.js';
-import { fenced, releaseLease, acquireLease } from './rolloutLease.js';
+import { fenced, acquireLease } from './rolloutLease.js';
+import { releaseWithRecord } from './servedRecords.js';
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
 const SATELLITE_GONE = 120;
@@ -24,7 +25,7 @@ export async function forgetNode(step: Step): Promise<void> {
   await forgetSatellite(step);
   await forgetKubernetesNode(step);
   await reportBackupJobs(step);
-  await releaseLease(step);
+  await releaseWithRecord(step, 'removed');
   step.report('removed from the cluster; lease released');
 }
 

@@ -7,6 +7,7 @@ import { LeaseLost, PreconditionFailed } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes.js';
 import { until } from '../runtime/waiting.js';
 import { watching, type Step } from '../step.js';
+import { fitting, type EarlierNode } from '../workloads/earlierNodes.js';
 import { assertOwnCluster } from './ownCluster.js';
 import { decideLease, acquiredLease, type LeaseRequest } from './leaseDecision.js';
 import {
@@ -185,6 +186,10 @@ export async function recordProgress(step: Step, change: Partial<NodeInProgress>
   await updateLease(step, (record, progress) => withNode(record, { ...progress, ...change }));
 }
 
+export async function recordEarlier(step: Step, earlier: EarlierNode[]): Promise<void> {
+  await updateLease(step, (record) => ({ ...record, earlier }));
+}
+
 /** Other members of the node's batch that are out of service. Reads nothing when there is no batch. */
 export async function otherMembersOut(step: Step): Promise<string[]> {
   const batch = batchOf(step);
@@ -194,10 +199,14 @@ export async function otherMembersOut(step: Step): Promise<string[]> {
 }
 
 /** Releases the lease for this node. It stays held while other members of its batch are out of service. */
-export async function releaseLease(step: Step): Promise<void> {
+export async function releaseLease(
+  step: Step,
+  earlierOf?: (record: RolloutLease, progress: NodeInProgress) => EarlierNode[],
+): Promise<void> {
   stopRenewing(step);
   heldBefore(step).delete(renewalKey(step));
-  await updateLease(step, (record, progress) => {
+  await updateLease(step, (found, progress) => {
+    const record = earlierOf ? { ...found, earlier: fitting(earlierOf(found, progress)) } : found;
     const inProgress = record.inProgress.filter(({ node }) => node !== progress.node);
     return inProgress.length > 0 ? { ...record, inProgress } : freeRecord(record, step.ctx.clock.now());
   });

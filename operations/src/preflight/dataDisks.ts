@@ -32,6 +32,6 @@ function withoutBackups(node: string, vmId: number): Finding {
 }
 
 /** A VM or host that does not answer has its own finding. */
-function unreadable(error: unknown): undefined {
+export function unreadable(error: unknown): undefined {
   if (!(error instanceof ProxmoxError)) throw error;
 }

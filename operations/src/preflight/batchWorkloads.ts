@@ -1,4 +1,5 @@
 import { type Budget, type Pod, fullName } from '../clients/kubernetesObjects.js';
+import { isLiving } from '../clients/podLife.js';
 import { covers } from './budgets.js';
 import { isRecreated } from './pods.js';
 import { fitOf, withoutRoom } from './scheduler/fit.js';
@@ -38,7 +39,7 @@ export function workloadConflict(leaving: LeavingPods[], budgets: Budget[], scen
 /** A budget must allow to evict the pods of all nodes at once. Otherwise, the second drain waits for the first node. */
 function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | undefined {
   for (const budget of budgets) {
-    const counts = leaving.map(({ evict }) => evict.filter((pod) => isAlive(pod) && covers(budget, pod)).length);
+    const counts = leaving.map(({ evict }) => evict.filter((pod) => isLiving(pod) && covers(budget, pod)).length);
     const all = counts.reduce((sum, count) => sum + count, 0);
     const allowed = budget.status?.disruptionsAllowed ?? 0;
     if (counts.filter((count) => count > 0).length > 1 && all > allowed)
@@ -51,7 +52,7 @@ function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | und
 function unguardedConflict(leaving: LeavingPods[], budgets: Budget[]): string | undefined {
   const owners = new Map<string, string>();
   for (const { node, evict } of leaving) {
-    for (const pod of evict.filter((one) => isAlive(one) && !budgets.some((budget) => covers(budget, one)))) {
+    for (const pod of evict.filter((one) => isLiving(one) && !budgets.some((budget) => covers(budget, one)))) {
       const owner = ownerOf(pod);
       const other = owner === undefined ? undefined : owners.get(owner);
       if (other !== undefined && other !== node)
@@ -89,8 +90,4 @@ function withoutPods(evict: Pod[], closed: string[], scene: Scene): Scene {
     scene.pods.filter((pod) => !evict.includes(pod)),
     closed,
   );
-}
-
-function isAlive({ status }: Pod): boolean {
-  return status?.phase !== 'Succeeded' && status?.phase !== 'Failed';
 }

@@ -1,5 +1,10 @@
 import { podProblems } from '../checks/pods.js';
 import { type Budget, type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import type { Settings } from '../contract.js';
+import { workloadOf } from '../storage/objects.js';
+import { isPrimary } from '../workloads/cloudNativePg.js';
+import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import { namespaceOf } from './scheduler/scene.js';
 import { selects } from './scheduler/selectors.js';
@@ -11,6 +16,8 @@ export interface Leaving {
   node: string;
   evict: Pod[];
   unplaceable: Pod[];
+  /** A broken node that the plan replaces first. Its pods may be healthy by the time this one leaves. */
+  repaired: string | undefined;
 }
 
 /**
@@ -23,14 +30,53 @@ const ADAPTED = [
 ] as const;
 
 /** Evictions of a drain that PodDisruptionBudgets will not allow. */
-export function budgetFindings(leaving: Leaving, budgets: Budget[], pods: Pod[], now: number): Finding[] {
-  const ready = leaving.evict.filter(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
-  const several = ready.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
+export function budgetFindings(
+  leaving: Leaving,
+  { budgets, pods }: { budgets: Budget[]; pods: Pod[] },
+  { operatorBudgets = [] }: Settings,
+  now: number,
+): Finding[] {
+  // The eviction API asks no budget for a pod that has not started.
+  const running = leaving.evict.filter((pod) => isLiving(pod) && pod.status?.phase !== 'Pending');
+  const several = running.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
   const single = budgets.flatMap((budget) => {
-    const covered = ready.filter((pod) => covers(budget, pod) && !isAdapted(pod) && isGuarded(pod, budget));
-    return covered.length > 0 ? oneBudget(budget, covered, leaving, pods, now) : [];
+    const covered = running.filter((pod) => covers(budget, pod) && !isAdapted(pod) && isGuarded(pod, budget));
+    const [first] = covered;
+    if (!first || operatorBudgets.includes(fullName(budget))) return [];
+    const isOfPrimary = pods.every((pod) => !isLiving(pod) || !covers(budget, pod) || isPrimary(pod));
+    return isOfPrimary && !budget.status?.disruptionsAllowed
+      ? switchover(budget, first, leaving, pods, now)
+      : oneBudget(budget, covered, leaving, pods, now);
   });
   return [...several, ...single];
+}
+
+/** CloudNativePG lets its primary go when all other instances are Ready on other nodes. */
+function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[], now: number): Found {
+  const others = pods.filter((pod) => pod !== primary && workloadOf(pod) === workloadOf(primary));
+  const bound = others.filter((pod) => leaving.unplaceable.includes(pod));
+  const wrong = [
+    ...(others.length === 0 ? ['it is the only instance'] : []),
+    ...bound.map((pod) => `${fullName(pod)} can run only on this node`),
+    ...brokenPods(others, leaving, now),
+  ];
+  if (wrong.length === 0) return [];
+  return blocker({
+    node: leaving.node,
+    object: `PodDisruptionBudget ${fullName(budget)}`,
+    expected: `Ready instances on other nodes, so that CloudNativePG can switch over from ${fullName(primary)}`,
+    found: wrong.join('; '),
+    remedy: `${others.length === 0 ? 'add an instance' : 'fix these instances'}; or accept the downtime: set enablePDB: false in ${workloadOf(primary)}`,
+  });
+}
+
+/** Pods that will not be Ready when the node leaves, as text. */
+function brokenPods(pods: Pod[], { repaired }: Leaving, now: number): string[] {
+  const waitsForRepair = ({ spec }: Pod): boolean =>
+    repaired !== undefined && (spec?.nodeName ?? repaired) === repaired;
+  return pods
+    .filter((pod) => isLiving(pod) && !isServing(pod) && !waitsForRepair(pod))
+    .flatMap((pod) => (notReadyFor(pod, now) >= STARTS_WITHIN ? whyNotReady(pod) : podProblems(pod, now)));
 }
 
 export function covers(budget: Budget, pod: Pod): boolean {
@@ -54,24 +100,30 @@ function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
   });
 }
 
-function oneBudget(budget: Budget, covered: Pod[], { node, unplaceable }: Leaving, pods: Pod[], now: number): Found {
+function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[], now: number): Found {
+  const { node, unplaceable } = leaving;
   const object = `PodDisruptionBudget ${fullName(budget)}`;
   const about = { node, object };
-  const {
-    disruptionsAllowed: allowed = 0,
-    currentHealthy = 0,
-    desiredHealthy = 0,
-    expectedPods = 0,
-  } = budget.status ?? {};
+  const { disruptionsAllowed: allowed = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {};
   const names = covered.map(fullName).join(', ');
   if (allowed === 0 && expectedPods <= desiredHealthy)
     return blocker({
       ...about,
       expected: `a budget that allows to evict ${names}`,
       found: `${ruleOf(budget)} with ${expectedPods} pods never allows it`,
-      remedy: 'add a replica, or relax the budget during the rollout',
+      remedy: wayOut(budget, covered),
     });
-  if (allowed === 0) return notNow(about, budget, pods, names, { currentHealthy, desiredHealthy, now });
+  if (allowed === 0)
+    return notNow(
+      about,
+      budget,
+      covered,
+      brokenPods(
+        pods.filter((pod) => covers(budget, pod)),
+        leaving,
+        now,
+      ),
+    );
   const stuck = covered.filter((pod) => unplaceable.includes(pod));
   if (covered.length <= allowed || stuck.length < allowed) return [];
   return blocker({
@@ -80,6 +132,15 @@ function oneBudget(budget: Budget, covered: Pod[], { node, unplaceable }: Leavin
     found: `it allows ${allowed} of ${covered.length} evictions at a time, and ${stuck.length} new pod(s) cannot start on other nodes: the drain would never end`,
     remedy: 'make room on other nodes, or move some of these pods to another node first',
   });
+}
+
+const EVICT_UNHEALTHY = 'set unhealthyPodEvictionPolicy: AlwaysAllow in the budget, which still protects Ready pods';
+
+function wayOut(budget: Budget, covered: Pod[]): string {
+  if (!covered.some(isServing)) return EVICT_UNHEALTHY;
+  // More pods do not help against maxUnavailable 0 or 100 %.
+  const grow = typeof budget.spec?.minAvailable === 'number' ? 'add a replica, or ' : '';
+  return `${grow}relax the budget during the rollout. If an operator moves these pods off a cordoned node, add ${fullName(budget)} to rollout.operatorBudgets`;
 }
 
 function ruleOf({ spec }: Budget): string {
@@ -99,14 +160,9 @@ function isGuarded(pod: Pod, { spec, status }: Budget): boolean {
 }
 
 /** Waiting helps if a pod is still starting, but not if one is broken. */
-function notNow(
-  about: Pick<Finding, 'node' | 'object'>,
-  budget: Budget,
-  pods: Pod[],
-  names: string,
-  { currentHealthy, desiredHealthy, now }: { currentHealthy: number; desiredHealthy: number; now: number },
-): Finding {
-  const broken = pods.filter((pod) => covers(budget, pod)).flatMap((pod) => podProblems(pod, now));
+function notNow(about: Pick<Finding, 'node' | 'object'>, budget: Budget, covered: Pod[], broken: string[]): Finding {
+  const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
+  const names = covered.map(fullName).join(', ');
   const state = `${currentHealthy} of at least ${desiredHealthy} pods healthy, so no eviction is allowed now`;
   const expected = `permission to evict ${names}`;
   if (broken.length === 0)
@@ -116,5 +172,10 @@ function notNow(
       found: state,
       remedy: 'the drain waits until a pod is ready again (rollout.drainTimeout)',
     });
-  return blocker({ ...about, expected, found: `${state}; ${broken.join('; ')}`, remedy: 'fix these pods first' });
+  return blocker({
+    ...about,
+    expected,
+    found: `${state}; ${broken.join('; ')}`,
+    remedy: `fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}`,
+  });
 }

@@ -5,11 +5,14 @@ import type { ClusterAccess } from '../contract.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { apiServerFindings } from './apiServers.js';
+import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { healthFindings } from './health.js';
 import { isHeld, leaseFindings } from './lease.js';
 import { etcdFindings, nodeFindings } from './nodes.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
+import { podWarnings } from './podWarnings.js';
+import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from './scheduler/scene.js';
@@ -63,6 +66,7 @@ export function findProblems(
       : [
           nodeProblems,
           'value' in kubernetes ? apiServerFindings(snapshot.apiServers ?? [], changes) : [],
+          ask(kubernetes, (state) => earlierNodeFindings(state, request, at)),
           ask(etcd, (view) => etcdFindings(view, controlPlanes, changes)),
           linstor ? ask(linstor, (view) => storageFindings(view, changes, settings, evidence, evacuated)) : [],
           !linstor && settings.linstorGuardEnabled && evidence ? unguardedFindings(evidence) : [],
@@ -89,7 +93,7 @@ export function findProblems(
       )
     : {};
   return {
-    findings: [...bySeverity(findings, 'blocker'), ...bySeverity(findings, 'warning')],
+    findings: [...bySeverity(findings, 'blocker'), ...dataFirst(bySeverity(findings, 'warning'))],
     replicas,
     storage: Object.fromEntries(leaving(changes).map((change) => [change.name, storageOf(change, snapshot)])),
   };
@@ -98,10 +102,19 @@ export function findProblems(
 function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: PreflightRequest): Finding[] {
   const scene = new Scene(state);
   const { changes, settings } = request;
-  const drains = leaving(changes).map((change) => ({ change, drain: drainOf(change.name, scene, settings) }));
+  const drains = leaving(changes).map((change) => ({
+    change,
+    drain: drainOf(change.name, scene, settings, state.controllers),
+  }));
+  const now = snapshot.at;
+  const runs = ({ vmId }: NodeChange): boolean =>
+    valueOf(snapshot.proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running) === true;
   return [
     ...versionFindings(changes, state, request.kubeletArgs),
-    ...drains.flatMap(({ drain }) => podFindings(drain, state, scene, request, snapshot.at)),
+    ...drains.flatMap(({ drain }) => podFindings(drain, state, request, now)),
+    ...drains.flatMap(({ change, drain }) => drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change) })),
+    ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
+    ...podWarnings(drains.map(({ drain }) => drain)),
     ...drains.flatMap(({ change, drain }) => nodeStorageFindings(change, snapshot, settings, movingPods(drain))),
   ];
 }
@@ -164,6 +177,12 @@ function valueOf<T>(read: Read<T>): T | undefined {
 
 function ask<T>(read: Read<T>, judge: (value: T) => Finding[]): Finding[] {
   return 'value' in read ? judge(read.value) : [];
+}
+
+/** People read the first warnings, and lost data cannot be brought back. */
+function dataFirst(warnings: Finding[]): Finding[] {
+  const rank = ({ topic }: Finding): number => ['pod', 'storage'].indexOf(topic);
+  return warnings.toSorted((a, b) => rank(b) - rank(a));
 }
 
 function bySeverity(findings: Finding[], severity: Finding['severity']): Finding[] {

@@ -24,27 +24,32 @@ export function blocksRollout(name: string, changes: NodeChange[]): boolean {
 }
 
 export function nodeFindings(nodes: Node[], changes: NodeChange[], guests: SiteGuest[] = []): Finding[] {
-  return nodes.flatMap((node) => [notReady(node, changes, guests), cordons(node, changes)].flat());
+  const broken = nodes.filter(isBroken).length;
+  return nodes.flatMap((node) => [notReady(node, changes, guests, broken > 1), cordons(node, changes)].flat());
 }
 
-function notReady(node: Node, changes: NodeChange[], guests: SiteGuest[]): Found {
+function isBroken(node: Node): boolean {
+  return !holds(node, 'Ready') || pressuresOn(node).length > 0;
+}
+
+function notReady(node: Node, changes: NodeChange[], guests: SiteGuest[], isOneOfMany: boolean): Found {
   const pressures = pressuresOn(node);
-  if (holds(node, 'Ready') && pressures.length === 0) return [];
+  if (!isBroken(node)) return [];
   const type = holds(node, 'Ready') ? pressures[0] : 'Ready';
   const message = node.status?.conditions?.find((condition) => condition.type === type)?.message ?? '';
   const { name } = node.metadata;
   const finding = blocksRollout(name, changes) ? blocker : warning;
   const off = guests.find((guest) => guest.name === name && !guest.running);
-  const planned = changes.some((change) => change.name === name);
+  const planned = changes.find((change) => change.name === name);
+  const repair = isOneOfMany
+    ? 'fix it, or restart its VM in Proxmox: a broken node is replaced only while all others are healthy'
+    : `fix it, or replace it first: prox-ops roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${name}`;
   return finding({
     object: `node ${name}`,
     expected: 'all other nodes Ready and without pressure before a node is drained',
     found: `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`,
     // prox-ops itself stops the VM of a node that it replaces.
-    remedy:
-      off && !planned
-        ? `start its VM ${off.vmid} in Proxmox`
-        : `fix it, or replace it first: prox-ops roll ${planned ? '--nodes' : '--replace'} ${name}`,
+    remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox` : repair,
   });
 }
 
@@ -123,7 +128,7 @@ function members(view: EtcdView, controlPlanes: string[], changes: NodeChange[])
       object: 'etcd',
       expected: 'all other members healthy voters before a node is drained',
       found,
-      remedy: 'restore that member first',
+      remedy: 'fix that control plane, or replace it first: prox-ops roll --replace NODE',
     }),
   );
 }

@@ -13,6 +13,7 @@ import type {
   Pod,
   Node,
   KubeObject,
+  VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { Session } from '../clients/session.js';
@@ -20,6 +21,8 @@ import type { Settings } from '../contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { dataDiskPaths } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
+import { workloadOf } from '../storage/objects.js';
+import { readControllers, type Controllers } from '../workloads/controllers.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from './scheduler/scene.js';
 
@@ -28,6 +31,8 @@ export type Read<T> = { value: T } | { trouble: string };
 
 export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
+  controllers: Controllers;
+  attachments: VolumeAttachment[];
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks, for all storage except LINSTOR. */
   storage: StorageSnapshot;
@@ -107,8 +112,17 @@ async function readKubernetes({ kubernetes }: Session, leaseNamespace: string): 
       readLeaseRecord(kubernetes, leaseNamespace),
     ]);
   const cluster = { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
+  const [controllers, attachments = []] = await Promise.all([
+    readControllers(kubernetes, [
+      ...cluster.pods.map(workloadOf),
+      ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
+    ]),
+    kubernetes.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
+  ]);
   return {
     ...cluster,
+    controllers,
+    attachments,
     storage: await readStorage(kubernetes, cluster),
     namespaces: namespaces ?? [],
     classes: classes ?? [],

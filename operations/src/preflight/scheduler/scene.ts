@@ -1,5 +1,6 @@
 import type { V1LabelSelector, V1PodAffinityTerm } from '@kubernetes/client-node';
 import type { Volume, StorageClass, CsiNode, Claim, Pod, Node, KubeObject } from '../../clients/kubernetesObjects.js';
+import { hasEnded } from '../../clients/podLife.js';
 import { requestsOf, type Amounts } from './requests.js';
 import { selects } from './selectors.js';
 
@@ -102,8 +103,8 @@ export function namespaceOf({ metadata }: KubeObject): string {
   return metadata.namespace ?? 'default';
 }
 
-function usesResources({ spec, status }: Pod): boolean {
-  return spec?.nodeName !== undefined && !['Succeeded', 'Failed'].includes(status?.phase ?? '');
+function usesResources(pod: Pod): boolean {
+  return pod.spec?.nodeName !== undefined && !hasEnded(pod);
 }
 
 /** A node after `kubectl cordon`. The node lifecycle controller adds the taint. */

@@ -1,0 +1,128 @@
+import { isSilent, STOP_ITS_VM } from '../actions/outOfService.js';
+import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import type { Settings } from '../contract.js';
+import { listed } from '../runtime/errors.js';
+import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
+import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
+import { boundClaims, byWorkload } from '../workloads/replicas.js';
+import { findingsAbout, type Finding, type Found } from './finding.js';
+import type { Drain } from './pods.js';
+import { namespaceOf } from './scheduler/scene.js';
+import type { KubernetesState } from './snapshot.js';
+
+const { blocker, warning } = findingsAbout('pod');
+
+/** Milliseconds after its grace period in which a finalizer, or the kubelet, should have let a pod go. */
+const FINALIZED_WITHIN = 5_000;
+const STOPPED_WITHIN = 60_000;
+const DETACHED_WITHIN = 5 * 60_000;
+
+/** What a drain waits for, except budgets, and that would not happen. */
+export function drainWaitFindings(
+  drain: Drain,
+  state: KubernetesState,
+  settings: Settings,
+  { now, vmRuns }: { now: number; vmRuns: boolean },
+): Finding[] {
+  const { node, evict, terminating, emptied } = drain;
+  const found = emptied.node(node);
+  if (found && isSilent(found)) return vmRuns && evict.length + terminating.length > 0 ? [silentKubelet(node)] : [];
+  return [
+    ...terminating.flatMap((pod) => stuckPod(node, pod, settings, now)),
+    ...returningWithVolume(drain, state),
+    ...lastReplicas(node, state, now),
+    ...stuckVolumes(node, state, now),
+  ];
+}
+
+export function deleteCommand(pod: Pod): string {
+  return `kubectl delete pod -n ${namespaceOf(pod)} ${pod.metadata.name}`;
+}
+
+function silentKubelet(node: string): Finding {
+  return blocker({
+    topic: 'node',
+    node,
+    object: `node ${node}`,
+    expected: 'a kubelet that stops its pods, or a VM that is off',
+    found: 'its kubelet does not report, but its VM runs',
+    remedy: STOP_ITS_VM,
+  });
+}
+
+/** Its deletionTimestamp is the end of its grace period. */
+function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Settings, now: number): Found {
+  const { name, deletionTimestamp = '', finalizers = [] } = pod.metadata;
+  const overdue = now - Date.parse(deletionTimestamp);
+  const about = {
+    node,
+    object: `pod ${fullName(pod)}`,
+    expected: 'a deleted pod to end, because the drain waits for it',
+  };
+  if (finalizers.length > 0 && overdue > FINALIZED_WITHIN)
+    return blocker({
+      ...about,
+      found: `still terminating, with the finalizers ${finalizers.join(', ')}`,
+      remedy: `fix their operator. If it is gone: kubectl patch pod -n ${namespaceOf(pod)} ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+    });
+  if (overdue > STOPPED_WITHIN)
+    return blocker({
+      ...about,
+      found: `still terminating, although its grace period ended at ${deletionTimestamp}`,
+      remedy: `if it no longer writes to a volume: ${deleteCommand(pod)} --force`,
+    });
+  if (-overdue <= drainTimeout * drainAttempts * 1000) return [];
+  return warning({
+    ...about,
+    found: `it may run until ${deletionTimestamp}`,
+    remedy: 'wait for it, or raise rollout.drainTimeout',
+  });
+}
+
+/** The drain evicts such a pod again and again: see `EvictionOrder.returned`. */
+function returningWithVolume({ node, recreated, fits }: Drain, { claims }: KubernetesState): Finding[] {
+  const pods = recreated.filter((pod) => fits.get(pod)?.nodes.join() === node && boundClaims(pod, claims).length > 0);
+  return [...byWorkload(pods).keys()].map((object) =>
+    blocker({
+      topic: 'scheduling',
+      node,
+      object,
+      expected: 'no pod that writes to a volume when its machine stops',
+      found: `its pods return to ${node} despite the cordon, through nodeName or a toleration`,
+      remedy:
+        'use a nodeSelector instead of nodeName, and do not tolerate node.kubernetes.io/unschedulable; or scale it to 0 during the rollout',
+    }),
+  );
+}
+
+function lastReplicas(node: string, state: KubernetesState, now: number): Finding[] {
+  return lastReplicasOn(node, state).flatMap(({ workload, ready: [last, ...more], others, required }) => {
+    const awaited = others.filter((pod) => isOnItsWay(pod, node));
+    const isStuck = awaited.length > 0 && awaited.every((pod) => notReadyFor(pod, now) >= STARTS_WITHIN);
+    if (!required || !last || more.length > 0 || !isStuck) return [];
+    return blocker({
+      node,
+      object: workload,
+      expected: 'a Ready pod on another node before its last one is evicted',
+      found: listed(awaited.map(whyNotReady)),
+      remedy: `fix that pod; or accept the downtime: kubectl cordon ${node}; ${deleteCommand(last)}; kubectl uncordon ${node}`,
+    });
+  });
+}
+
+/** Volumes that Kubernetes already tries to detach, without success. */
+function stuckVolumes(node: string, { attachments }: KubernetesState, now: number): Finding[] {
+  return attachments.flatMap(({ metadata: { name, deletionTimestamp }, spec, status }) => {
+    if (spec?.nodeName !== node || deletionTimestamp === undefined) return [];
+    const error = status?.detachError?.message;
+    if (error === undefined && now - Date.parse(deletionTimestamp) < DETACHED_WITHIN) return [];
+    return blocker({
+      topic: 'storage',
+      node,
+      object: `VolumeAttachment ${name}`,
+      expected: `volume ${spec.source?.persistentVolumeName ?? name} to be detached, because the drain waits for that`,
+      found: error ?? `detaching since ${deletionTimestamp}`,
+      remedy: `fix its CSI driver. If the volume or the driver is gone: kubectl patch volumeattachment ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
+    });
+  });
+}

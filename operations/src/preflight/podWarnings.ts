@@ -1,0 +1,139 @@
+import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { listed } from '../runtime/errors.js';
+import { ownerOf } from '../storage/objects.js';
+import { byWorkload } from '../workloads/replicas.js';
+import { findingsAbout, type Finding } from './finding.js';
+import type { Drain } from './pods.js';
+
+const { warning } = findingsAbout('scheduling');
+
+/** Words in the name of an emptyDir, or in the path at which it is mounted. */
+const SCRATCH = /\b(tmp|temp|scratch|cache|run|shm|sockets?|logs?|certs?|tls|bin|plugins?)\b/;
+const DATA = /data\b|\b(db|database|storage|wal|uploads?)\b|\/var\/lib\//;
+
+/** What the drains cost, once for each workload, with lost data first. */
+export function podWarnings(drains: Drain[]): Finding[] {
+  const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
+  const fits = new Map(drains.flatMap((drain) => [...drain.fits]));
+  const each = (applies: (pod: Pod) => boolean): Pod[][] => [...byWorkload(evicted.filter(applies)).values()];
+  const withData = each((pod) => emptyDirsOf(pod).includes('data'));
+  const unclear = each((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
+  const unmanaged = evicted.filter((pod) => !ownerOf(pod));
+  return [
+    ...withData.map(lostData),
+    ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
+    ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
+    ...each((pod) => fits.get(pod)?.nodes.length === 0).map((pods) =>
+      pending(pods, pods.map((pod) => fits.get(pod)?.why)[0] ?? ''),
+    ),
+    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map(returning),
+    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
+  ];
+}
+
+/** Rook and Longhorn bind these to their node, and recreate them when it is back. */
+function isStorageDaemon({ metadata: { labels = {} } }: Pod): boolean {
+  return (
+    /^rook-ceph-(mon|osd|crashcollector|exporter)/.test(labels['app'] ?? '') ||
+    labels['longhorn.io/component'] === 'instance-manager'
+  );
+}
+
+/** What each emptyDir of the pod seems to hold. Kubernetes does not know, so names decide. */
+function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
+  const { volumes = [], containers = [] } = pod.spec ?? {};
+  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts);
+  const hasClaim = volumes.some(({ persistentVolumeClaim }) => persistentVolumeClaim);
+  return volumes.flatMap(({ name, emptyDir }) => {
+    if (!emptyDir) return [];
+    const paths = mounts.filter((mount) => mount.name === name).map(({ mountPath }) => mountPath);
+    // Charts put the name of the application first: the last word of `logs-db` says what it is.
+    const last = name.split('-').at(-1) ?? '';
+    if (DATA.test(last) && !name.includes('scratch')) return 'data';
+    const isScratch = SCRATCH.test(name) || (paths.length > 0 && paths.every((path) => SCRATCH.test(path)));
+    if (isScratch || emptyDir.medium === 'Memory') return 'scratch';
+    const hasState = ownerOf(pod)?.kind === 'StatefulSet' || [name, ...paths].some((text) => DATA.test(text));
+    return hasState && !hasClaim ? 'data' : 'unknown';
+  });
+}
+
+function nodesOf(pods: Pod[]): string[] {
+  return [...new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []))];
+}
+
+/** Names the pods of one workload. */
+function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
+  const [node, ...others] = nodesOf(pods);
+  const object = pods.length === 1 ? `pod ${pods.map(fullName).join()}` : [...byWorkload(pods).keys()].join();
+  return { ...(node !== undefined && others.length === 0 && { node }), object };
+}
+
+function lostData(pods: Pod[]): Finding {
+  return warning({
+    ...about(pods),
+    topic: 'pod',
+    expected: 'its data on a PersistentVolume',
+    found: `an emptyDir, whose data is deleted (deleteEmptyDirData): ${listed(pods.map(fullName))}`,
+    remedy: 'if you need the data, copy it or give the workload a volume first',
+  });
+}
+
+/** The list is never cut: any of them may have data. */
+function lostFiles(groups: Pod[][]): Finding {
+  return warning({
+    ...about(groups.flat()),
+    topic: 'pod',
+    object: 'emptyDir volumes',
+    expected: 'only temporary files in them',
+    found: `their data is deleted (deleteEmptyDirData): ${groups.map((pods) => about(pods).object).join('; ')}`,
+    remedy: 'nothing to do if the data is temporary',
+  });
+}
+
+function notRecreated(pods: Pod[]): Finding {
+  return warning({
+    ...about(pods),
+    topic: 'pod',
+    object: 'unmanaged pods',
+    expected: 'no pod lost',
+    found: `evicted, and no controller recreates them (evictUnmanagedPods): ${pods.map(fullName).join('; ')}`,
+    remedy: 'recreate them manually',
+  });
+}
+
+function pending(pods: Pod[], why: string): Finding {
+  const { node } = about(pods);
+  return warning({
+    ...about(pods),
+    expected: 'another node that can run it',
+    found: why,
+    remedy:
+      node === undefined
+        ? `each pod stays Pending until its node is back: ${nodesOf(pods).join(', ')}`
+        : `it stays Pending until ${node} is back`,
+  });
+}
+
+function returning(pods: Pod[]): Finding {
+  return warning({
+    ...about(pods),
+    expected: 'pods that stay off a cordoned node',
+    found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
+    remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
+  });
+}
+
+function isPlacedOtherwise({ spec }: Pod): boolean {
+  return (
+    (spec?.schedulerName ?? 'default-scheduler') !== 'default-scheduler' || (spec?.resourceClaims ?? []).length > 0
+  );
+}
+
+function notEvaluated(pods: Pod[]): Finding {
+  return warning({
+    ...about(pods),
+    expected: 'pods placed by the default scheduler, without dynamic resource claims',
+    found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
+    remedy: 'check yourself whether they can run on other nodes',
+  });
+}

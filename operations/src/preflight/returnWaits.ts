@@ -1,0 +1,93 @@
+import { cordonedByUs } from '../checks/nodes.js';
+import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import { workloadOf } from '../storage/objects.js';
+import { howToAccept, subjectOf } from '../workloads/accepted.js';
+import { awaitedBefore } from '../workloads/earlierNodes.js';
+import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
+import { byWorkload } from '../workloads/replicas.js';
+import { isWorking, servedBy, withoutAccepted } from '../workloads/served.js';
+import { findingsAbout, type Finding } from './finding.js';
+import type { Drain } from './pods.js';
+import type { PreflightRequest } from './request.js';
+import { cordoned, selectedAway, tainted } from './scheduler/nodeFilters.js';
+import type { Scene } from './scheduler/scene.js';
+import { volumesElsewhere } from './scheduler/volumeFilters.js';
+import type { KubernetesState } from './snapshot.js';
+
+const { blocker } = findingsAbout('health');
+
+/** What earlier nodes of this rollout served, and the first node of the plan would wait for. */
+export function earlierNodeFindings(
+  state: KubernetesState,
+  { changes, settings }: PreflightRequest,
+  now: number,
+): Finding[] {
+  const first = changes.find(({ action }) => action !== 'add');
+  const next = state.nodes.find(({ metadata }) => metadata.name === first?.name);
+  const records = (state.lease?.earlier ?? []).map((record) => withoutAccepted(record, settings));
+  return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ subject, text }) =>
+    blocker({
+      object: subject,
+      expected: 'everything that earlier nodes of this rollout served',
+      found: text,
+      remedy: `fix it, or continue without it: prox-ops roll ${howToAccept([subject])}`,
+    }),
+  );
+}
+
+/** Workloads that the rollout waits for after the node, and whose evicted pods cannot come back. */
+export function returnFindings(
+  drain: Drain,
+  state: KubernetesState,
+  request: PreflightRequest,
+  now: number,
+): Finding[] {
+  const node = state.nodes.find(({ metadata }) => metadata.name === drain.node);
+  const { changes, settings } = request;
+  const at = changes.findIndex(({ name }) => name === drain.node);
+  const isRemoved = changes[at]?.action === 'remove';
+  // After a removal, only the next node waits. An added node may be the place that is missing now.
+  if (!node || (isRemoved && at === changes.length - 1)) return [];
+  const grows = changes.slice(0, at).some(({ action }) => action === 'add');
+  const whyNoPlace = (pod: Pod): string | undefined => {
+    const fit = drain.fits.get(pod);
+    if (grows || fit?.nodes.length !== 0) return undefined;
+    const here = isRemoved ? 'it is removed' : whyNotAgain(pod, node, drain.emptied);
+    return here && `${drain.node} cannot run it again (${here}), and no other node can (${fit.why})`;
+  };
+  const { workloads } = withoutAccepted(servedBy(node, state, now), settings);
+  return [...byWorkload(drain.recreated.filter((pod) => isWorking(pod, now)))].flatMap(([object, pods]) => {
+    // Another operator may create a different pod, or none.
+    if (!(object in workloads) || !state.controllers.sets.has(object)) return [];
+    const [found] = pods.flatMap((pod) => whyNoPlace(pod) ?? whyNotCreated(pod, state, now) ?? []);
+    if (found === undefined) return [];
+    return blocker({
+      topic: 'scheduling',
+      node: drain.node,
+      object,
+      expected: 'a successor for each evicted pod',
+      found,
+      remedy: `fix that, or continue without it: prox-ops roll ${howToAccept([subjectOf(object)])}`,
+    });
+  });
+}
+
+/** The scheduler's rules apply only to new pods: labels, taints and claims may have changed since this one started. */
+function whyNotAgain(pod: Pod, node: Node, scene: Scene): string | undefined {
+  // Kubernetes' own taints show conditions that end with the old machine.
+  const taints = (node.spec?.taints ?? []).filter(({ key }) => !key.startsWith('node.kubernetes.io/'));
+  const back = { ...node, spec: { taints, unschedulable: node.spec?.unschedulable === true && !cordonedByUs(node) } };
+  return cordoned(pod, back) ?? tainted(pod, back) ?? selectedAway(pod, back) ?? volumesElsewhere(pod, back, scene);
+}
+
+/** By default, a StatefulSet creates a pod only when all with a lower number are Ready. */
+function whyNotCreated(pod: Pod, { controllers, pods }: KubernetesState, now: number): string | undefined {
+  const workload = workloadOf(pod);
+  if (controllers.sets.get(workload)?.spec?.podManagementPolicy !== 'OrderedReady') return undefined;
+  const numberOf = ({ metadata }: Pod): number => Number(metadata.name.split('-').at(-1));
+  const broken = pods
+    .filter((other) => isLiving(other) && !isServing(other) && notReadyFor(other, now) >= STARTS_WITHIN)
+    .find((other) => workloadOf(other) === workload && numberOf(other) < numberOf(pod));
+  return broken && `${pod.metadata.name} is not recreated while an earlier pod is broken (${whyNotReady(broken)})`;
+}

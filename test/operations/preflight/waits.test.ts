@@ -1,0 +1,230 @@
+import assert from 'node:assert/strict';
+import { hostDevicesIn } from '../../../operations/src/clients/proxmoxOptions';
+import { DEFAULT_SETTINGS, join, leave, vmDeviceFindings } from '../../../operations/src/index';
+import { onlyOn } from '../storage/world';
+import { claim, deploy, dnsPod, of, STARTING } from '../support/controllers';
+import { expectStepError } from '../support/expectStepError';
+import { budget, change, cluster, preflight } from '../support/preflight';
+import type { World } from '../support/world';
+
+const NEVER = { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 };
+const ON_W1 = { nodeSelector: { 'kubernetes.io/hostname': 'w1' } };
+const NOT_READY = { conditions: [] };
+
+describe('the plan of an untidy cluster', () => {
+  let world: World;
+
+  beforeEach(() => void (world = cluster()));
+
+  /** One line for each finding, an hour later. */
+  const plan = async (settings = {}, changes = [change(world, 'w1')]) => {
+    await world.clock.pass(3_600_000);
+    const findings = await preflight(world, changes, { settings: { ...DEFAULT_SETTINGS, ...settings } });
+    return findings
+      .map(({ severity, object, found, remedy }) => `${severity} ${object}: ${found} -> ${remedy}`)
+      .join('\n');
+  };
+  const node = (name: string) => world.kubernetes.at(`/api/v1/nodes/${name}`);
+  const deleted = () => ({ deletionTimestamp: new Date(world.clock.now()).toISOString() });
+  const instance = (n: number, role: string, more = {}) =>
+    world.pod(`pg-${n}`, `w${n}`, {
+      metadata: of('Cluster', 'pg', { 'cnpg.io/cluster': 'pg', 'cnpg.io/instanceRole': role }),
+      ...more,
+    });
+  const database = (instances: number) => {
+    for (let n = 1; n <= instances; n++) instance(n, n === 1 ? 'primary' : 'replica');
+    budget(world, 'pg-primary', NEVER, {
+      minAvailable: 1,
+      selector: { matchLabels: { 'cnpg.io/instanceRole': 'primary' } },
+    });
+  };
+  const web = (n: number, status: object) =>
+    world.pod(`web-${n}`, `w${n + 1}`, { metadata: of('StatefulSet', 'web'), status });
+
+  const silent: Record<string, () => void> = {
+    'a healthy CloudNativePG database': () => database(3),
+    'a pod that never started, whatever its budget allows': () => {
+      web(0, STARTING);
+      budget(world, 'web', { ...NEVER, currentHealthy: 0 });
+    },
+    'brokers of an operator whose budget can spare one': () => {
+      for (const name of ['w1', 'w2', 'w3']) world.pod(name, name, { metadata: of('StrimziPodSet', 'web') });
+      budget(world, 'web', { disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2, expectedPods: 3 });
+    },
+    'a runner whose local volume ends with its pod': () => {
+      world.pod('runner', 'w1', { metadata: of('EphemeralRunner', 'runner') });
+      claim(world, 'work');
+      Object.assign(
+        world.kubernetes.at('/api/v1/namespaces/default/persistentvolumeclaims/work').metadata,
+        of('Pod', 'runner'),
+      );
+      const claimRef = { namespace: 'default', name: 'work' };
+      world.kubernetes.put('/api/v1/persistentvolumes/pv-work', {
+        spec: { local: { path: '/var/work' }, claimRef, persistentVolumeReclaimPolicy: 'Delete', ...onlyOn('w1') },
+        status: { phase: 'Bound' },
+      });
+    },
+    'an ended pod without a controller': () =>
+      world.pod('old', 'w1', { metadata: { ownerReferences: [] }, status: { phase: 'Failed' } }),
+    'a daemon of Rook that belongs to its node': () => deploy(world, 'Deployment', 'rook-ceph-exporter', ['w1'], ON_W1),
+  };
+  for (const [title, arrange] of Object.entries(silent))
+    it(`has no finding for ${title}`, async () => {
+      arrange();
+      assert.equal(await plan(), '');
+    });
+
+  const reported: [string, RegExp, () => void][] = [
+    ['blocks for a database with one instance', /^blocker .*only instance.*enablePDB: false/, () => database(1)],
+    [
+      'blocks for a database with a broken replica',
+      /^blocker .*pg-2 on w2: not Ready/,
+      () => {
+        database(3);
+        instance(2, 'replica', { status: NOT_READY });
+      },
+    ],
+    [
+      'blocks for a budget whose other pod has long been not Ready',
+      /^blocker .*web-1 on w2: not Ready/,
+      () => {
+        web(0, {});
+        web(1, NOT_READY);
+        budget(world, 'web', { ...NEVER, expectedPods: 2 });
+      },
+    ],
+    [
+      'blocks for a pod that a finalizer keeps',
+      /^blocker pod default\/a: .*x\/y.*kubectl patch pod -n default a/,
+      () => world.pod('a', 'w1', { metadata: { ...deleted(), finalizers: ['x/y'] } }),
+    ],
+    ['blocks for a pod that does not stop', /^blocker .*--force$/, () => world.pod('a', 'w1', { metadata: deleted() })],
+    [
+      'blocks for a volume that does not detach',
+      /^blocker VolumeAttachment a/,
+      () =>
+        world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/a', {
+          metadata: deleted(),
+          spec: { nodeName: 'w1' },
+        }),
+    ],
+    [
+      'blocks for the only working CoreDNS pod',
+      /^blocker Deployment kube-system\/coredns: b on w2/,
+      () => {
+        dnsPod(world, 'a', 'w1');
+        dnsPod(world, 'b', 'w2', NOT_READY);
+      },
+    ],
+    [
+      'warns about a pod with a nodeName',
+      /^warning .*stops with the machine.*$/,
+      () => deploy(world, 'Deployment', 'a', ['w1'], { nodeName: 'w1' }),
+    ],
+    [
+      'blocks if such a pod has a volume',
+      /^blocker .*nodeSelector instead/,
+      () => deploy(world, 'Deployment', 'a', ['w1'], { nodeName: 'w1', ...claim(world, 'a') }),
+    ],
+    [
+      'warns once about pods that wait for a device of their node',
+      /^warning Deployment default\/a: .*stays Pending.*$/,
+      () =>
+        deploy(world, 'Deployment', 'a', ['w1', 'w1'], {
+          ...ON_W1,
+          volumes: [{ name: 'gpu', hostPath: { path: '/dev/dri' } }],
+        }),
+    ],
+    [
+      'blocks for a pod whose node label is gone',
+      /^blocker .*w1 cannot run it again.*acceptMissing=default\/a/,
+      () => deploy(world, 'Deployment', 'a', ['w1'], { nodeSelector: { old: 'label' } }),
+    ],
+    [
+      'blocks for a pod whose only node stays cordoned',
+      /^blocker .*again \(cordoned\)/,
+      () => {
+        deploy(world, 'Deployment', 'a', ['w1'], ON_W1);
+        node('w1').spec.unschedulable = true;
+      },
+    ],
+    [
+      'blocks for another cordoned node',
+      /^blocker .*kubectl uncordon w3$/,
+      () => void (node('w3').spec.unschedulable = true),
+    ],
+    [
+      'blocks for a StatefulSet that would not recreate its pod',
+      /^blocker .*web-1 is not recreated/,
+      () => {
+        deploy(world, 'StatefulSet', 'web', ['w1', 'w1']);
+        world.kubernetes.at('/apis/apps/v1/namespaces/default/statefulsets/web').spec.podManagementPolicy =
+          'OrderedReady';
+        web(0, NOT_READY);
+      },
+    ],
+    [
+      'names data in an emptyDir first, and scratch space not at all',
+      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: [^;]*default\/b-0 ->.*$/,
+      () => {
+        deploy(world, 'Deployment', 'a', Array(6).fill('w1'), { volumes: [{ name: 'tmp', emptyDir: {} }] });
+        deploy(world, 'Deployment', 'b', ['w1'], { volumes: [{ name: 'work', emptyDir: {} }] });
+        deploy(world, 'StatefulSet', 'metrics', ['w1'], { volumes: [{ name: 'metrics-db', emptyDir: {} }] });
+      },
+    ],
+  ];
+  for (const [title, expected, arrange] of reported)
+    it(title, async () => {
+      arrange();
+      assert.match(await plan(), expected);
+    });
+
+  it('leaves only the named budget to its operator', async () => {
+    web(0, {});
+    budget(world, 'web', NEVER);
+    assert.match(await plan({ operatorBudgets: ['default/other'] }), /add default\/web to rollout.operatorBudgets/);
+    assert.equal(await plan({ operatorBudgets: ['default/web'] }), '');
+  });
+
+  it('is ready for a dead node and the nodes after it, once its VM is off', async () => {
+    node('w1').status.conditions = [{ type: 'Ready', status: 'Unknown' }];
+    web(0, NOT_READY);
+    web(1, {});
+    budget(world, 'web', { ...NEVER, desiredHealthy: 2, expectedPods: 3 });
+    const both = [change(world, 'w1'), change(world, 'w2')];
+    assert.match(await plan({}, both), /^blocker node w1: .*stop its VM/);
+    world.proxmox.off.add(8011);
+    assert.doesNotMatch(await plan({}, both), /blocker/);
+  });
+
+  it('blocks for what an earlier node of the upgrade served, until that is accepted', async () => {
+    const { ctx, deps } = world.run('run');
+    deploy(world, 'StatefulSet', 'web', ['w1', 'w2']);
+    await world.clock.run(leave('turn', world.inputs('w2'), ctx, deps));
+    await world.clock.run(join('turn', world.inputs('w2'), ctx, deps));
+    world.kubernetes.writes.length = 0;
+    node('w2').status.nodeInfo.osImage = 'Talos (v1.13.1)';
+    web(1, NOT_READY);
+    assert.match(await plan(), /^blocker default\/web: .*1 of 2 pods Ready/);
+    assert.equal(await plan({ acceptMissing: ['default/web'] }), '');
+  });
+
+  it('blocks for devices that the next VM does not get, as the first step does', async () => {
+    const config = { usb0: 'host=10c4:ea60', serial0: 'socket', hostpci0: 'mapping=gpu', hostpci1: '0000:03:00' };
+    Object.assign(world.proxmox.vms.get(8011)!, { devices: hostDevicesIn(config) });
+    const found = async (acceptMissing: string[], more = {}) => {
+      const request = {
+        changes: [change(world, 'w1', { pci: ['gpu'], ...more })],
+        settings: { ...DEFAULT_SETTINGS, acceptMissing },
+      };
+      return (await vmDeviceFindings(world.proxmox, request, [])).map(
+        ({ severity, object }) => `${severity} ${object}`,
+      );
+    };
+    assert.deepEqual(await found([]), ['blocker device usb0', 'blocker device hostpci1']);
+    assert.deepEqual(await found(['w1:usb0']), ['warning device usb0', 'blocker device hostpci1']);
+    assert.deepEqual(await found([], { keepsVm: true }), []);
+    const { ctx, deps } = world.run('run');
+    await expectStepError(world.clock.run(leave('turn', world.inputs('w1'), ctx, deps)), /acceptMissing=w1:usb0/);
+  });
+});

@@ -49,3 +49,5 @@ hubble:
       method: cronJob
 
 # With `bpf.masquerade: true` also set `bpf.hostLegacyRouting: true`, or CoreDNS does not reach Talos' resolver.
+
+# A cluster of one node gets `operator.replicas: 1`. Set that here, too, before Flux or Argo CD takes over.

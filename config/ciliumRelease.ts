@@ -76,7 +76,13 @@ export function ciliumRelease(config: StackConfig, directory: string): CiliumRel
   if (!values || !config.cilium) return undefined;
   const { chart, version } = config.cilium;
   const found = isPath(chart) ? relative(process.cwd(), resolve(directory, chart)) : chart;
-  return { chart: found, ...(version !== undefined && { version }), values };
+  return { chart: found, ...(version !== undefined && { version }), values: withOperators(values, config) };
+}
+
+/** The chart runs two operators on different nodes. With one node, the second would be Pending forever. */
+function withOperators(values: Values, { nodes }: StackConfig): Values {
+  if (Object.keys(nodes).length > 1) return values;
+  return { ...values, operator: { replicas: 1, ...(isMapping(values.operator) && values.operator) } };
 }
 
 /** Problems in the files that `prox-ops:cilium` names. */

@@ -90,4 +90,12 @@ describe('config: the files of the first Cilium', () => {
     config.cluster.cni = 'none';
     assert.equal(ciliumRelease(config, '/nowhere'), undefined);
   });
+
+  it('runs one operator on a cluster of one node', () => {
+    const config = production();
+    writeFileSync(join(directory, 'cilium.yaml'), `${shipped}\noperator: {rollOutPods: true}\n`);
+    assert.deepEqual(ciliumRelease(config, directory)?.values.operator, { rollOutPods: true });
+    config.nodes = Object.fromEntries(Object.entries(config.nodes).slice(0, 1));
+    assert.deepEqual(ciliumRelease(config, directory)?.values.operator, { replicas: 1, rollOutPods: true });
+  });
 });

@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
+import { unescape } from 'node:querystring';
 
 /** Where a backend keeps the state, and the Pulumi CLI its locks. */
 export type StateLocation =
@@ -23,14 +24,14 @@ export type StateLocation =
 export function stateLocation(url: string, cwd: string): StateLocation | undefined {
   if (url.startsWith('file://')) {
     const [path = ''] = url.slice('file://'.length).split('?');
-    return { kind: 'file', directory: resolve(cwd, path.replace(/^~(?=\/|$)/, homedir())) };
+    return { kind: 'file', directory: resolve(cwd, unescape(path).replace(/^~(?=\/|$)/, homedir())) };
   }
   if (url.startsWith('s3://')) return bucketOf(new URL(url));
   return undefined;
 }
 
 function bucketOf({ hostname, pathname, searchParams }: URL): StateLocation {
-  const folder = pathname.replaceAll(/^\/+|\/+$/g, '');
+  const folder = unescape(pathname).replaceAll(/^\/+|\/+$/g, '');
   const region = searchParams.get('region');
   const profile = searchParams.get('profile');
   const endpoint = searchParams.get('endpoint');

@@ -7,6 +7,8 @@ describe('where the locks of a backend are', () => {
   const cases: [url: string, expected: unknown][] = [
     ['file:///var/states', { kind: 'file', directory: '/var/states' }],
     ['file:///var/states?no_tmp_dir=true', { kind: 'file', directory: '/var/states' }],
+    ['file:///my%20h%C3%B6me/a+b%25', { kind: 'file', directory: '/my höme/a+b%' }],
+    ['s3://states/my team', { ...s3, prefix: 'my team/' }],
     ['file://~', { kind: 'file', directory: homedir() }],
     ['file://~/states', { kind: 'file', directory: `${homedir()}/states` }],
     ['file://.', { kind: 'file', directory: '/project' }],

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { argumentsOf, lookAtProcess } from '@prox-ops/operations/dist/runtime/processTable';
 import type { AddonsPlan, ClusterPlan } from './plan';
 
 /** Add-ons are left out, because starting their provider is slow: it reads the schema of the whole API. */
@@ -45,14 +45,8 @@ export function isTargeted(pid = process.ppid, read: ProcessReader = readProcess
   return false;
 }
 
-/** Only Linux has /proc. On other systems the plan is never reduced. */
-function readProcess(pid: number): { arguments: string[]; parent: number } | undefined {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The second field is the program's name in parentheses, which may contain spaces.
-    const parent = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
-    return { arguments: readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0'), parent };
-  } catch {
-    return undefined;
-  }
+/** The program's name is not taken from the command line: on macOS, a space in its path would split it. */
+function readProcess(pid: number): ReturnType<ProcessReader> {
+  const found = lookAtProcess(pid);
+  return found && { arguments: [found.command, ...argumentsOf(pid).slice(1)], parent: found.parent };
 }

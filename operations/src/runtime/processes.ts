@@ -1,6 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
+import { argumentsOf, lookAtProcess } from './processTable.js';
+
+export { lookAtProcess, type RunningProcess } from './processTable.js';
 
 /** Identifies a process even when its PID is reused. */
 export interface ProcessId {
@@ -98,46 +100,6 @@ function engineChain(): ProcessId[] {
   return chain.slice(0, 1);
 }
 
-/** A process in the process table. */
-export interface RunningProcess {
-  /** Linux: clock ticks since the boot. Elsewhere: a date. */
-  start: string;
-  parent: number;
-  command: string;
-}
-
-/** One process; undefined when it does not exist or is a zombie. */
-export function lookAtProcess(pid: number): RunningProcess | undefined {
-  return process.platform === 'linux' ? lookInProc(pid) : lookWithPs(pid);
-}
-
-function lookInProc(pid: number): RunningProcess | undefined {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  } catch {
-    return undefined;
-  }
-  // The command is in parentheses, and may itself contain spaces and parentheses.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const state = fields[0] ?? '';
-  if (state === 'Z' || state === 'X') return undefined;
-  const command = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
-  return { start: fields[19] ?? '', parent: Number(fields[1]), command };
-}
-
-function lookWithPs(pid: number): RunningProcess | undefined {
-  try {
-    const line = execFileSync('ps', ['-o', 'ppid=,lstart=,comm=', '-p', String(pid)], { encoding: 'utf8' }).trim();
-    // 4711 Sat Nov 21 14:59:16 2026 /usr/local/bin/pulumi
-    const match = /^(\d+)\s+(\w+ +\w+ +\d+ +[\d:]+ +\d+)\s+(.*)$/.exec(line);
-    if (!match) return undefined;
-    return { parent: Number(match[1]), start: match[2] ?? '', command: (match[3] ?? '').replace(/^.*\//, '') };
-  } catch {
-    return undefined;
-  }
-}
-
 /** Pulumi commands, with their aliases. */
 const DESTROY = ['destroy', 'down', 'dn'];
 const OTHERS = ['up', 'update', 'preview', 'pre', 'refresh', 'watch', 'import'];
@@ -148,18 +110,6 @@ const OTHERS = ['up', 'update', 'preview', 'pre', 'refresh', 'watch', 'import'];
  */
 export function isDestroy(args: readonly string[]): boolean {
   return args.some((arg) => DESTROY.includes(arg)) && !args.some((arg) => OTHERS.includes(arg));
-}
-
-/** The command line of a process; empty when it cannot be read. */
-function argumentsOf(pid: number): string[] {
-  try {
-    if (process.platform === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-    return execFileSync('ps', ['-o', 'args=', '-p', String(pid)], { encoding: 'utf8' })
-      .trim()
-      .split(/\s+/);
-  } catch {
-    return [];
-  }
 }
 
 function machineScope(): string {

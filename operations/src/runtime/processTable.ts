@@ -1,0 +1,63 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+
+/** A process in the process table. */
+export interface RunningProcess {
+  /** Linux: clock ticks since the boot. Elsewhere: a date. */
+  start: string;
+  parent: number;
+  command: string;
+}
+
+/** One process; undefined when it does not exist or is a zombie. */
+export function lookAtProcess(pid: number): RunningProcess | undefined {
+  return process.platform === 'linux' ? lookInProc(pid) : lookWithPs(pid);
+}
+
+function lookInProc(pid: number): RunningProcess | undefined {
+  let stat: string;
+  try {
+    stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  } catch {
+    return undefined;
+  }
+  // The command is in parentheses, and may itself contain spaces and parentheses.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const state = fields[0] ?? '';
+  if (state === 'Z' || state === 'X') return undefined;
+  const command = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
+  return { start: fields[19] ?? '', parent: Number(fields[1]), command };
+}
+
+function lookWithPs(pid: number): RunningProcess | undefined {
+  // 4711 S+ Sat Nov 21 14:59:16 2026 /usr/local/bin/pulumi
+  const line = ps(pid, 'ppid', 'state', 'lstart', 'comm');
+  const [, parent, state, start, program = ''] =
+    /^(\d+)\s+(\S+)\s+(\w+ +\w+ +\d+ +[\d:]+ +\d+)\s+(.*)$/.exec(line) ?? [];
+  if (state === undefined || state.startsWith('Z')) return undefined;
+  return { parent: Number(parent), start: `${start} UTC`, command: program.replace(/^.*\//, '') };
+}
+
+/** The command line of a process; empty when it cannot be read. Without /proc, arguments are split at their spaces. */
+export function argumentsOf(pid: number): string[] {
+  if (process.platform !== 'linux') return ps(pid, 'args').split(/\s+/).filter(Boolean);
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+  } catch {
+    return [];
+  }
+}
+
+/** Empty if there is no such process. Dates must not depend on the user's language or time zone, nor lines on the terminal. */
+function ps(pid: number, ...columns: string[]): string {
+  const args = ['-ww', ...columns.flatMap((column) => ['-o', `${column}=`]), '-p', String(pid)];
+  try {
+    return execFileSync('ps', args, {
+      encoding: 'utf8',
+      env: { ...process.env, LC_ALL: 'C', TZ: 'UTC' },
+      stdio: 'pipe',
+    }).trim();
+  } catch {
+    return '';
+  }
+}

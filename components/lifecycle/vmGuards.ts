@@ -83,7 +83,11 @@ interface DiskInput {
 function guardedVm(inputs: unknown): GuardedVm {
   const smbios = field(inputs, 'smbios') as { uuid?: string } | undefined;
   const disks = (field(inputs, 'disks') ?? []) as DiskInput[];
-  const { cores = 1, sockets = 1 } = (field(inputs, 'cpu') ?? {}) as { cores?: number; sockets?: number };
+  const {
+    cores = 1,
+    sockets = 1,
+    type,
+  } = (field(inputs, 'cpu') ?? {}) as { cores?: number; sockets?: number; type?: string };
   const nics = (field(inputs, 'networkDevices') ?? []) as { bridge: string }[];
   const devices = (field(inputs, 'hostpcis') ?? []) as { mapping: string }[];
   return {
@@ -98,6 +102,7 @@ function guardedVm(inputs: unknown): GuardedVm {
       ...(path !== undefined && { path }),
     })),
     cores: cores * sockets,
+    ...(type !== undefined && field(inputs, 'template') !== true && { cpuType: type }),
     bridges: nics.map(({ bridge }) => bridge),
     pci: devices.map(({ mapping }) => mapping),
     ...(smbios?.uuid !== undefined && { uuid: smbios.uuid }),

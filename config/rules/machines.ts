@@ -1,3 +1,4 @@
+import { cpuTypeProblem } from '@prox-ops/operations/dist/cpuTypes';
 import { DRBD, gpuProblem, isGoodForQuorum } from '../conditions';
 import { hardwareOf } from '../plan';
 import { Problem } from '../problem';
@@ -21,6 +22,13 @@ export const MACHINE_RULES: Rule[] = [
       .filter(([, { variant, pci }]) => variant === 'gpu' && pci.length === 0)
       .map(([name]) => new Problem(['nodes', name, 'pci'], 'a PCI mapping, because the variant is gpu', 'none')),
   ),
+
+  // Adopted VMs, which keep their UUID, may get the missing instructions from `args`. The preflight blocks their replacement.
+  rule(['proxmox', 'nodes'], ({ proxmox, nodes }) => {
+    const problem = cpuTypeProblem(proxmox.cpuType);
+    if (!problem || Object.values(nodes).every(({ uuid }) => uuid !== undefined)) return [];
+    return [new Problem(['proxmox', 'cpuType'], problem.expected, problem.found)];
+  }),
 
   rule(['talos', 'nodes'], ({ talos, nodes }) => {
     if (!Object.values(nodes).some(({ variant }) => variant === 'gpu')) return [];

@@ -6,7 +6,7 @@ export interface LiveHost {
   memory: number;
   cores: number;
   bridges: string[];
-  storages: { name: string; content: string[] }[];
+  storages: { name: string; kind?: string; content: string[] }[];
   /** Names of PCI mappings with a device on this host. */
   pci: string[];
 }
@@ -57,7 +57,7 @@ async function readHost(
 ): Promise<LiveHost> {
   const [bridges, storages] = await Promise.all([
     client.get<{ iface: string }[]>(`/nodes/${node}/network?type=any_bridge`),
-    client.get<{ storage: string; content?: string }[]>(`/nodes/${node}/storage?enabled=1`),
+    client.get<{ storage: string; type: string; content?: string }[]>(`/nodes/${node}/storage?enabled=1`),
   ]);
   const pci = mappings.filter(({ map }) => map.some((entry) => optionParts(entry)['node'] === node));
   return {
@@ -65,7 +65,11 @@ async function readHost(
     memory: Math.floor(maxmem / 2 ** 20),
     cores: maxcpu,
     bridges: bridges.map(({ iface }) => iface).sort(),
-    storages: storages.map(({ storage, content = '' }) => ({ name: storage, content: content.split(',') })),
+    storages: storages.map(({ storage, type, content = '' }) => ({
+      name: storage,
+      kind: type,
+      content: content.split(','),
+    })),
     pci: pci.map(({ id }) => id).sort(),
   };
 }

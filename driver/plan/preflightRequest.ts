@@ -48,6 +48,7 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan, config: StackConfig
       disks: disksOf(planned, config),
       bridges: planned.nics.map(({ bridge }) => bridge),
     },
+    cpuType: config.proxmox.cpuType,
     pci: planned.pci,
   };
 }

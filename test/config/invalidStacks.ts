@@ -34,6 +34,7 @@ const EDITS: Record<string, Record<string, string>> = {
     'address: 10.0.0.2}': '$&\n    ctrl-2: {role: controlplane, vmId: 103, host: odin, address: 10.0.0.3}',
   },
   'cores-over-host': { 'address: 10.0.0.2': '$&, hardware: {cores: 6, sockets: 2}' },
+  'cpu-type-too-old': { 'b: 9010}': '$&\n    cpuType: kvm64' },
   'cpu-type-unknown': { 'b: 9010}': '$&\n    cpuType: Host' },
   'data-disk-installed': {
     'gpu: []}': '$&\n    patches: {worker: [{machine: {install: {disk: /dev/sdb}}}]}',

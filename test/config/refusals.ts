@@ -37,6 +37,8 @@ export const REFUSALS: Record<string, string> = {
   'control-planes-even':
     'line 20, prox-ops:nodes: expected an odd number of control planes, so that etcd keeps a majority, found 2',
   'cores-over-host': 'line 22, prox-ops:nodes.work-1.hardware.cores: expected at most the 8 cores of odin, found 12',
+  'cpu-type-too-old':
+    'line 14, prox-ops:proxmox.cpuType: expected a CPU type on which Talos boots, like host or x86-64-v2-AES, found kvm64',
   'cpu-type-unknown':
     'line 14, prox-ops:proxmox.cpuType: expected a CPU type of Proxmox (like host, x86-64-v3 or EPYC-Rome) or custom-NAME, found "Host"',
   'host-name-invalid':

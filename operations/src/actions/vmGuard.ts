@@ -1,9 +1,11 @@
 import { ProxmoxClient } from '../clients/proxmox.js';
 import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
+import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
 import { optionParts, sizeInGib, uuidIn } from '../clients/proxmoxOptions.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 import { ATTACHED, fileIn, otherUser } from '../dataDisk/holder.js';
+import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runbooks.js';
 import { realClock } from '../runtime/clock.js';
@@ -25,6 +27,8 @@ export interface GuardedVm {
   /** Sizes in GiB. `path`: of an existing disk that belongs to another VM. */
   disks: { interface: string; size: number; storage: string; path?: string }[];
   cores: number;
+  /** Absent for a template, which never boots. */
+  cpuType?: string;
   bridges: string[];
   /** PCI mappings by name. */
   pci: string[];
@@ -39,6 +43,7 @@ export interface GuardedVm {
  */
 export async function assertIdIsFree(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
   const api = new ProxmoxClient(access.endpoint, access.token);
+  await assertIdIsAllowed((path) => api.get(path), vm.vmId);
   if (await api.isIdFree(vm.vmId)) return;
   // The list omits machines that the token may not see, so the holder may be unknown.
   const holder = (await api.list()).find((row) => row.vmid === vm.vmId);
@@ -93,7 +98,10 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
   const known = await site;
   if (!known) return;
   const { name, host, pci, disks, cores, bridges } = vm;
-  const missing = hostProblems(known, { name, host, pci, hardware: { disks, cores, bridges } });
+  const missing = [
+    ...hostProblems(known, { name, host, pci, hardware: { disks, cores, bridges } }),
+    ...creationProblems(known, vm),
+  ];
   if (missing.length === 0) return;
   const lines = missing.map(
     ({ object, expected, found, remedy }) => `${object}: expected ${expected}, found ${found}. Next: ${remedy}`,

@@ -33,3 +33,10 @@ export function idProblem(
     remedy: `on a Proxmox host: pvesh set /cluster/options --next-id lower=${lower},upper=${upper}${unique ? ',unique=1' : ''},enforce=0`,
   };
 }
+
+/** Call before an id is looked up: Proxmox answers for a forbidden one as for a used one. @throws Error with the rule. */
+export async function assertIdIsAllowed(get: <T>(path: string) => Promise<T>, vmId: number): Promise<void> {
+  const problem = idProblem(await readIdRules(get), vmId);
+  if (problem)
+    throw new Error(`VM id ${vmId}: expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`);
+}

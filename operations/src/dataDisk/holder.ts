@@ -1,5 +1,7 @@
 import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
 import { tagsIn } from '../clients/proxmoxOptions.js';
+import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
+import { ProxmoxError } from '../clients/proxmoxRequest.js';
 import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 
 /**
@@ -221,9 +223,13 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
     `/nodes/${host}/storage/${storage}/content?content=images`,
   );
   for (let id = holderId(vmId); id < LAST_ID; id++) {
+    await assertIdIsAllowed((path) => api.call('GET', path), id);
     const free = await api.call('GET', `/cluster/nextid?vmid=${id}`).then(
       () => true,
-      () => false,
+      (error: unknown) => {
+        if (error instanceof ProxmoxError && error.status === 400) return false;
+        throw error;
+      },
     );
     if (!free) continue;
     const left = volumes.find(({ vmid }) => vmid === id);

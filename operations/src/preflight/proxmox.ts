@@ -1,6 +1,7 @@
-import type { ProxmoxSite, SiteGuest } from '../clients/proxmoxSite.js';
+import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmoxSite.js';
 import { gib } from '../checks/linstorPlacement.js';
 import { DEAD_HOST, LOST_STATE } from '../runbooks.js';
+import { creationProblems, holderProblems, refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';
 
@@ -108,6 +109,7 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
     memory(site, change),
     diskSpace(site, change),
     hostProblems(site, change),
+    change.keepsVm ? [] : [...creationProblems(site, change), ...holderProblems(site, change)],
   ].flat();
 }
 
@@ -160,6 +162,7 @@ function preparedTemplate(site: ProxmoxSite, wanted: PreparedTemplate): Finding[
   });
   return [
     foreign ? taken : [],
+    refusedId(site, wanted.vmId),
     storage(site, wanted.host, wanted.imageStorage, 'import'),
     sharedImages(site, wanted),
     storage(site, wanted.host, wanted.disk.storage, 'images'),
@@ -177,13 +180,13 @@ function storage(
   // Nothing is known about an offline host, which is already reported.
   if (!hosts.some((one) => one.name === onHost && one.online)) return [];
   const found = storages.find((one) => one.name === name && one.host === onHost);
-  if (found?.available && found.content.includes(content)) return [];
+  if (found?.available && canStore(found, content)) return [];
   return blocker({
     ...(node !== undefined && { node }),
     object: `storage ${name} on ${onHost}`,
     expected: `available, for content ${content}`,
     found: found
-      ? `${found.available ? 'available' : 'not available'}, for ${found.content.join(', ')}`
+      ? `${found.available ? 'available' : 'not available'}, for ${found.content.filter((one) => canStore(found, one)).join(', ') || 'reading only'}`
       : 'the host has no such storage',
     remedy: 'pvesm status; make it available, or set another one in the stack file',
   });

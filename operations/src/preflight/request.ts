@@ -31,6 +31,7 @@ export interface NodeChange {
   template?: { vmId: number; name: string; host: string };
   /** Hardware of the new VM: memory in MiB, disks in GiB. */
   hardware: { cores: number; memory: number; disks: { storage: string; size: number }[]; bridges: string[] };
+  cpuType?: string;
   /** PCI mappings by name. */
   pci: string[];
 }

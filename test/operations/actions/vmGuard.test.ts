@@ -53,6 +53,7 @@ describe('checks before a VM is created or changed', () => {
         response.writeHead(status).end(JSON.stringify({ data }));
       };
       if (path.startsWith('/cluster/nextid')) return taken ? answer(400, null) : answer(200, '8004');
+      if (path === '/cluster/options') return answer(200, { 'next-id': config['next-id'] });
       if (path.startsWith('/cluster/resources')) return answer(200, rows);
       if (/^\/nodes\/\w+\/(qemu|lxc)$/.test(path)) return answer(200, rows);
       if (path.endsWith('/config')) return answer(200, config);
@@ -93,6 +94,13 @@ describe('checks before a VM is created or changed', () => {
     );
     await assert.rejects(assertIdIsFree(access, { ...NODE, template: true }), /Next: set proxmox\.templateIds/);
     assert.ok(asked.every((request) => request.startsWith('GET ')));
+  });
+
+  it('name the datacenter option that forbids an id', async () => {
+    config = { hidden: true, 'next-id': 'enforce=1,unique=1' };
+    await assert.rejects(assertIdIsFree(access, NODE), /next-id, which enforces unique ids/);
+    config = { 'next-id': { unique: 1, upper: 200 } };
+    await assertIdIsFree(access, NODE);
   });
 
   it('refuse the id of a machine that the token cannot see', async () => {

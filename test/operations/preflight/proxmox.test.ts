@@ -43,4 +43,26 @@ describe('preflight of a rollout: Proxmox', () => {
     vms.set(9000, { ...template, name: 'nas' });
     assert.equal(await remedy(), 'set proxmox.templateIds in the stack file to a range of free ids');
   });
+
+  it('blocks a replacement whose VM id Proxmox would refuse, but no upgrade in place', async () => {
+    const found = async (unique: boolean, upper: number, more = {}) => {
+      world.proxmox.datacenter = { ...world.proxmox.datacenter, idRules: { lower: 100, upper, unique } };
+      return (await preflight(world, [change(world, 'w1', more)])).map((one) => `${one.severity}: ${one.object}`);
+    };
+    assert.deepEqual(await found(false, 8012), []);
+    assert.deepEqual(await found(false, 8011), ['blocker: VM id 8011']);
+    assert.deepEqual(await found(true, 1e6), ['blocker: VM id 8011']);
+    assert.deepEqual(await found(true, 1e6, { keepsVm: true }), []);
+    const { hardware } = change(world, 'w1');
+    const disks = [...hardware.disks, { storage: 'ceph', size: 1 }];
+    assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), ['blocker: VM id 1008011']);
+  });
+
+  it('blocks a new VM with a CPU type on which Talos does not boot', async () => {
+    const found = await preflight(world, [change(world, 'w1', { cpuType: 'kvm64' })]);
+    assert.deepEqual(
+      found.map((one) => `${one.severity}: ${one.found}`),
+      ['blocker: kvm64'],
+    );
+  });
 });

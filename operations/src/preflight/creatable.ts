@@ -1,0 +1,29 @@
+import { idProblem } from '../clients/proxmoxIds.js';
+import type { ProxmoxSite } from '../clients/proxmoxSite.js';
+import { cpuTypeProblem } from '../cpuTypes.js';
+import { holderId, holderName } from '../dataDisk/holder.js';
+import { findingsAbout, type Finding } from './finding.js';
+import type { NodeChange } from './request.js';
+
+const { blocker } = findingsAbout('proxmox');
+
+/** Settings with which a deleted VM could never be created or booted again, not even by a rollback. */
+export function creationProblems(
+  site: ProxmoxSite,
+  { name: node, vmId, cpuType }: Pick<NodeChange, 'name' | 'vmId' | 'cpuType'>,
+): Finding[] {
+  const cpu = cpuTypeProblem(cpuType ?? '');
+  const remedy = 'set proxmox.cpuType in the stack file';
+  return [...refusedId(site, vmId, node), ...(cpu ? [blocker({ node, object: 'CPU type', ...cpu, remedy })] : [])];
+}
+
+/** A node's first data disk needs a further VM, which owns it. */
+export function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware }: NodeChange): Finding[] {
+  const needed = hardware.disks.length > 1 && !site.guests.some(({ name }) => name === holderName({ node }));
+  return needed ? refusedId(site, holderId(vmId), node) : [];
+}
+
+export function refusedId({ idRules }: ProxmoxSite, vmId: number, node?: string): Finding[] {
+  const problem = idProblem(idRules, vmId);
+  return problem ? [blocker({ ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem })] : [];
+}

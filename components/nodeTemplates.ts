@@ -16,6 +16,9 @@ export interface NodeTemplatesArgs {
   talos: talos.Provider;
 }
 
+/** Seconds. All hosts download at once over one line, and a cancelled download starts again at zero. */
+const DOWNLOAD_TIMEOUT = 6 * 3600;
+
 /** Schematics, their images on each host that needs them, and template VMs (R003-1), for both release slots. */
 export class NodeTemplates extends Component<NodeTemplatesArgs> {
   private readonly schematics = new Map<Variant, talos.imageFactory.Schematic>();
@@ -74,6 +77,8 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
   private createImage(key: string, { host, variant, release }: TemplatePlan): proxmox.download.File {
     const { config, guards } = this.args;
     const id = this.schematicId(variant);
+    // Another default would rebuild the templates of existing clusters.
+    const format = config.talos.imageFormat ?? 'raw';
     return new proxmox.download.File(
       `image-${key}`,
       {
@@ -81,13 +86,14 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         datastoreId: config.proxmox.imageStorage,
         contentType: 'import',
         // The name has release and schematic, so that it is unique for each image.
-        fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.raw`,
+        fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.${format}`,
         // Uncompressed, because Proxmox cannot unpack the factory's .xz format.
-        url: pulumi.interpolate`${config.talos.imageFactory}/image/${id}/${release.talos}/nocloud-amd64.raw`,
+        url: pulumi.interpolate`${config.talos.imageFactory}/image/${id}/${release.talos}/nocloud-amd64.${format}`,
+        uploadTimeout: DOWNLOAD_TIMEOUT,
         // With true, a changed size at the factory would replace a file that templates still import from.
         overwrite: false,
       },
-      { parent: this, provider: this.args.proxmox, hooks: guards.image },
+      { parent: this, provider: this.args.proxmox, hooks: guards.image, ignoreChanges: ['uploadTimeout'] },
     );
   }
 

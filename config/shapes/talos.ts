@@ -31,6 +31,11 @@ export const talos = z
         'Talos minor release whose form the machine configurations have. Keep that of the first build: newer releases read it, too. Default: follows the release until `prox-ops release` sets it.',
       ),
     imageFactory: url('https', 'http').default('https://factory.talos.dev').describe('Image factory for boot images.'),
+    imageFormat: oneOf('qcow2', 'raw')
+      .optional()
+      .describe(
+        'Format of the boot images. qcow2 leaves out the zeros that fill most of the 4 GB of a raw one. A change rebuilds the templates, and no node. Default: raw.',
+      ),
     extensions: perVariant('System extensions').describe(
       'System extensions of each variant. A change replaces the nodes.',
     ),

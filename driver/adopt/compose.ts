@@ -1,3 +1,4 @@
+import { canStore } from '@prox-ops/operations';
 import type { LinstorAccess } from '@prox-ops/operations';
 import { networkOf } from '../../config/ip';
 import { composeNode, disksOf, roleHardware, variantOf, type Raw } from './composeNodes';
@@ -143,7 +144,7 @@ function composeProxmox(
 
 /** A storage on every host that accepts imported images. */
 function imageStorage({ hosts }: LiveProxmox, findings: Findings): string {
-  const able = hosts.map(({ storages }) => storages.filter(({ content }) => content.includes('import')));
+  const able = hosts.map(({ storages }) => storages.filter((one) => canStore(one, 'import')));
   const everywhere = able[0]?.find(({ name }) =>
     able.every((storages) => storages.some((other) => other.name === name)),
   );
@@ -166,7 +167,7 @@ function composeTalos(pairs: Pair[], { imageFactory }: ComposeOptions): Raw {
       .map((name) => `siderolabs/${name}`);
   };
   const extensions = { standard: of('standard'), gpu: of('gpu') };
-  return { ...(imageFactory !== undefined && { imageFactory }), extensions };
+  return { ...(imageFactory !== undefined && { imageFactory }), imageFormat: 'qcow2', extensions };
 }
 
 function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Raw {

@@ -8,6 +8,8 @@ import { modulesWith, root as packageRoot } from '../../tools/locations';
 import { enclosingProject, type Project } from '../engine/project';
 import type { Deployment } from '../engine/deployment';
 import { parsePlan, type PlannedResource } from '../engine/enginePlan';
+import { withNeededPlugins } from '../engine/pluginDownloads';
+import { installPlugins } from '../engine/programs';
 import { runPulumi } from '../engine/pulumiCli';
 
 /** A resource for `pulumi import`, which its provider then reads. */
@@ -127,7 +129,8 @@ export class Scratch {
     return join(this.directory, `Pulumi.${this.stackName}.yaml`);
   }
 
-  private pulumi(args: string[], input?: string): Promise<string> {
-    return runPulumi(args, this.directory, this.environment, input);
+  private async pulumi(args: string[], input?: string): Promise<string> {
+    await installPlugins(this.directory);
+    return withNeededPlugins((more) => runPulumi(args, this.directory, { ...this.environment, ...more }, input));
   }
 }

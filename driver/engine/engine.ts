@@ -4,6 +4,7 @@ import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';
 import { plainFailure } from './engineFailure';
 import { packConfigs } from './policyPacks';
+import { withNeededPlugins } from './pluginDownloads';
 import { installPlugins } from './programs';
 import { CommandError, ExitCode } from '../run/exit';
 import { waitForFreeLock } from './locks/wait';
@@ -112,6 +113,15 @@ type Act = (signal: AbortSignal, onEvent: (event: EngineEvent) => void) => Promi
 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await installPlugins(stack.workspace.workDir);
+  await withNeededPlugins((more) => runOnce(stack, options, act, { ...variables, ...more }));
+}
+
+async function runOnce(
+  stack: Stack,
+  options: UpdateOptions,
+  act: Act,
+  variables: Record<string, string>,
+): Promise<void> {
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
   const context = runEnvironment({ ...runContext(environment), ...options.run });

@@ -37,14 +37,22 @@ const WITHOUT_REBOOT = {
  * `components/machinePatches.ts` have no such settings.
  */
 export function bootConfiguration(
-  { talos: { patches } }: Pick<StackConfig, 'talos'>,
+  config: Pick<StackConfig, 'talos'>,
   node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
 ): string | undefined {
-  const own = [...patches.cluster, ...patches[node.role], ...patches[node.variant], ...node.patches];
+  const own = patchesOf(config, node);
   const read = own.filter((patch) => patch.kind === undefined).map(readAtBoot);
   const settings = read.filter((patch) => Object.keys(patch).length > 0);
   if (settings.length === 0) return undefined;
   return createHash('sha256').update(JSON.stringify(settings)).digest('hex').slice(0, 12);
+}
+
+/** The stack file's patches for a node, in the order in which they are applied. */
+export function patchesOf(
+  { talos: { patches } }: Pick<StackConfig, 'talos'>,
+  node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
+): Patch[] {
+  return [...patches.cluster, ...patches[node.role], ...patches[node.variant], ...node.patches];
 }
 
 function readAtBoot(patch: Patch): Patch {

@@ -3,24 +3,36 @@ import semver from 'semver';
 /** The first release with an installer image for the `nocloud` platform, which Proxmox VMs use. */
 export const OLDEST_TALOS = 'v1.10.0';
 
-/** First and last Kubernetes minor version that each Talos minor version supports (Talos' support matrix). */
-const KUBERNETES_RANGE: Record<string, [number, number]> = {
-  '1.10': [28, 33],
-  '1.11': [29, 34],
-  '1.12': [30, 35],
-  '1.13': [31, 36],
-  '1.14': [32, 37],
-  '1.15': [33, 38],
+/**
+ * By Talos minor version: the first and last Kubernetes minor version that it supports (Talos' support matrix), and the
+ * minor version of its etcd (`DefaultEtcdVersion` in its source).
+ */
+const TALOS: Record<string, { kubernetes: [number, number]; etcd: string }> = {
+  '1.10': { kubernetes: [28, 33], etcd: '3.5' },
+  '1.11': { kubernetes: [29, 34], etcd: '3.6' },
+  '1.12': { kubernetes: [30, 35], etcd: '3.6' },
+  '1.13': { kubernetes: [31, 36], etcd: '3.6' },
+  '1.14': { kubernetes: [32, 37], etcd: '3.7' },
+  '1.15': { kubernetes: [33, 38], etcd: '3.7' },
 };
+
+/** Like `3.6`. Undefined for an unknown Talos release, which no valid stack file has. */
+export function defaultEtcd(talos: string): string | undefined {
+  return TALOS[minorOf(talos)]?.etcd;
+}
+
+function minorOf(talos: string): string {
+  return `${semver.major(talos)}.${semver.minor(talos)}`;
+}
 
 export type Verdict =
   { ok: true } | { ok: false; /** Which of the two. */ wrong: 'talos' | 'kubernetes'; expected: string; found: string };
 
 /** Whether a Talos release supports a Kubernetes version. Both begin with `v`. */
 export function isSupportedKubernetes(talos: string, kubernetes: string): Verdict {
-  const range = KUBERNETES_RANGE[`${semver.major(talos)}.${semver.minor(talos)}`];
+  const range = TALOS[minorOf(talos)]?.kubernetes;
   if (!range) {
-    const known = Object.keys(KUBERNETES_RANGE).map((minor) => `v${minor}`);
+    const known = Object.keys(TALOS).map((minor) => `v${minor}`);
     return { ok: false, wrong: 'talos', expected: `a Talos release from ${known[0]} to ${known.at(-1)}`, found: talos };
   }
   const minor = semver.minor(kubernetes);

@@ -2,7 +2,9 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { readSnapshot, PreconditionFailed, type SnapshotContents } from '@prox-ops/operations';
 import semver from 'semver';
-import type { ClusterPlan } from '../../config/plan';
+import { etcdOf } from '../../config/etcd';
+import { planCluster } from '../../config/plan';
+import type { StackConfig } from '../../config/schema';
 import { Blocked } from '../run/exit';
 import type { SecretsBundle } from '../secrets/bundle';
 
@@ -13,18 +15,14 @@ export interface ChosenSnapshot {
   contents: SnapshotContents;
 }
 
-/** etcd minor by Talos minor (`DefaultEtcdVersion` in the Talos source). Newer releases run etcd 3.6 or later. */
-const ETCD_OF_TALOS: Record<string, string> = { '1.10': '3.5' };
-const ETCD = '3.6';
-
 /** Checks a snapshot. @throws CommandError that lists all problems. */
 export async function chooseSnapshot(
   name: string,
-  cluster: { name: string; bundle: SecretsBundle; plan: ClusterPlan },
+  cluster: { name: string; bundle: SecretsBundle; config: StackConfig },
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
   const contents = await readWholeSnapshot(file);
-  const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.plan)];
+  const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
   if (problems.length === 0) return { file, contents };
   throw new Blocked(problems.map((problem) => `${file}: ${problem}. Nothing was changed.`).join('\n'));
 }
@@ -64,11 +62,12 @@ function fingerprintOf(pem: string): string {
  * Kubernetes can read data of the same and the previous minor version, as in an upgrade. The newest kubelet shows the
  * minimum version of the API server that wrote the snapshot. etcd cannot read data of a newer minor version.
  */
-function wrongVersions({ etcd, kubelets }: SnapshotContents, { controlPlanes, first }: ClusterPlan): string[] {
+function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig): string[] {
+  const { controlPlanes, first } = planCluster(config);
   const planned = controlPlanes.map(({ release }) => release.kubernetes).sort(semver.compare)[0] ?? '';
   const written = [...kubelets].sort(semver.compare).at(-1);
   const difference = written === undefined ? undefined : minors(written, planned);
-  const newestEtcd = ETCD_OF_TALOS[minorOf(first.release.talos)] ?? ETCD;
+  const newestEtcd = etcdOf(config, first.name, first.release.talos);
   return [
     ...(difference === 0 || difference === 1
       ? []
@@ -79,7 +78,7 @@ function wrongVersions({ etcd, kubelets }: SnapshotContents, { controlPlanes, fi
         ]),
     ...(etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`)
       ? [
-          `expected data of etcd ${newestEtcd} or older, because Talos ${first.release.talos} runs that version, found ${etcd || 'no version'}`,
+          `expected data of etcd ${newestEtcd} or older, because ${first.name} runs that version with Talos ${first.release.talos}, found ${etcd || 'no version'}`,
         ]
       : []),
   ];

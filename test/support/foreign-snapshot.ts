@@ -8,12 +8,14 @@ interface Content {
   authority?: string;
   /** Kubelet versions by node. */
   kubelets: Record<string, string>;
+  /** Minor version. */
+  etcd?: string;
 }
 
 /** A complete etcd snapshot of another cluster, with its CA and its nodes' kubelet versions. */
-export function snapshotOf({ authority, kubelets }: Content): Buffer {
+export function snapshotOf({ authority, kubelets, etcd = '3.6' }: Content): Buffer {
   const cluster = new EtcdCluster(new EventLog(() => 0), { now: () => 0, delay: () => Promise.resolve() });
-  cluster.bootstrap({ name: 'other-1', address: '10.0.0.1' });
+  cluster.bootstrap({ name: 'other-1', address: '10.0.0.1', version: etcd });
   const contents: KeyValue[] = Object.entries(kubelets).map(([name, kubelet]) =>
     entry(`/registry/minions/${name}`, node(kubelet)),
   );

@@ -102,7 +102,7 @@ async function snapshotFor(
       'Remove prox-ops:gitops from the stack file first',
     );
   const { bundle } = held;
-  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle, plan: planCluster(config) });
+  const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle, config });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(
       `--snapshot: expected the snapshot of the unfinished rebuild, ${previous.file} (SHA-256 ${previous.sha256}), ` +

@@ -25,11 +25,15 @@ export interface Member {
   learner: boolean;
   /** Whether the member is running. */
   live: boolean;
+  /** Minor version of the etcd that it last ran. */
+  version: string;
 }
 
 export interface Peer {
   name: string;
   address: string;
+  /** Minor version of its etcd; 3.6 by default. */
+  version?: string;
 }
 
 type Change = Extract<WorldEvent, { type: 'etcd.member' }>['change'];
@@ -41,6 +45,8 @@ type Change = Extract<WorldEvent, { type: 'etcd.member' }>['change'];
 export class EtcdCluster {
   /** Stored in the members' data directories. Every bootstrap creates a new id. */
   readonly id = randomBytes(8).toString('hex');
+  /** The cluster version. It rises to that of the oldest member, and never falls. */
+  version = '';
   private readonly members = new Map<string, Member>();
   private readonly listeners = new Set<() => void>();
   private leaderId: string | undefined;
@@ -82,10 +88,12 @@ export class EtcdCluster {
     return member;
   }
 
-  /** Starts a member. @returns undefined when it was removed from the cluster. */
-  start(id: string, name: string): Member | undefined {
+  /** Starts a member. @returns undefined when it was removed from the cluster. @throws EtcdError if it is too old. */
+  start(id: string, name: string, version?: string): Member | undefined {
     const member = this.members.get(id);
     if (!member || member.live) return member;
+    if ((version ?? member.version) < this.version) throw new EtcdError('incompatible with current running cluster');
+    member.version = version ?? member.version;
     member.name = name;
     member.live = true;
     this.memberChanged('started', member);
@@ -175,10 +183,10 @@ export class EtcdCluster {
     return () => this.listeners.delete(listener);
   }
 
-  private createMember({ name, address }: Peer, learner: boolean): Member {
+  private createMember({ name, address, version = '3.6' }: Peer, learner: boolean): Member {
     const id = randomBytes(8).readBigUInt64BE().toString();
     const urls = { peerUrl: peerUrlOf({ address }), clientUrl: `https://${address}:2379` };
-    const member: Member = { id, name: '', node: name, ...urls, learner, live: false };
+    const member: Member = { id, name: '', node: name, ...urls, learner, live: false, version };
     this.members.set(id, member);
     return member;
   }
@@ -202,6 +210,10 @@ export class EtcdCluster {
 
   private memberChanged(change: Change, member: Member): void {
     this.proposals += 3;
+    const [oldest = ''] = this.list()
+      .map(({ version }) => version)
+      .sort();
+    if (oldest > this.version) this.version = oldest;
     this.emitMember(change, member);
     const had = this.quorum;
     this.quorum = this.hasQuorum();

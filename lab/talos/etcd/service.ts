@@ -26,6 +26,12 @@ export class EtcdService {
     private readonly machine: { talosCluster: string; peer: Peer; disk: SystemDisk },
   ) {}
 
+  /** With the etcd of the installed Talos. The lab ignores `cluster.etcd.image`. */
+  private get peer(): Peer {
+    const minor = Number(this.machine.disk.installed.version.split('.')[1]);
+    return { ...this.machine.peer, version: minor >= 14 ? '3.7' : minor >= 11 ? '3.6' : '3.5' };
+  }
+
   get state(): EtcdState {
     return this.currentState;
   }
@@ -85,7 +91,7 @@ export class EtcdService {
   bootstrap(): void {
     this.checkBootstrap();
     this.run.abort();
-    const { cluster, member } = this.registry.bootstrap(this.machine.talosCluster, this.machine.peer);
+    const { cluster, member } = this.registry.bootstrap(this.machine.talosCluster, this.peer);
     this.storeData(cluster, member);
     this.set('Running', 'Started task etcd');
   }
@@ -158,7 +164,7 @@ export class EtcdService {
    */
   private resume({ cluster, member }: { cluster: string; member: string }): void {
     [this.currentState, this.reason] = ['Running', 'Started task etcd'];
-    const started = this.registry.byId(cluster)?.start(member, this.machine.peer.name);
+    const started = this.registry.byId(cluster)?.start(member, this.peer.name, this.peer.version);
     if (!started) throw new Error('the member has been permanently removed from the cluster');
     this.set('Running', 'Started task etcd');
   }
@@ -172,7 +178,7 @@ export class EtcdService {
       );
       const cluster = this.cluster!;
       try {
-        return { cluster, member: cluster.join(this.machine.peer) };
+        return { cluster, member: cluster.join(this.peer) };
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         this.set('Preparing', `failed to build initial etcd cluster: error adding member: ${error.message}`);

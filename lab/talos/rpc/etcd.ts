@@ -8,8 +8,6 @@ import type { Methods } from './call.js';
 import { failedPrecondition, notFound, unimplemented, unknown } from './status.js';
 
 const M = '/machine.MachineService';
-/** Versions that etcd reports. */
-const ETCD = { protocol: '3.6.7', storage: '3.6.0' };
 const CHUNK = 65_536;
 
 /** The etcd methods of the Talos API. Only control plane nodes support them. */
@@ -102,8 +100,8 @@ function status(guest: Guest): object {
   const size = String(databaseSize(cluster));
   const index = String(cluster.raftIndex);
   const member_status = {
-    storage_version: ETCD.storage,
-    protocol_version: ETCD.protocol,
+    storage_version: `${cluster.version}.0`,
+    protocol_version: `${member.version}.1`,
     member_id: member.id,
     db_size: size,
     db_size_in_use: size,

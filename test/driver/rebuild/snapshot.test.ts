@@ -38,7 +38,7 @@ describe('a snapshot for a rebuild', () => {
     return built.replace(/^v1\.(\d+)/, (_, minor: string) => `v1.${Number(minor) + minors}`);
   }
 
-  const choose = () => chooseSnapshot(file, { name: 'prod', bundle, plan });
+  const choose = (config = configuration()) => chooseSnapshot(file, { name: 'prod', bundle, config });
 
   async function refused(...expected: RegExp[]): Promise<void> {
     await assert.rejects(choose(), (error: unknown) => {
@@ -71,15 +71,17 @@ describe('a snapshot for a rebuild', () => {
     await refused(/found no node with a version/);
   });
 
-  it('is refused if it has data of a newer etcd than Talos runs', async () => {
-    const [first] = plan.controlPlanes;
-    assert.ok(first);
-    const older = { ...first, release: { ...first.release, talos: 'v1.10.9' } };
-    writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(0) } }));
-    await assert.rejects(
-      chooseSnapshot(file, { name: 'prod', bundle, plan: { ...plan, first: older } }),
-      /expected data of etcd 3\.5 or older, because Talos v1\.10\.9 runs that version, found 3\.6/,
-    );
+  it('is refused only if it has data of a newer etcd than the control planes run', async () => {
+    const running = (talos: string, image?: string) =>
+      configuration((raw) => {
+        raw.releases.a.talos = talos;
+        if (image) raw.talos.patches = { controlplane: [{ cluster: { etcd: { image } } }] };
+      });
+    writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(0) }, etcd: '3.7' }));
+    await choose(running('v1.14.8'));
+    await choose(running('v1.13.9', 'mirror.example:5000/etcd:3.7.1'));
+    for (const config of [running('v1.13.9'), running('v1.14.8', 'mirror.example/etcd:v3.6.12')])
+      await assert.rejects(choose(config), /expected data of etcd 3\.6 or older, because k8s-ctrl-1 .*, found 3\.7/);
   });
 
   it('is refused if it is of another cluster, with a list of all problems', async () => {

@@ -18,6 +18,9 @@ export interface KubernetesGuards {
  */
 export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: number): KubernetesGuards {
   const plain = (): Promise<string> => new Promise((resolve) => kubeconfig.apply(resolve));
+  let known = false;
+  kubeconfig.apply(() => (known = true));
+  const isKnown = (): boolean => known;
   const report = (message: string): void => void pulumi.log.info(message);
   const isReady = new pulumi.ResourceHook('kubernetes-api-is-ready', async () => {
     const { awaitApi, readinessOf, realClock } = operations();
@@ -25,13 +28,18 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
   });
   return {
     provider: { beforeCreate: [isReady] },
-    cni: releaseGuards('cni', ({ FIRST_CNI }) => FIRST_CNI, plain),
+    cni: releaseGuards('cni', ({ FIRST_CNI }) => FIRST_CNI, plain, isKnown),
     gitops: (tool) => {
       const isNew = new pulumi.ResourceHook('gitops-is-new', async () => {
         const { clusterContents, prepareFirstGitOps } = operations();
         await prepareFirstGitOps(tool, clusterContents(await plain()));
       });
-      const { beforeCreate = [], ...others } = releaseGuards('gitops', ({ FIRST_GITOPS }) => FIRST_GITOPS[tool], plain);
+      const { beforeCreate = [], ...others } = releaseGuards(
+        'gitops',
+        ({ FIRST_GITOPS }) => FIRST_GITOPS[tool],
+        plain,
+        isKnown,
+      );
       return { beforeCreate: [isNew, ...beforeCreate], ...others };
     },
   };
@@ -42,15 +50,18 @@ function releaseGuards(
   id: string,
   releaseIn: (library: Operations) => FirstRelease,
   kubeconfig: () => Promise<string>,
+  isKubeconfigKnown: () => boolean,
 ): pulumi.ResourceHookBinding {
   const isFree = new pulumi.ResourceHook(`${id}-is-not-installed`, async () => {
     const { helmRecords, prepareFirstRelease } = operations();
     const release = releaseIn(operations());
     await prepareFirstRelease(release, helmRecords(release, await kubeconfig()));
   });
-  const isKept = new pulumi.ResourceHook(`${id}-is-kept`, (args) => refuseUpdate(releaseIn(operations()), args), {
-    onDryRun: true,
-  });
+  const refuse = (args: pulumi.ResourceHookArgs): void => {
+    // The preview of a renewal does not know the kubeconfig, and shows an update of every object. None takes place.
+    if (!pulumi.runtime.isDryRun() || isKubeconfigKnown()) refuseUpdate(releaseIn(operations()), args);
+  };
+  const isKept = new pulumi.ResourceHook(`${id}-is-kept`, refuse, { onDryRun: true });
   return { beforeCreate: [isFree], beforeUpdate: [isKept] };
 }
 

@@ -9,6 +9,7 @@ import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { type Recorded, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
 import type { Session } from '../run/session';
+import { renewIfDue } from '../secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
 import { Notifier } from '../show/notify/notifier';
 import { targetsFrom } from '../show/notify/targets';
@@ -26,6 +27,9 @@ export interface Invocation {
   arguments?: string[];
   options: RunOptions;
 }
+
+/** These must not wait for a cluster that may be gone. */
+const WITHOUT_RENEWAL = ['destroy', 'rebuild'];
 
 /** Milliseconds to wait at the end of a run for notifications that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
@@ -56,7 +60,10 @@ export async function inSession(
     const notifier = new Notifier(log, stack.name, targets);
     const session = { runId, holder: holder(), log, signal: interrupt.signal, aside: view.aside };
     try {
-      return await withFinishedEvent(log, () => act(session));
+      return await withFinishedEvent(log, async () => {
+        if (!WITHOUT_RENEWAL.includes(invocation.command)) await renewIfDue(stack, session);
+        return act(session);
+      });
     } finally {
       await notifier.close(NOTIFIER_TIMEOUT);
     }

@@ -1,0 +1,34 @@
+import { X509Certificate } from 'node:crypto';
+import { kubeconfigClient, talosClient } from './stateEntries';
+
+/** In milliseconds. Longer than the month before the expiry in which the Talos provider plans a renewal. */
+const RENEWAL = 35 * 86_400_000;
+
+/** When the first client certificate in a stack's outputs expires, if that is soon or in the past. */
+export function nearExpiry(
+  { talosconfig, kubeconfig }: Record<string, unknown>,
+  now: Date = new Date(),
+): Date | undefined {
+  if (typeof talosconfig !== 'string' || typeof kubeconfig !== 'string') return undefined;
+  try {
+    const ends = [talosClient(talosconfig), kubeconfigClient(kubeconfig).client].map(({ clientCertificate }) =>
+      Date.parse(new X509Certificate(Buffer.from(clientCertificate, 'base64')).validTo),
+    );
+    const first = Math.min(...ends);
+    return first - now.getTime() < RENEWAL ? new Date(first) : undefined;
+  } catch {
+    // The clients report credentials that cannot be read.
+    return undefined;
+  }
+}
+
+let warned = false;
+
+/** For commands that only read, and so renew nothing. Warns once. */
+export function warnOfExpiry(outputs: Record<string, unknown>): void {
+  const end = warned ? undefined : nearExpiry(outputs);
+  if (!end) return;
+  warned = true;
+  const when = `${end < new Date() ? 'expired' : 'expire'} on ${end.toISOString().slice(0, 10)}`;
+  process.stderr.write(`The client certificates of this stack ${when}. To renew them: prox-ops secrets rotate\n`);
+}

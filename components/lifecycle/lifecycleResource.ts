@@ -1,6 +1,7 @@
+import { FORMAT_1_TYPES } from '@prox-ops/operations/dist/migrations/state';
 import type { LifecycleInputs, LifecycleStep } from '@prox-ops/operations';
 import type { Taint } from '@prox-ops/operations/dist/actions/taints';
-import { entryOf, typeToken } from '@prox-ops/operations/dist/lifecycle';
+import { entryOf } from '@prox-ops/operations/dist/lifecycle';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
@@ -25,8 +26,9 @@ export interface LifecycleArgs {
 /** One step of a node's replacement (operations/src/lifecycle.ts), as a resource that is replaced with the node's VM. */
 export class LifecycleResource extends OwnResource {
   constructor(step: LifecycleStep, { name, ...args }: LifecycleArgs, opts: pulumi.CustomResourceOptions) {
-    const { resource, formerly } = entryOf(step);
-    const aliases = formerly === undefined ? [] : [{ type: typeToken(formerly) }];
+    const { resource } = entryOf(step);
+    const earlier = FORMAT_1_TYPES.get(step);
+    const aliases = earlier === undefined ? [] : [{ type: earlier }];
     // `found` is what the join found.
     const inputs = { ...args, access: pulumi.secret(args.access), found: undefined };
     const options = { ...opts, deleteBeforeReplace: true, aliases };

@@ -140,6 +140,7 @@ function rollouts(program: Command): void {
     .action(run(async () => (await import('./commands/upgrade.js')).upgradeCommand));
   confirmable(audited(program.command('reboot <node>')))
     .description('drain a node, reboot it through Talos and uncordon it')
+    .addOption(new Option('--guarded', 'has no effect: a reboot always has its guards').hideHelp())
     .addOption(new Option('--mode <mode>', 'reboot mode of talosctl').choices(REBOOT_MODES).default('default'))
     .option('--timeout <seconds>', 'wait for the node to be Ready (default: rollout.nodeReadyTimeout)', positive)
     .action(run(async () => (await import('./commands/reboot.js')).rebootCommand));
@@ -282,7 +283,7 @@ function automation(program: Command): void {
   ci.command('comment <name> <file>')
     .description('create or update a pull request comment from a file')
     .action(run(async () => (await import('./commands/ci.js')).ciCommentCommand));
-  common(ci.command('checks <file>'))
+  common(ci.command('checks <file>').alias('look'))
     .description('check health, versions and ages of secrets; write the results to a file')
     .action(run(async () => (await import('./commands/ci.js')).ciChecksCommand));
   ci.command('issues [file]')

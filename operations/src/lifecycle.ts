@@ -1,16 +1,16 @@
 /**
  * The steps around a VM, outermost first. A node leaves the cluster from the top down, its VM is replaced, and it joins
- * from the bottom up. Everything that names a step reads this table. `formerly`: the resource's type in states of earlier versions.
+ * from the bottom up. Everything that names a step reads this table.
  */
 export const LIFECYCLE = [
   // Takes the rollout lease and checks the cluster; at the end runs the health checks and releases the lease.
-  { step: 'turn', resource: 'HealthGate', formerly: 'RolloutTurn', leaving: 'preflight', joining: 'health' },
-  { step: 'drain', resource: 'NodeDrain', formerly: undefined, leaving: 'drain', joining: 'uncordon' },
-  { step: 'evacuation', resource: 'LinstorEvacuation', formerly: undefined, leaving: 'evacuate', joining: 'restore' },
+  { step: 'turn', resource: 'HealthGate', leaving: 'preflight', joining: 'health' },
+  { step: 'drain', resource: 'NodeDrain', leaving: 'drain', joining: 'uncordon' },
+  { step: 'evacuation', resource: 'LinstorEvacuation', leaving: 'evacuate', joining: 'restore' },
   // Only control planes have this one.
-  { step: 'etcd', resource: 'EtcdMembership', formerly: undefined, leaving: 'etcd leave', joining: 'etcd join' },
+  { step: 'etcd', resource: 'EtcdMembership', leaving: 'etcd leave', joining: 'etcd join' },
   // Checks that the VM is the planned one, right before it is deleted; waits until the new node is Ready.
-  { step: 'gate', resource: 'NodeReady', formerly: 'HealthGate', leaving: 'last check', joining: 'join' },
+  { step: 'gate', resource: 'NodeReady', leaving: 'last check', joining: 'join' },
 ] as const;
 
 /** Name of a step in states: it never changes. `turn` and `gate` are earlier names of HealthGate and NodeReady. */

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import { Blocked } from '../run/exit';
 import { stateLocation } from './locks/location';
 
@@ -13,8 +14,7 @@ interface Backend {
 }
 
 const CLOUD = 'https://api.pulumi.com';
-const NEXT =
-  'Next: set PULUMI_BACKEND_URL to file://FOLDER or s3://BUCKET. To move an existing state there: docs/runbooks/move-state.md';
+const NEXT = `Next: set PULUMI_BACKEND_URL to file://FOLDER or s3://BUCKET. To move an existing state there: ${packagePath('docs/runbooks/move-state.md')}`;
 
 /** `backend.url` of the project's Pulumi.yaml. */
 export function projectBackend(directory: string): string | undefined {

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
+import { requireBackend, requireLockableBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
 import { unreadableState } from './unreadableState';
@@ -66,6 +67,7 @@ export function enclosingProject(directory: string): string | undefined {
  * can be read without it shows that the stack exists. Without `create`, the first read of the state finds a missing stack.
  */
 export async function openStack(project: Project, create = false): Promise<Stack> {
+  requireBackend(project.directory);
   const { LocalWorkspace, Stack } = await import('@pulumi/pulumi/automation/index.js');
   const { engineCommand } = await import('./engineCommand.js');
   // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
@@ -82,6 +84,12 @@ export async function openStack(project: Project, create = false): Promise<Stack
   } catch (error) {
     throw unreadableState(project.stackName, error, ExitCode.blocked);
   }
+}
+
+/** Opens the stack for a command that needs its lock. @throws CommandError if the backend does not allow that. */
+export function openToChange(project: Project, create = false): Promise<Stack> {
+  requireLockableBackend(project.directory);
+  return openStack(project, create);
 }
 
 /** A stack for commands that only read. Pulumi is loaded and its CLI started only if the state needs them. */

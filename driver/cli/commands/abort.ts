@@ -1,6 +1,6 @@
 import { abortRollout } from '../../rollout/abortRollout';
 import { ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
@@ -10,7 +10,7 @@ export async function abortCommand(
   options: RunOptions & { yes?: boolean },
 ): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   return inSession(
     { project, stack, command: 'abort', arguments: node === undefined ? [] : [node], options },
     async (session) => {

@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse, parseDocument } from 'yaml';
 import { adopt, type Adoption } from '../../adopt/adopt';
+import { requireLockableBackend } from '../../engine/backend';
 import type { Deployment } from '../../engine/deployment';
 import { differencesTable, grouped } from '../../adopt/findings';
 import { importState } from '../../engine/pulumiCli';
@@ -30,6 +31,7 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   const directory = projectDirectory(options.cwd ?? process.cwd());
   const isNew = enclosingProject(directory) === undefined;
   const project = projectIn(directory, options.stack ?? (isNew ? process.env.PULUMI_STACK || 'home' : undefined));
+  if (options.dryRun !== true && (!isNew || process.env.PULUMI_BACKEND_URL)) requireLockableBackend(directory);
   const overwriteState = checkStackFileIsOurs(project, options);
   const json = options.json === true;
   const access = accessFrom(options);

@@ -11,7 +11,7 @@ import { planTeardown, runNodes, tearDown } from '../../destroy/tearDown';
 import { planText } from '../../destroy/view';
 import { waitForStackLock } from '../../engine/engine';
 import { CommandError, ExitCode } from '../../run/exit';
-import { openStack, type Project } from '../../engine/project';
+import { openToChange, type Project } from '../../engine/project';
 import { RecordFile } from '../../rebuild/record';
 import { inSession } from '../inSession';
 import type { Session } from '../../run/session';
@@ -33,7 +33,7 @@ export interface DestroyCommandOptions extends RunOptions {
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
 export async function destroyCommand(options: DestroyCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   const config = await stackConfig(stack);
   const { name } = config.cluster;
   const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
+import { requireLockableBackend } from '../../engine/backend';
 import { openStack, projectIn } from '../../engine/project';
 import { type Answers, propose } from '../../init/init';
 import { keychainStep } from '../../init/keychain';
@@ -31,6 +32,8 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
       `${stackFile} already exists. Nothing was changed. To build its cluster: prox-ops up --stack ${stackName}. ` +
         'To describe another one: prox-ops init --stack NAME. To add a missing Pulumi.yaml: prox-ops init --project-only',
     );
+  // Only this variable wins over the state that is saved here.
+  if (process.env.PULUMI_BACKEND_URL) requireLockableBackend(directory);
   const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');

@@ -2,7 +2,7 @@ import { confirmed } from '../ask';
 import { ExitCode } from '../../run/exit';
 import { runningNode } from '../../rollout/runningNode';
 import { refuseOwnNode } from '../../rollout/ownNode';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { type RebootMode, rebootNode } from '../../rollout/reboot';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
@@ -18,7 +18,7 @@ export interface RebootCommandOptions extends RunOptions {
 export async function rebootCommand(name: string, options: RebootCommandOptions): Promise<ExitCode> {
   refuseOwnNode(name, 'reboot');
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   const node = await runningNode(stack, name);
   if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes === true)))
     return ExitCode.interrupted;

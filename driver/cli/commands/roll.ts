@@ -4,7 +4,7 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
 import { ownNode } from '../../rollout/ownNode';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { roll } from '../../rollout/roll';
 import { inSession } from '../inSession';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
@@ -29,7 +29,7 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyO
 export async function rollCommand(options: RollCommandOptions, command = 'roll'): Promise<ExitCode> {
   const project = projectFrom(options);
   requireTerminal(options.yes === true);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   // In a pod, the environment has the name of its node.
   const own = options.onNode ?? ownNode();
   if (options.set) overrideSettings(stack, settingsFrom(options.set));

@@ -5,7 +5,7 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { planRoll } from '../../plan/plan';
 import { refuseOwnNode } from '../../rollout/ownNode';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { inSession, reconcileFirst } from '../inSession';
 import { otherSlot, rollBack } from '../../rollout/rollback';
@@ -18,7 +18,7 @@ export async function rollbackCommand(
   options: RunOptions & PolicyOptions & { yes?: boolean; clear?: boolean },
 ): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   const config = await stackConfig(stack);
   if (!config.nodes[node])
     throw new CommandError(`Unknown node ${node}. Nodes of the stack: ${Object.keys(config.nodes).join(', ')}.`);

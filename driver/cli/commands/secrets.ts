@@ -1,7 +1,7 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { resolve } from 'node:path';
 import { Blocked, ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project';
+import { openStack, openToChange } from '../../engine/project';
 import { inSession } from '../inSession';
 import { stackConfig } from '../../stack/stackFile';
 import { agesOf, ROTATION_DAYS, type SecretAge } from '../../secrets/ages';
@@ -63,7 +63,7 @@ export async function secretsImportCommand(file: string, options: ImportOptions)
   const project = projectFrom(options);
   // Read the copy before the stack is created: an unusable copy must change nothing.
   const copy = await copyFrom(file, options);
-  const stack = await openStack(project, true);
+  const stack = await openToChange(project, true);
   return inSession({ project, stack, command: 'secrets import', arguments: [file], options }, async ({ log }) => {
     const before = await heldSecrets(stack);
     if (before) {

@@ -1,6 +1,6 @@
 import { confirmed, secretFrom } from '../ask';
 import { Blocked, ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
 import type { Session } from '../../run/session';
 import { stackConfig } from '../../stack/stackFile';
@@ -20,7 +20,7 @@ export interface RotateOptions extends RunOptions {
 /** `prox-ops secrets rotate`: renews the client certificates or the Proxmox token. Restarts no machine. */
 export async function secretsRotateCommand(options: RotateOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   const config = await stackConfig(stack);
   const held = await requireSecrets(stack);
   if (held.kubeconfigCertificate === undefined)

@@ -5,7 +5,7 @@ import { confirmed } from '../ask';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { describeLock, ownerOf, ownership, type Ownership } from '../../engine/locks/owner';
 import { lockStore, type StackLock } from '../../engine/locks/store';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 import { leaseText } from './status';
@@ -30,7 +30,7 @@ interface Verdict {
 export async function unlockCommand(options: UnlockCommandOptions): Promise<ExitCode> {
   if (options.yes === true && options.owner === undefined)
     throw new CommandError('--yes needs --owner USER@HOST: the owner of the lock to remove.');
-  const stack = await openStack(projectFrom(options));
+  const stack = await openToChange(projectFrom(options));
   const store = await lockStore(stack);
   const rollout = await rolloutText(stack);
   const verdicts: Verdict[] = [];

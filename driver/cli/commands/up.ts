@@ -7,7 +7,7 @@ import { update } from '../../engine/engine';
 import { Blocked, ExitCode } from '../../run/exit';
 import { contextOf } from '../../rollout/update';
 import { type PlannedNode, planRoll, type RollPlan } from '../../plan/plan';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
 import { RecordFile } from '../../rebuild/record';
@@ -23,7 +23,7 @@ export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 /** `prox-ops up`: builds the cluster, or applies changes that replace no node. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project, true);
+  const stack = await openToChange(project, true);
   return inSession({ project, stack, command: 'up', options }, async (session) => {
     const policyPacks = packsFor(options, session.log);
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());

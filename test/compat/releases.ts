@@ -1,0 +1,42 @@
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { defaultCacheDirectory } from '../../tools/locations';
+import { REPOSITORY } from '../support/stack-files';
+
+/** The commit of each earlier release, by its format version (docs/updating.md). */
+export const RELEASES = {
+  1: '30353724f72470bd6bfc9b4d9906104efc2f0ced',
+  2: 'd08a8ef84c3d30e32fc8472f5f5244591af39ad9',
+};
+
+export type Format = keyof typeof RELEASES;
+
+const run = promisify(execFile);
+const COMPILER = join(REPOSITORY, 'node_modules/typescript-native/bin/tsc');
+
+/** The folder of an earlier release, from the Git history, with its own packages and compiled. It builds no Go tools. */
+export async function checkoutOf(format: Format): Promise<string> {
+  const commit = RELEASES[format];
+  const cache = join(defaultCacheDirectory(), 'releases');
+  const folder = join(cache, commit);
+  if (existsSync(folder)) return folder;
+  mkdirSync(cache, { recursive: true });
+  const cwd = mkdtempSync(`${folder}-`);
+  try {
+    await run('git', ['archive', '--output', join(cwd, 'release.tar'), commit], { cwd: REPOSITORY }).catch(
+      (cause: unknown) => {
+        throw new Error(`expected commit ${commit} in the Git history. Next: git fetch --unshallow`, { cause });
+      },
+    );
+    await run('tar', ['-xmf', 'release.tar'], { cwd });
+    await run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'], { cwd });
+    await run(process.execPath, [COMPILER, '-b', 'tsconfig.build.json', '--noCheck'], { cwd });
+    // Another test may have been faster.
+    if (!existsSync(folder)) renameSync(cwd, folder);
+    return folder;
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}

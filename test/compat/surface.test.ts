@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { FORMAT_1_NAMES } from '../../operations/src/migrations/events';
+import { REPOSITORY } from '../support/stack-files';
+import { listed, surfaceOf } from './surface/surface';
+
+const variables = (names: string) => names.split(' ').map((name) => `variable PROX_OPS_${name}`);
+
+const WITHDRAWN = [
+  // Unsafe (docs/updating.md): left in a shell, they switched guards off.
+  ...variables('ADOPTING BATCH BEFORE_KUBERNETES IMPORT_SECRETS KUBELETS_KEPT ONLY_NODES PLAN PUT_BACK'),
+  ...variables('RELEASE_OVERRIDES RUN_ID RUN_SETTINGS SETTINGS TOGETHER UPGRADED_IN_PLACE'),
+  ...['BATCH_NODES', 'RUN_SETTINGS', 'TOGETHER'].map((name) => `export @prox-ops/operations ${name}`),
+  // They switched on full stack traces, which are always on.
+  ...variables('DEBUG SOURCE_MAPS'),
+];
+
+/** The entry as it is printed with PROX_OPS_FORMAT=1. */
+function inFormat1(entry: string): string {
+  return entry.replace(
+    /(?<=^(?:event|json report) .*\.(phase|outcome)(?: = |s\.)).*/,
+    (name, field: 'phase' | 'outcome') => FORMAT_1_NAMES[field].get(name) ?? name,
+  );
+}
+
+describe('the public surface', function () {
+  this.timeout(300_000);
+
+  it('has everything that a release has offered', () => {
+    const present = new Set([...surfaceOf(REPOSITORY)].flatMap((entry) => [entry, inFormat1(entry)]));
+    assert.deepEqual(
+      listed().filter((entry) => !present.has(entry)),
+      WITHDRAWN.sort(),
+    );
+  });
+});

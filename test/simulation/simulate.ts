@@ -49,6 +49,8 @@ async function converge(site: SimulatedSite, ended: (run: Run) => Promise<string
     const result = await ended(site.roll());
     const wrong = [...(result === DONE ? [] : [result]), ...world.truth.unhealthy(site.backend)];
     if (wrong.length === 0) return;
+    if (site.wasReady && result !== DONE)
+      world.truth.violate(`the plan was ready and no fault followed, but the rollout ended with ${result}`);
     if (result === BLOCKED) site.clearRollbacks();
     if (result.includes('prox-ops unlock')) site.unlock();
     if (site.message.includes('Next: prox-ops abort')) await ended(site.abort());

@@ -72,6 +72,8 @@ export class SimulatedSite implements Site {
   file = FILE;
   /** Why the last roll ended, and what to do next. */
   message = '';
+  /** Whether the last roll began with no blocker. */
+  wasReady = false;
   /** Environment of the commands. */
   variables: Record<string, string> = {};
   /** Commands of colleagues. */
@@ -178,6 +180,7 @@ export class SimulatedSite implements Site {
   private run(host: string, command: string, act: (options: Options) => Promise<string>): Run {
     const process = new Process(this.world, host, command);
     this.message = '';
+    this.wasReady = false;
     process.env = this.variables;
     const stack = new SimulatedStack(this.world, this.backend, PROJECT, this.request.nodes).asStack();
     const notices: string[] = [];
@@ -203,7 +206,9 @@ export class SimulatedSite implements Site {
   }
 
   private log(process: Process, notices: string[]): RunLog {
+    let plans = 0;
     const emit = (event: Recorded): void => {
+      if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       if (event.type === 'notice') notices.push(event.message);
       if (event.type === 'run.finished') this.message = event.message ?? '';
       const text = this.world.story && process.alive ? eventText(event) : undefined;

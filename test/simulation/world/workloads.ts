@@ -125,7 +125,7 @@ export class Workloads {
   /** Only its kubelet can confirm that a pod has stopped, unless the node is declared out of service. */
   private finish(path: string, uid: string): void {
     const pod = this.api.at(path);
-    if (pod?.metadata.uid !== uid) return;
+    if (pod?.metadata.uid !== uid || pod.metadata.finalizers) return;
     const { nodeName } = pod.spec;
     if (nodeName !== undefined && !this.isAlive(nodeName) && !this.isOutOfService(nodeName)) return;
     this.api.remove(path);

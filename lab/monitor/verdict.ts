@@ -1,6 +1,6 @@
 import { renameSync, writeFileSync } from 'node:fs';
 
-/** Checked all the time. docs/requirements.md explains them. */
+/** Checked all the time. docs/guarantees.md explains them. */
 export const INVARIANTS = {
   I1: 'at most one node out of service at a time',
   I2: 'control planes first; etcd keeps its quorum and gets its member back before the next node',

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   copyFileSync,
@@ -10,6 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { parse, parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { generations } from '../support/engine-cluster';
@@ -41,8 +44,8 @@ describe('the life of a cluster with the installed package', () => {
   }
 
   const proxOps = (...args: string[]) => run('node_modules/.bin/prox-ops', ...args);
-  const get = (what: string, path: string) =>
-    run('kubectl', '--kubeconfig', 'kubeconfig', 'get', what, '-o', `jsonpath={${path}}`);
+  const kubectl = (...args: string[]) => run('kubectl', '--kubeconfig', 'kubeconfig', ...args);
+  const get = (what: string, path: string) => kubectl('get', what, '-o', `jsonpath={${path}}`);
   const useExample = (name: string) =>
     copyFileSync(join(folder, 'node_modules/prox-ops/docs/examples', name), join(folder, 'index.ts'));
   const machines = () => generations(engine);
@@ -50,6 +53,16 @@ describe('the life of a cluster with the installed package', () => {
   function enter(name: string): void {
     folder = join(dirname(engine.project), name);
     mkdirSync(folder);
+  }
+
+  /** As the tutorial does. */
+  function addDataDisk(): void {
+    const file = join(folder, 'Pulumi.home.yaml');
+    const tutorial = parse(/```yaml\n([^`]+)/.exec(readFileSync(join(REPOSITORY, 'docs/tutorial.md'), 'utf8'))![1]!);
+    const stack = parseDocument(readFileSync(file, 'utf8'));
+    stack.setIn(['config', 'prox-ops:roles', 'worker', 'dataDisk'], tutorial['prox-ops:roles'].worker.dataDisk);
+    stack.setIn(['config', 'prox-ops:talos', 'patches'], tutorial['prox-ops:talos'].patches);
+    writeFileSync(file, stack.toString());
   }
 
   async function assertProject(): Promise<void> {
@@ -71,10 +84,12 @@ describe('the life of a cluster with the installed package', () => {
   after(() => engine?.close());
 
   it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
-    const pack = async () => `../${await run('npm', 'pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
+    // Not in the lab's environment: with Pulumi on PATH, install scripts of the providers download their plugins.
+    const npm = async (...args: string[]) => (await promisify(execFile)('npm', args, { cwd: folder })).stdout.trim();
+    const pack = async () => `../${await npm('pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
     const source = process.env.PROX_OPS_TEST_PACKAGE ?? (await pack());
-    await run('npm', 'init', '--yes');
-    await run('npm', 'install', source, '--engine-strict', '--prefer-offline', '--no-audit');
+    await npm('init', '--yes');
+    await npm('install', source, '--engine-strict', '--prefer-offline', '--no-audit');
     const paths = Object.keys(JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages);
     assert.deepEqual(
       paths.filter((path) => /@pulumi\/(pulumi|aws)$/.test(path)),
@@ -83,6 +98,14 @@ describe('the life of a cluster with the installed package', () => {
     assert.equal(await run('node', '-p', 'Object.keys(require("prox-ops")).join()'), 'Cluster');
     // As the provider code in a state does.
     await run('node', '-e', 'require("@prox-ops/operations")');
+  });
+
+  it('has every package that its commands and components import', async () => {
+    const build = join(folder, 'node_modules/prox-ops/build');
+    const files = readdirSync(build, { recursive: true, encoding: 'utf8' });
+    const modules = files.filter((file) => /^(components|driver)\/.*(?<!main)\.js$/.test(file));
+    assert.ok(modules.includes('driver/cli/commands/ci.js'));
+    await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
   });
 
   it('makes a project with init, and keeps the credentials out of Git', async () => {
@@ -97,9 +120,16 @@ describe('the life of a cluster with the installed package', () => {
 
   it("builds the cluster with the user's own resource", async () => {
     useExample('objects.ts');
+    addDataDisk();
     await proxOps('up');
     await proxOps('kubeconfig', 'kubeconfig');
     assert.equal(await get('configmap/nodes', '.data.*'), `${OLD} ${OLD}`);
+  });
+
+  it('runs the application of the tutorial on a persistent volume', async () => {
+    await kubectl('apply', '-f', 'node_modules/prox-ops/docs/examples/notes.yaml');
+    await kubectl('rollout', 'status', 'deployment/notes', '--timeout', '120s');
+    assert.equal(await get('pvc/notes', '.status.phase'), 'Bound');
   });
 
   it('plans a new release', async () => {

@@ -55,6 +55,7 @@ export class Scenes {
       NODE,
       CONTROL_PLANE: controlPlane,
       PREVIOUS: this.otherRelease(),
+      PATCH: 'v1.12.5',
       VERSION: 'v1.12.4',
       TALOSCONFIG: join(project, 'talosconfig'),
       KUBECONFIG: join(project, 'kubeconfig'),

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stackFileSchema } from '../../config/jsonSchema';
+import { generatedPart, withGeneratedPart } from '../support/generated-part';
+import { REPOSITORY } from '../support/stack-files';
+import { stackReference } from '../support/stack-reference';
+
+const PAGE = join(REPOSITORY, 'docs/stack-file.md');
+const SCRIPT = 'docs:stack-file';
+
+describe('docs/stack-file.md', () => {
+  it('lists every key with its default and its description', () => {
+    const reference = stackReference(stackFileSchema());
+    const page = readFileSync(PAGE, 'utf8');
+    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, withGeneratedPart(page, SCRIPT, reference));
+    else assert.equal(generatedPart(page, SCRIPT), reference, `out of date, run: npm run ${SCRIPT}`);
+  });
+});

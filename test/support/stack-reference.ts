@@ -1,0 +1,70 @@
+import { markdownTable } from './generated-part';
+
+export interface Schema {
+  type?: string;
+  description?: string;
+  default?: unknown;
+  const?: unknown;
+  enum?: unknown[];
+  minimum?: number;
+  maximum?: number;
+  required?: string[];
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema | boolean;
+  items?: Schema;
+  anyOf?: Schema[];
+  oneOf?: Schema[];
+}
+
+/** A section of Markdown for each `prox-ops:` key in the JSON Schema of the stack file. */
+export function stackReference(file: Schema): string {
+  const { properties = {}, required = [] } = file.properties?.config ?? {};
+  const sections = Object.entries(properties).map(([name, schema]) => {
+    const head = `## ${name}\n\n${required.includes(name) ? 'Required' : 'Optional'}. ${escaped(schema.description)}`;
+    const keys = schema.properties?.secure ? [] : rows(schema, '');
+    return keys.length === 0 ? head : `${head}\n\n${markdownTable([['key', 'type', 'default', 'meaning'], ...keys])}`;
+  });
+  return sections.join('\n\n');
+}
+
+function rows(schema: Schema, path: string): string[][] {
+  const { properties = {}, required = [], additionalProperties: values, items } = schema;
+  const below = (key: string): string => (path === '' ? key : `${path}.${key}`);
+  return [
+    ...Object.entries(properties).flatMap(([key, inner]) => [
+      [
+        `\`${below(key)}\``,
+        typeOf(inner),
+        required.includes(key) ? 'required' : code(inner.default),
+        escaped(inner.description),
+      ],
+      ...rows(inner, below(key)),
+    ]),
+    ...(typeof values === 'object' ? rows(values, below('<name>')) : []),
+    ...(items ? rows(items, `${path}[]`) : []),
+    ...(schema.anyOf ?? schema.oneOf ?? []).flatMap((choice) => rows(choice, path)),
+  ];
+}
+
+/** Editors complete longer lists, like the CPU types. */
+const MOST_CHOICES = 8;
+
+function typeOf(schema: Schema): string {
+  const { type = 'any', minimum, maximum, items } = schema;
+  const choices = schema.anyOf ?? schema.oneOf;
+  if (choices) return [...new Set(choices.map(typeOf))].join(' or ');
+  if (schema.const !== undefined) return code(schema.const);
+  if (schema.enum && schema.enum.length <= MOST_CHOICES) return schema.enum.map(code).join(', ');
+  if (items) return `list of ${typeOf(items)}`;
+  if (minimum !== undefined) return maximum === undefined ? `${minimum} or more` : `${minimum} to ${maximum}`;
+  return type === 'object' ? 'mapping' : type;
+}
+
+function code(value: unknown): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  return value === undefined || ['', '{}', '[]'].includes(text) ? '' : `\`${text}\``;
+}
+
+function escaped(text = ''): string {
+  return text.replaceAll(/`[^`]*`|[<*]/g, (found) => (found.length > 1 ? found : `\\${found}`)).replaceAll('|', '\\|');
+}

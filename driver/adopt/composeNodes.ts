@@ -1,4 +1,5 @@
 import { optionParts, sizeInGib, tagsIn } from '@prox-ops/operations';
+import { isCsiVolume } from '@prox-ops/operations/dist/dataDisk/holder';
 import { reservedTags } from '../../config/plan';
 import type { Findings } from './findings';
 import { at, isObject, mainDocument } from './liveCluster';
@@ -33,7 +34,7 @@ export function variantOf({ node, vm }: Pair): 'standard' | 'gpu' {
 export function disksOf({ vm }: Pair): { key: string; storage: string; size: number }[] {
   return ['scsi', 'virtio', 'sata'].flatMap((bus) =>
     numbered(vm.config, bus)
-      .filter(({ value }) => !NO_DISK.test(value))
+      .filter(({ value }) => !NO_DISK.test(value) && !isCsiVolume(value, vm.vmId))
       .map(({ key, value }) => {
         const options = optionParts(value);
         return {

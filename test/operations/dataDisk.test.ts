@@ -79,6 +79,29 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     assert.equal(await provide({ cluster: 'work' }), `local-lvm:vm-${HOLDER + 1}-disk-0`);
   });
 
+  describe('and a volume of Proxmox CSI', () => {
+    const withVolume = (vmid: number, slot: string): typeof api => ({
+      ...api,
+      call: async <T>(method: string, path: string): Promise<T> => {
+        const found = await api.call<T>(method, path);
+        return path.endsWith(`/${vmid}/config`) ? { ...found, [slot]: 'local-lvm:vm-9999-pvc-1,size=1G' } : found;
+      },
+    });
+
+    it('are not confused if the volume is in its slot', async () => {
+      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options: {}, running: false });
+      const seen = withVolume(8004, 'scsi1');
+      assert.equal(await provideDataDisk(seen, ORDER), VOLUME);
+      assert.equal(await usesDataDisk(seen, ORDER), false);
+      await growDataDisk({ ...seen, task: () => assert.fail('the volume was resized') }, ORDER);
+    });
+
+    it('are not confused if a rescan has given the volume to the holder', async () => {
+      await provide();
+      await assert.rejects(provideDataDisk(withVolume(HOLDER, 'unused0'), ORDER), /Do not delete this VM/);
+    });
+  });
+
   describe('that the VM of the node owns', () => {
     const user = { cluster: ORDER.cluster, node: ORDER.node, vmId: ORDER.vmId, host: ORDER.host };
     const create = (description: string): void => {

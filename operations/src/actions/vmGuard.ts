@@ -4,7 +4,7 @@ import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
 import { optionParts, sizeInGib, uuidIn } from '../clients/proxmoxOptions.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
-import { ATTACHED, fileIn, otherUser } from '../dataDisk/holder.js';
+import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
 import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runbooks.js';
@@ -170,7 +170,7 @@ export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm:
   const config = (await new ProxmoxClient(endpoint, token).configOf(vmId)) ?? {};
   const others = Object.keys(config)
     .filter((slot) => ATTACHED.test(slot) && !String(config[slot]).includes('media=cdrom'))
-    .filter((slot) => !disks.some((disk) => disk.interface === slot))
+    .filter((slot) => isCsiVolume(config[slot], vmId) || !disks.some((disk) => disk.interface === slot))
     .map((slot) => `${slot} (${fileIn(config[slot])})`);
   if (others.length === 0) return;
   throw new Error(

@@ -3,11 +3,13 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import {
   attachedVolume,
   DATA_DISK,
+  dataDiskIn,
   fileIn,
   findHolder,
   heldVolume,
   holderName,
   holderTags,
+  isCsiVolume,
   otherUser,
   ownerOf,
   pathOf,
@@ -53,7 +55,8 @@ interface Present {
  */
 export async function usesDataDisk(api: Api, { vmId, host }: DiskUser): Promise<boolean> {
   const vm = pathOf({ node: host, vmid: vmId });
-  if ((await attachedVolume(api, vm)) !== undefined) return true;
+  const attached = await attachedVolume(api, vm);
+  if (attached !== undefined) return !isCsiVolume(attached, vmId);
   return (await api.call<{ status: string }>('GET', `${vm}/status/current`)).status === 'stopped';
 }
 
@@ -77,7 +80,7 @@ async function readPresent(api: Api, user: DiskUser): Promise<Present> {
   const vm = pathOf({ node: user.host, vmid: user.vmId });
   const config = await api.call<Record<string, unknown>>('GET', `${vm}/config`);
   const rows = await machines(api);
-  return { config, attached: fileIn(config[DATA_DISK]), rows, holder: await findHolder(api, rows, user) };
+  return { config, attached: dataDiskIn(config, user.vmId), rows, holder: await findHolder(api, rows, user) };
 }
 
 async function check(api: Api, user: DiskUser, present: Present): Promise<HandOver> {

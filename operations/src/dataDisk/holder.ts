@@ -3,6 +3,7 @@ import { tagsIn } from '../clients/proxmoxOptions.js';
 import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
 import { ProxmoxError } from '../clients/proxmoxRequest.js';
 import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -38,6 +39,8 @@ const FIRST_ID = 1_000_000;
 const LAST_ID = 999_999_999;
 const OF_NODE = 'data-of-';
 const OWNER = /[:/]vm-(\d+)-[^/]*$/;
+/** Proxmox CSI gives its volumes this owner by default. No such VM exists. */
+const CSI_OWNER = 9999;
 
 type Config = Record<string, unknown>;
 
@@ -108,7 +111,8 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
   const volume = vm && (await attachedVolume(api, pathOf(vm)));
   const owner = ownerOf(volume);
   if (owner === order.vmId) return volume;
-  if (owner === undefined || rows.some(({ vmid }) => vmid === owner)) return undefined;
+  if (owner === undefined || isCsiVolume(volume, order.vmId) || rows.some(({ vmid }) => vmid === owner))
+    return undefined;
   throw new Error(
     `VM ${owner} (${holderName(order)}): expected the owner of the data disk of ${order.node} (${volume}), found no such VM. ` +
       `Nothing was changed. Next: ${restoreHolder(order, volume)}; then run the same command again`,
@@ -153,7 +157,8 @@ export function nodeOfHolder(tags: readonly string[], cluster: string): string |
 
 /** Commands for the disk's host. Proxmox finds the disk again by the id in its name. */
 export function restoreHolder(user: DiskUser, volume: string | undefined, holder?: ProxmoxRow): string {
-  const owner = ownerOf(volume);
+  // A rescan gives a VM all volumes with its id.
+  const owner = isCsiVolume(volume, user.vmId) ? undefined : ownerOf(volume);
   const id = holder?.vmid ?? (owner === undefined || owner === user.vmId ? holderId(user.vmId) : owner);
   const create = `qm create ${id} --name ${holderName(user)} --tags '${holderTags(user).join(';')}' --protection 1; `;
   return `on ${user.host}: ${holder ? '' : create}qm disk rescan --vmid ${id}`;
@@ -168,6 +173,20 @@ export function holderId(vmId: number): number {
 export function ownerOf(volume: string | undefined): number | undefined {
   const id = OWNER.exec(volume ?? '')?.[1];
   return id === undefined ? undefined : Number(id);
+}
+
+/**
+ * Whether a disk of the VM is a PersistentVolume, and so never its data disk. Proxmox CSI attaches one at the first free slot,
+ * which may be that of the data disk.
+ */
+export function isCsiVolume(drive: unknown, vmId: number): boolean {
+  const volume = fileIn(drive) ?? '';
+  const owner = ownerOf(volume);
+  return owner !== undefined && owner !== vmId && (owner === CSI_OWNER || !/-disk-\d+(\.\w+)?$/.test(volume));
+}
+
+export function dataDiskIn(config: Config, vmId: number): string | undefined {
+  return isCsiVolume(config[DATA_DISK], vmId) ? undefined : fileIn(config[DATA_DISK]);
 }
 
 /** The holder whose disk the node's host can use. Disks on local storage do not follow a node to another host. */
@@ -259,12 +278,19 @@ async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promi
   );
 }
 
+/** @throws PreconditionFailed if the holder has a volume of an application instead. */
 export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string | undefined> {
   const config = await api.call<Config>('GET', `${pathOf(holder)}/config`);
-  return fileIn(config['unused0'] ?? config['scsi0']);
+  const volume = fileIn(config['unused0'] ?? config['scsi0']);
+  if (!/vm-\d+-pvc-/.test(volume ?? '')) return volume;
+  throw new PreconditionFailed(
+    `a data disk in VM ${holder.vmid}`,
+    `${volume}, a volume of Proxmox CSI. Do not delete this VM: Proxmox would delete all such volumes with it`,
+    `on ${holder.node}: qm set ${holder.vmid} --delete tags; then run the same command again`,
+  );
 }
 
-/** The volume of the data disk that is attached to a node's VM. @param vm its path in the API. */
+/** The volume in the data disk's slot of a node's VM. @param vm its path in the API. */
 export async function attachedVolume(api: Api, vm: string): Promise<string | undefined> {
   return fileIn((await api.call<Config>('GET', `${vm}/config`))[DATA_DISK]);
 }

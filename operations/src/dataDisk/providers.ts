@@ -6,7 +6,7 @@ import { runContext } from '../runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from '../successors.js';
-import { DATA_DISK, type DataDiskOrder, provideDataDisk } from './holder.js';
+import { DATA_DISK, type DataDiskOrder, isCsiVolume, provideDataDisk } from './holder.js';
 
 /** Inputs of the resource for a node's data disk. */
 export interface DataDiskInputs {
@@ -105,6 +105,6 @@ export async function growDataDisk(
   const path = `/nodes/${host}/qemu/${vmId}`;
   const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
   const found = sizeIn(config[DATA_DISK]);
-  if (found === undefined || found >= size) return;
+  if (found === undefined || found >= size || isCsiVolume(config[DATA_DISK], vmId)) return;
   await api.task(host, 'PUT', `${path}/resize?disk=${DATA_DISK}&size=${size}G`);
 }

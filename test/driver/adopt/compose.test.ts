@@ -115,6 +115,12 @@ describe('R004-CR adopt: the stack file for an existing cluster', () => {
     assert.equal(config.addons.driverAccess, false);
   });
 
+  it('does not take a volume of Proxmox CSI for a data disk', () => {
+    const cluster = live();
+    Object.assign(cluster.proxmox.vms[3]?.config ?? {}, { scsi1: 'fast:vm-9999-pvc-1,size=10G' });
+    assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
+  });
+
   it('stores differences of a single node only for that node', () => {
     const cluster = live();
     Object.assign(cluster.proxmox.vms[0]?.config ?? {}, {

@@ -189,6 +189,12 @@ describe('checks before a VM is created or changed', () => {
     );
   });
 
+  it('refuse to attach a data disk in the slot of a volume of Proxmox CSI', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    config = { ...WHOLE, scsi1: 'local-lvm:vm-9999-pvc-1,size=10G' };
+    await assert.rejects(assertNoOtherDisks(access, NODE), /found also scsi1 \(local-lvm:vm-9999-pvc-1\)/);
+  });
+
   it('refuse a machine instead of a template, and never suggest to replace it, because it may be in use', async () => {
     rows = [{ vmid: 8004, name: 'nas', node: 'thor', type: 'qemu' }];
     config = { name: 'nas', scsi0: 'vms-ceph:base-9000-disk-0,size=100G', template: 0 };

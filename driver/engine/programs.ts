@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import {
   ensureTools,
   findPlugin,
@@ -57,7 +58,7 @@ async function installed(
     return await pulumi.install(options);
   } catch (error) {
     throw new CommandError(
-      `Could not install the Pulumi CLI: ${firstLine(error)}\nWithout a network, download version ${sdkVersion} or later on ` +
+      `Could not install the Pulumi CLI: ${installerError(error)}\nWithout a network, download version ${sdkVersion} or later on ` +
         'another machine (https://www.pulumi.com/docs/install/versions), and unpack all its programs to a folder on PATH.',
     );
   }
@@ -105,6 +106,9 @@ function toStderr(message: string): void {
   process.stderr.write(`${message}\n`);
 }
 
-function firstLine(error: unknown): string {
-  return messageOf(error).trim().split('\n')[0] ?? '';
+/** For a failed script, the SDK's message starts with an exit code, and has the script's output further down. */
+function installerError(error: unknown): string {
+  const message = stripVTControlCharacters(messageOf(error)).trim();
+  const output = /\n stderr: (?:Command failed.*\n)?([^]*?)(?:\n err\?:|$)/.exec(message)?.[1]?.trim();
+  return output ? `its install script, which needs curl and tar, failed:\n${output}` : (message.split('\n')[0] ?? '');
 }

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import type { PulumiCommand, PulumiCommandOptions } from '@pulumi/pulumi/automation';
+import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import {
   enginePrograms,
@@ -77,6 +77,15 @@ describe('programs that the driver needs', () => {
         assert.match(error.message, /ENOTFOUND get\.pulumi\.com\nWithout a network, download version .+ on PATH\.$/);
         return true;
       });
+    });
+
+    it('is reported with the output of an install script that fails', async () => {
+      const root = join(folder.path, 'failing');
+      mkdirSync(join(root, 'bin'), { recursive: true });
+      writeFileSync(join(root, 'bin', 'pulumi'), '#!/bin/sh\necho "curl: not found" >&2\nexit 127\n', { mode: 0o755 });
+      // The SDK runs its install script in the same way as this program.
+      const failing = { ...pulumi(false), install: () => PulumiCommand.get({ root }) };
+      await assert.rejects(pulumiCli(failing, report), /failed:\ncurl: not found\nWithout a network/);
     });
 
     it('is reported together with talosctl when both are missing, also by commands that read the state', async () => {

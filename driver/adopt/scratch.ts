@@ -60,6 +60,7 @@ export class Scratch {
       writeFileSync(join(scratch.directory, 'Pulumi.yaml'), document.toString({ lineWidth: 0 }));
       const modules = modulesWith('@prox-ops/operations', project.directory) ?? join(program, 'node_modules');
       symlinkSync(modules, join(scratch.directory, 'node_modules'));
+      await installPlugins(program);
       await scratch.pulumi(['stack', 'init', project.stackName]);
       scratch.salt = readFileSync(scratch.stackFile, 'utf8');
       scratch.describe(stackFile);
@@ -129,8 +130,7 @@ export class Scratch {
     return join(this.directory, `Pulumi.${this.stackName}.yaml`);
   }
 
-  private async pulumi(args: string[], input?: string): Promise<string> {
-    await installPlugins(this.directory);
+  private pulumi(args: string[], input?: string): Promise<string> {
     return withNeededPlugins((more) => runPulumi(args, this.directory, { ...this.environment, ...more }, input));
   }
 }

@@ -14,6 +14,7 @@ import { planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { PROXMOX_TOKEN } from '../../config/secretKeys';
 import { CommandError } from '../run/exit';
+import { warnOfExpiry } from './expiry';
 import { decryptedConfig, decryptedOutputs } from './stackSecrets';
 import type { ReadableStack } from './directRead';
 import { secrets } from '../run/secretFilter';
@@ -65,6 +66,7 @@ export async function clusterAccess(stack: ReadableStack, config: StackConfig): 
     throw new CommandError(
       'The stack has no kubeconfig and talosconfig yet. Build the cluster first: prox-ops up\nIf it is built, check that index.ts exports both.',
     );
+  warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);
   const { linstor } = config;

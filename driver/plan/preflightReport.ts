@@ -15,6 +15,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
+import { etcdPathFindings } from './etcdPath';
 import { expectedDuration, readHistory, type ExpectedDuration, type MeasuredOutcome } from './history';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
@@ -57,6 +58,7 @@ export async function preflightReport(
   const all = [
     ...context.locks,
     ...missingFor(plan, context),
+    ...etcdPath(plan, context),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await lostDevices(stack, request, context)),
@@ -87,6 +89,10 @@ function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token }: Rollo
   const replaced = nodes.filter(({ action }) => !WITHOUT_DELETE.includes(action));
   const needed = replaced.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}));
   return missingPrivileges(token, [...neededPrivileges(config), ...needed]);
+}
+
+function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: RolloutContext): Finding[] {
+  return 'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [];
 }
 
 function assessPlan(request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {

@@ -16,6 +16,7 @@ import {
   type StateResource,
 } from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
+import { noWayBack } from './wayBack';
 
 /** With a batch, the caller restores pods, storage and the lease itself. */
 export type AbortOptions = Pick<ReplacementOptions, 'stack' | 'log' | 'runId' | 'holder' | 'batch'>;
@@ -29,11 +30,23 @@ export async function abortNode(options: AbortOptions, node: string): Promise<vo
   const { stack, log } = options;
   await refuseRemoved(stack, node);
   const restored = await restoredResources(options, node);
+  const problem = await onlyForwards(stack, node);
+  if (problem !== undefined)
+    throw new CommandError(
+      `${node}: cannot be restored: ${problem}. To finish its replacement: prox-ops roll`,
+      ExitCode.outOfService,
+    );
   const tracker = new PhaseTracker(node, log);
   const onEvent: UpdateOptions['onEvent'] = (event) => {
     tracker.add(event);
   };
   await update(stack, { ...restored, onEvent, message: `prox-ops abort: ${node}` }, log.reconciled);
+}
+
+/** Why a node's old VM cannot return to service: it was the last etcd member of its version, and has left. */
+export async function onlyForwards(stack: Stack, node: string): Promise<string | undefined> {
+  const running = runningOf((await readState(stack)).ofNode(node));
+  return running && noWayBack(stack, node, running.talos, 'finish');
 }
 
 /** Whether `abortNode` would change the machine configuration, because the stack file was corrected meanwhile. */

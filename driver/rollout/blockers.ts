@@ -1,10 +1,10 @@
-import { ProxmoxError, type Finding } from '@prox-ops/operations';
+import { creationProblems, ProxmoxClient, ProxmoxError, type Finding } from '@prox-ops/operations';
 import type { StackConfig } from '../../config/schema';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../plan/privileges';
 import type { RolloutContext } from '../plan/rolloutContext';
-import type { RollPlan } from '../plan/plan';
+import type { PlannedNode, RollPlan } from '../plan/plan';
 import { usedAddresses } from '../plan/usedAddresses';
 import { Blocked, type CommandError } from '../run/exit';
 import type { ReplacementOptions } from './update';
@@ -41,6 +41,16 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
 /** Without a preflight, `up` adds nodes. @throws CommandError if another device has the address of one. */
 export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): Promise<void> {
   refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
+}
+
+/** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
+export async function refuseUncreatable(
+  token: string,
+  { proxmox }: StackConfig,
+  { name, vmId }: PlannedNode,
+): Promise<void> {
+  const site = await new ProxmoxClient(proxmox.endpoint, token).site();
+  refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
 }
 
 function refuse(findings: Finding[]): void {

@@ -1,4 +1,4 @@
-import { abortNode } from './abort';
+import { abortNode, onlyForwards } from './abort';
 import { UpdateError } from '../engine/engine';
 import { readState } from '../engine/state';
 import { isLeaseHeldByAnotherRun } from './lease';
@@ -80,11 +80,11 @@ export class NodeReplacement {
   /** Ctrl-C never leaves a node half replaced: it is restored, or finished when its VM was deleted already. */
   private async afterInterrupt(): Promise<NodeResult> {
     if (this.tracker.untouched) return { outcome: 'refused', message: 'stopped before its first step' };
-    if (await this.hasOldVm()) return { outcome: await this.restore(), message: 'stopped by Ctrl-C' };
-    this.options.log.progress(
-      'stopped by Ctrl-C: the VM was deleted already, so this node is finished first',
-      this.node.name,
-    );
+    const reason = (await this.hasOldVm())
+      ? await onlyForwards(this.options.stack, this.node.name)
+      : 'the VM was deleted already';
+    if (reason === undefined) return { outcome: await this.restore(), message: 'stopped by Ctrl-C' };
+    this.options.log.progress(`stopped by Ctrl-C: ${reason}, so this node is finished first`, this.node.name);
     return this.finish();
   }
 

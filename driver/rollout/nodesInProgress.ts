@@ -1,5 +1,5 @@
 import { StepError, type RolloutLease } from '@prox-ops/operations';
-import { abortNode, isConfigurationPending, refuseRemoved, type AbortOptions } from './abort';
+import { abortNode, isConfigurationPending, onlyForwards, refuseRemoved, type AbortOptions } from './abort';
 import { runningNode } from './runningNode';
 import { InPlaceUpdate } from './inPlaceUpdate';
 import { tryReadLease } from './lease';
@@ -28,7 +28,7 @@ export async function restoreInPlace(options: ReplacementOptions, node: string):
 
 /**
  * Puts nodes that an interrupted run left in progress before all others, because only one node may be out of service. A
- * node is finished first when its VM was deleted, when it is removed for good, or when its next change is in place as
+ * node is finished first when its VM cannot return, when it is removed for good, or when its next change is in place as
  * well. Any other is restored here, and replaced when its place in the order comes. The first node needs no restore.
  */
 export async function nodesInProgressFirst(
@@ -45,6 +45,10 @@ export async function nodesInProgressFirst(
   const { nodes: known } = await stackConfig(options.stack);
   const finished = open.filter((name) => !state.hasVm(name) || known[name] === undefined);
   for (const name of open.filter((candidate) => !finished.includes(candidate))) {
+    if ((await onlyForwards(options.stack, name)) !== undefined) {
+      finished.push(name);
+      continue;
+    }
     reportRestore(options, name);
     await abortNode(options, name);
   }
@@ -56,6 +60,7 @@ export async function nodesInProgressFirst(
 /** With a wrong machine configuration, the node may keep the cluster from being healthy enough for its replacement. */
 async function correctConfiguration(options: ReplacementOptions & AbortOptions, name: string): Promise<void> {
   if (!(await isConfigurationPending(options, name))) return;
+  if ((await onlyForwards(options.stack, name)) !== undefined) return;
   options.log.reconciled(`${name} was left in progress with an old machine configuration: returning it to service`);
   await abortNode(options, name);
 }

@@ -9,6 +9,7 @@ import type { RollOptions, ReplacementOptions } from './update';
 import type { Outcome } from '../run/runLog';
 import { setNodeSlot, stackConfig, stackFileOf } from '../stack/stackFile';
 import { NodeReplacement } from './nodeReplacement';
+import { noWayBack } from './wayBack';
 
 /**
  * A rollback helps when one of these phases failed: the new release did not come up, or made the cluster unhealthy. It
@@ -52,6 +53,8 @@ export async function rollBackAfterFailure(
   // The lease exists since the node left. While the only control plane is replaced, there is no API that could answer.
   if (lease === undefined && planCluster(config).controlPlanes.length > 1)
     return keep(options, node.name, `the Kubernetes API does not answer, so ${node.name} may be healthy`);
+  const problem = await noWayBack(options.stack, node.name, node.from ?? node.to, 'roll back');
+  if (problem !== undefined) return keep(options, node.name, problem);
   const outcome = await rollBack(options, node, slot, why);
   if (outcome === 'rolled back') return outcome;
   if (outcome === 'unfinished') {

@@ -1,4 +1,5 @@
-import type { InPlaceChange, ReleaseTarget } from '@prox-ops/operations';
+import { isOlderEtcd, type InPlaceChange, type ReleaseTarget } from '@prox-ops/operations';
+import { etcdOf } from '../../config/etcd';
 import { installerImage, type NodePlan } from '../../config/plan';
 import { UpdateError } from '../engine/engine';
 import { CommandError } from '../run/exit';
@@ -43,7 +44,9 @@ async function wantedRelease({ stack }: ReplacementOptions, { planned }: Running
 function changeTo({ config, inputs }: RunningNode, wanted: ReleaseTarget): InPlaceChange {
   const { release: now } = inputs;
   const image = (release: ReleaseTarget) => installerImage(config, release.schematic, release.talos);
-  return { kind: 'upgrade', image: image(wanted), previous: { image: image(now), release: now } };
+  const [etcd, next] = [now, wanted].map(({ talos }) => etcdOf(config, inputs.node.name, talos));
+  const older = etcd !== undefined && isOlderEtcd(etcd, next) && { etcd };
+  return { kind: 'upgrade', image: image(wanted), previous: { image: image(now), release: now, ...older } };
 }
 
 /** True when a killed run upgraded the machine and returned it to service, but did not record that in the state. */

@@ -1,5 +1,6 @@
 import { awaitApiServer } from './actions/apiServer.js';
 import { etcdCanSpare } from './actions/etcd.js';
+import { assertOlderEtcdStarts } from './actions/olderEtcd.js';
 import { rebootMachine, upgradeMachine } from './actions/reboots.js';
 import type { RebootMode } from './clients/talos.js';
 import {
@@ -18,8 +19,8 @@ import { continueStep, join, leave } from './steps.js';
 /** A change that keeps the node's VM, disks and etcd member. */
 export type InPlaceChange =
   | { kind: 'reboot'; mode: RebootMode }
-  /** `image`: the installer of `inputs.release`. `previous`: what runs now, for a rollback. */
-  | { kind: 'upgrade'; image: string; previous: { image: string; release: ReleaseTarget } };
+  /** `image`: the installer of `inputs.release`. `previous`: what runs now, for a rollback; with its `etcd` if that is older. */
+  | { kind: 'upgrade'; image: string; previous: { image: string; release: ReleaseTarget; etcd?: string } };
 
 type Upgrade = Extract<InPlaceChange, { kind: 'upgrade' }>;
 
@@ -195,7 +196,12 @@ class GuardedChange extends InPlaceRun {
     const inputs = { ...this.inputs, release: previous.release };
     const untouched = await this.step('upgrade', (step) => runs(step, previous.release));
     if (!untouched)
-      await this.phase('roll back', () => this.step('upgrade', (step) => upgradeMachine(step, previous.image)));
+      await this.phase('roll back', () =>
+        this.step('upgrade', async (step) => {
+          if (previous.etcd !== undefined) await assertOlderEtcdStarts(step, previous.etcd, why);
+          await upgradeMachine(step, previous.image);
+        }),
+      );
     await this.returnToService(inputs);
     return { outcome: untouched ? 'restored' : 'rolled back', why };
   }

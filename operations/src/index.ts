@@ -68,6 +68,8 @@ export {
 export { provedInUse, type HalfMadeSuspect } from './actions/halfMadeProof.js';
 export { keepSnapshot } from './actions/snapshot.js';
 export { snapshotForNextVm } from './actions/onlyControlPlane.js';
+export { EtcdVersions, isOlderEtcd } from './etcdVersions.js';
+export { creationProblems } from './preflight/creatable.js';
 export { recoverEtcd } from './actions/recoverEtcd.js';
 export { missingOfSnapshot, endRestoredRollout, type Leftovers } from './afterSnapshotRestore.js';
 export { readSnapshot, type SnapshotContents } from './snapshots/contents.js';

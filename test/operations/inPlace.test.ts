@@ -147,6 +147,20 @@ describe('R000-6 R004-FR6 a node is rebooted or upgraded with every guard of a r
     assertInService();
   });
 
+  for (const version of ['3.6', '3.7'])
+    it(`rolls a control plane back to etcd 3.6 only if the cluster has that version: ${version}`, async () => {
+      const status = world.talos.etcdStatus.bind(world.talos);
+      world.talos.etcdStatus = async (address) => ({ ...(await status(address)), version });
+      world.talos.onUpgrade = (machine, image) => {
+        machine.version = image.endsWith('v1.13.1') ? 'v1.13.9' : RELEASE.talos;
+        reboot(machine);
+      };
+      const upgrade = change('c1', { ...UPGRADE, previous: { ...UPGRADE.previous, etcd: '3.6' } });
+      if (version === '3.6') return assert.equal((await upgrade).outcome, 'rolled back');
+      await expectStepError(upgrade, /data of etcd 3\.6/, /3\.7, so the node keeps the new Talos/);
+      assert.equal(world.machine('c1').version, 'v1.13.9');
+    });
+
   it('keeps the lease if the machine never returns, and resumes the change when it is repeated', async () => {
     world.talos.onReboot = (machine) => void (machine.reachable = false);
     await expectStepError(change('w1', REBOOT), /the machine to reboot within/, /lease is still held/);

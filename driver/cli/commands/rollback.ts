@@ -1,6 +1,7 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { confirmed } from '../ask';
+import { proxmoxToken } from '../../engine/access';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { planRoll } from '../../plan/plan';
@@ -9,6 +10,8 @@ import { openToChange } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { inSession, reconcileFirst } from '../inSession';
 import { otherSlot, rollBack } from '../../rollout/rollback';
+import { refuseUncreatable } from '../../rollout/blockers';
+import { noWayBack } from '../../rollout/wayBack';
 import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { projectFrom, type RunOptions } from './options';
 
@@ -41,6 +44,12 @@ export async function rollbackCommand(
   return inSession({ project, stack, command: 'rollback', arguments: [node], options }, async (session) => {
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
     await reconcileFirst(stack, session, options.yes);
+    const problem = await noWayBack(stack, node, release.talos, 'roll back');
+    if (problem !== undefined)
+      throw new Blocked(
+        `${node} cannot be rolled back: ${problem}. Nothing was changed. See docs/runbooks/rollback.md#a-newer-etcd`,
+      );
+    await refuseUncreatable(await proxmoxToken(stack), config, planned);
     const outcome = await rollBack(run, planned, slot, 'requested with prox-ops rollback');
     return outcome === 'rolled back' ? ExitCode.ok : ExitCode.outOfService;
   });

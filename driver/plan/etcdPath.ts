@@ -1,0 +1,42 @@
+import { EtcdVersions, isOlderEtcd, type EtcdView, type Finding } from '@prox-ops/operations';
+import { etcdOf } from '../../config/etcd';
+import type { StackConfig } from '../../config/schema';
+import type { PlannedNode } from './plan';
+
+const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
+const RUNBOOK = 'docs/runbooks/rollback.md#a-newer-etcd';
+
+/** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
+export function etcdPathFindings(
+  view: EtcdView,
+  config: StackConfig,
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'to'>[],
+): Finding[] {
+  const versions = new EtcdVersions(view);
+  return nodes.flatMap(({ name, action, to }): Finding[] => {
+    const before = versions.cluster;
+    const about = { topic: 'version', node: name, object: 'etcd' } as const;
+    if (LEAVES_ETCD.includes(action)) versions.leave(name);
+    const own = action === 'remove' || action === 'kubernetes' ? undefined : etcdOf(config, name, to);
+    if (own !== undefined && !versions.start(name, own))
+      return [
+        {
+          ...about,
+          severity: 'blocker',
+          expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
+          found: `etcd ${own} with Talos ${to}`,
+          remedy: `give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`,
+        },
+      ];
+    if (!isOlderEtcd(before, versions.cluster)) return [];
+    return [
+      {
+        ...about,
+        severity: 'warning',
+        expected: 'a way back to the previous release',
+        found: `etcd ${before} -> ${versions.cluster}: from this node on, no control plane can be rolled back`,
+        remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
+      },
+    ];
+  });
+}

@@ -1,0 +1,37 @@
+import { isOlderEtcd, PreconditionFailed, readEtcd, TalosCli } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { etcdOf } from '../../config/etcd';
+import { clusterAccess } from '../engine/access';
+import { etcdPathFindings } from '../plan/etcdPath';
+import { stackConfig } from '../stack/stackFile';
+
+/**
+ * Why etcd keeps a node from going back to a Talos release; undefined if it does not. Asks the cluster only if a release
+ * slot has a newer etcd.
+ * @param action `roll back`: it gets a new VM. `finish`: its old VM returns to service.
+ */
+export async function noWayBack(
+  stack: Stack,
+  name: string,
+  talos: string,
+  action: 'roll back' | 'finish',
+): Promise<string | undefined> {
+  const config = await stackConfig(stack);
+  const own = etcdOf(config, name, talos);
+  const { a, b } = config.releases;
+  if (![a, b].some((release) => release && isOlderEtcd(own, etcdOf(config, name, release.talos)))) return undefined;
+  const { talosconfig, controlPlanes } = await clusterAccess(stack, config);
+  try {
+    const view = await readEtcd(new TalosCli(talosconfig), controlPlanes);
+    const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
+      ({ severity }) => severity === 'blocker',
+    );
+    return blocker && `expected ${blocker.expected}, found ${blocker.found}`;
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.
+    return action === 'roll back' && controlPlanes.length > 1
+      ? `expected the version of etcd, found: ${error.found}`
+      : undefined;
+  }
+}

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import type { EtcdView } from '@prox-ops/operations';
+import { etcdPathFindings } from '../../../driver/plan/etcdPath';
+import type { PlannedNode } from '../../../driver/plan/plan';
+import { production } from '../../support/stack-files';
+
+const [OLD, NEW] = ['v1.13.9', 'v1.14.8'];
+
+/** @param versions of the members k8s-ctrl-1 and on; undefined for one that is down. */
+function found(
+  versions: (string | undefined)[],
+  action: PlannedNode['action'],
+  releases: Record<string, string>,
+  config = production(),
+) {
+  const members = versions.map((version, index) => ({ id: `${index}`, hostname: `k8s-ctrl-${index + 1}`, version }));
+  const storageVersion = versions.every((version) => version === '3.7') ? '3.7' : '3.6';
+  const live = new Map(
+    members.filter(({ version }) => version).map(({ id, version }) => [id, { status: { version, storageVersion } }]),
+  );
+  const nodes = Object.entries(releases).map(([name, to]) => ({ name: `k8s-${name}`, action, to }));
+  return etcdPathFindings({ members, live } as unknown as EtcdView, config, nodes).map(
+    ({ severity, node }) => `${severity} ${node}`,
+  );
+}
+
+describe('a rollout across minor versions of etcd', () => {
+  it('warns at the last old control plane', () => {
+    const all = { 'ctrl-1': NEW, 'ctrl-2': NEW, 'ctrl-3': NEW, 'work-1': NEW };
+    assert.deepEqual(found(['3.6', '3.6', '3.6'], 'replace', all), ['warning k8s-ctrl-3']);
+    assert.deepEqual(found(['3.6'], 'upgrade', { 'ctrl-1': NEW }), ['warning k8s-ctrl-1']);
+  });
+
+  it('can be rolled back while an old member is left, even one that is down', () => {
+    for (const last of ['3.6', undefined])
+      assert.deepEqual(found(['3.7', '3.7', last], 'roll back', { 'ctrl-1': OLD }), []);
+  });
+
+  it('can only be rolled back for workers after that', () => {
+    for (const versions of [['3.7'], ['3.7', '3.7', '3.7']])
+      assert.deepEqual(found(versions, 'roll back', { 'ctrl-1': OLD, 'work-1': OLD }), ['blocker k8s-ctrl-1']);
+  });
+
+  it('keeps the last old control plane on its release only as long as it is a member', () => {
+    assert.deepEqual(found(['3.7', '3.7', '3.6'], 'finish', { 'ctrl-3': OLD }), []);
+    assert.deepEqual(found(['3.7', '3.7', '3.6'], 'replace', { 'ctrl-3': OLD }), ['blocker k8s-ctrl-3']);
+    assert.deepEqual(found(['3.7', '3.7'], 'finish', { 'ctrl-3': OLD }), ['blocker k8s-ctrl-3']);
+  });
+
+  it('does not take place with a patched etcd image', () => {
+    const config = production();
+    config.talos.patches.controlplane = [{ cluster: { etcd: { image: 'mirror.example/etcd:v3.6.12@sha256:0a' } } }];
+    assert.deepEqual(found(['3.6'], 'upgrade', { 'ctrl-1': NEW }, config), []);
+  });
+});

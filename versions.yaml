@@ -13,7 +13,7 @@
 # slot. The other slot keeps the previous release for a rollback.
 release:
   # renovate: datasource=github-releases depName=siderolabs/talos
-  talos: v1.13.9
+  talos: v1.14.8
   # renovate: datasource=docker depName=ghcr.io/siderolabs/kubelet
   kubernetes: v1.36.3
 
@@ -27,10 +27,10 @@ extensions:
   # renovate: datasource=docker depName=ghcr.io/siderolabs/nvidia-container-toolkit-production
   siderolabs/nvidia-container-toolkit-production: 595.91.07
   # renovate: datasource=docker depName=ghcr.io/siderolabs/qemu-guest-agent
-  siderolabs/qemu-guest-agent: 11.0.2
+  siderolabs/qemu-guest-agent: 11.1.0
 
 # Programs. The driver needs pulumi, at least as new as its SDK in package.json, and talosctl, which also supports
-# older Talos releases. The lab and the tests need the others.
+# older Talos releases and the next one. The lab and the tests need the others.
 tools:
   # renovate: datasource=go depName=github.com/pulumi/pulumi/pkg/v3
   pulumi: v3.277.0

@@ -64,7 +64,8 @@ ${hosts.map(hostText).join('\n')}
   prox-ops:talos:
     # The form of the machine configurations. Keep it when you upgrade Talos.
     contract: ${newestContract(release.talos)}
-${imageFactory === undefined ? '' : `    imageFactory: ${imageFactory}\n`}    # System extensions: https://factory.talos.dev lists them.
+${imageFactory === undefined ? '' : `    imageFactory: ${imageFactory}\n`}    imageFormat: qcow2
+    # System extensions: https://factory.talos.dev lists them.
     extensions:
       standard: [siderolabs/qemu-guest-agent]
       gpu: [siderolabs/qemu-guest-agent]

@@ -3,8 +3,9 @@ import { planCluster } from '../../config/plan';
 import type { Release, StackConfig } from '../../config/schema';
 import type { Contract } from '../../config/shapes/talos';
 import { validate } from '../../config/validate';
-import { chooseStorages, place } from '../../driver/init/placement';
+import { place } from '../../driver/init/placement';
 import { stackText } from '../../driver/init/stackText';
+import { chooseStorages } from '../../driver/init/storages';
 import { rawStack, rawText, REPOSITORY } from './stack-files';
 
 /** A release of each Talos minor. All of them support this Kubernetes release. */
@@ -35,17 +36,24 @@ export function kindsOfNodes(config: StackConfig): string[] {
 function newStack(release: Release): Record<string, unknown> {
   const storages = ['local', 'local-lvm'].map((name) => ({
     name,
+    kind: 'dir',
     shared: false,
     content: ['images', 'import'],
     free: 500,
   }));
   const host = { name: 'pve', memory: 65536, free: 60000, cores: 16, bridges: ['vmbr0'], storages, pci: [] };
   const text = stackText({
-    ...{ name: 'home', endpoint: 'https://192.168.1.10:8006', certificate: undefined, usedIds: new Set() },
+    ...{
+      name: 'home',
+      endpoint: 'https://192.168.1.10:8006',
+      certificate: undefined,
+      idRules: undefined,
+      usedIds: new Set(),
+    },
     network: { bridge: 'vmbr0', vlan: 20, subnet: '192.168.1.0/24', gateway: '192.168.1.1' },
     ...{ nameservers: ['192.168.1.1'], firstAddress: '192.168.1.240', imageFactory: undefined, gitops: undefined },
-    storages: chooseStorages({ hosts: [host] }),
-    placement: place([host], { controlPlanes: 1, workers: 1 }),
+    storages: chooseStorages([host]),
+    placement: place(chooseStorages([host]), { controlPlanes: 1, workers: 1 }),
     ...{ release, cni: 'cilium' },
   });
   return rawText(text);

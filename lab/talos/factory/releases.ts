@@ -28,7 +28,7 @@ const EXTENSIONS: Record<string, string> = {
   'siderolabs/nut-client': '2.8.4',
   'siderolabs/nvidia-container-toolkit-lts': '570.195.03-v1.18.0',
   'siderolabs/nvidia-container-toolkit-production': '595.91.07-v1.19.1',
-  'siderolabs/qemu-guest-agent': '11.0.2',
+  'siderolabs/qemu-guest-agent': '11.1.0',
   'siderolabs/realtek-firmware': '20251125',
   'siderolabs/stargz-snapshotter': 'v0.18.1',
   'siderolabs/tailscale': '1.90.8',

@@ -108,6 +108,7 @@ describe('prox-ops init', () => {
     const { config } = await init({}, usual());
     const { releases, talos } = config;
     assert.ok(releases.a && talos.contract);
+    assert.equal(talos.imageFormat, 'qcow2');
     assert.equal(talos.contract, newestContract(releases.a.talos));
   });
 

@@ -29,6 +29,9 @@ export interface EtcdStatus {
   raftAppliedIndex: number;
   learner: boolean;
   errors: string;
+  /** Minor versions, like `3.6`: of the member's program, and of its data. etcd 3.5 does not report the second. */
+  version?: string;
+  storageVersion?: string;
 }
 
 /** A network interface, physical or not. */
@@ -219,6 +222,7 @@ export function parseEtcdStatus(text: string): EtcdStatus | undefined {
   const columns = ['MEMBER', 'LEADER', 'RAFT INDEX', 'RAFT APPLIED INDEX', 'LEARNER', 'ERRORS'];
   const [row] = parseTable(text, columns);
   if (!row) return undefined;
+  const [version, storageVersion] = ['PROTOCOL', 'STORAGE'].map((column) => /^\d+\.\d+/.exec(row[column] ?? '')?.[0]);
   return {
     id: row['MEMBER'] ?? '',
     leader: row['LEADER'] ?? '',
@@ -226,6 +230,8 @@ export function parseEtcdStatus(text: string): EtcdStatus | undefined {
     raftAppliedIndex: Number(row['RAFT APPLIED INDEX']),
     learner: row['LEARNER'] === 'true',
     errors: row['ERRORS'] ?? '',
+    ...(version !== undefined && { version }),
+    ...(storageVersion !== undefined && { storageVersion }),
   };
 }
 

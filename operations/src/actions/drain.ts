@@ -17,8 +17,6 @@ const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
 const BUDGETS = '/apis/policy/v1/poddisruptionbudgets';
 /** A refused eviction is retried when pods or budgets change, and at the latest after this time, in milliseconds. */
 const RETRY_AFTER = 5_000;
-const NO_SUCCESSOR =
-  'fix the pod that does not start, or accept the downtime with kubectl delete pod for the one that waits; then npx prox-ops roll';
 
 /**
  * Cordons the node and evicts its pods within their PodDisruptionBudgets. Returns when pods and volumes have left the
@@ -46,9 +44,8 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
   const { drainAttempts, drainTimeout } = step.settings;
   for (let attempt = 1; ; attempt++) {
     await declareIfOff(step);
-    const eviction = new Eviction(step, order);
     try {
-      return await eviction.run();
+      return await new Eviction(step, order).run();
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
       step.report(`attempt ${attempt} of ${drainAttempts} timed out after ${drainTimeout} s: ${error.waiting}`);
@@ -58,7 +55,7 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       throw new PreconditionFailed(
         `the node to be drained within ${drainAttempts} attempts of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout)`,
         error.waiting,
-        (await isKubeletSilent(step)) ? STOP_ITS_VM : eviction.wayOut,
+        (await isKubeletSilent(step)) ? STOP_ITS_VM : order.wayOut,
       );
     }
   }
@@ -80,10 +77,6 @@ class Eviction {
     private readonly step: Step,
     private readonly order: EvictionOrder,
   ) {}
-
-  get wayOut(): string | undefined {
-    return this.held.size > 0 ? NO_SUCCESSOR : undefined;
-  }
 
   async run(): Promise<void> {
     const { step } = this;

@@ -3,10 +3,12 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import type { Watcher } from '../runtime/waiting.js';
 import { watching, type Step } from '../step.js';
 import { workloadOf } from '../storage/objects.js';
+import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn, type LastReplicas } from '../workloads/lastReplicas.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from './cordon.js';
+import { requireLease } from './rolloutLease.js';
 
 /** Milliseconds for a controller to create the successor of a pod that is gone. It may have to be elected first. */
 const SUCCESSOR_WITHIN = 30_000;
@@ -35,7 +37,13 @@ export class EvictionOrder {
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
       kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
     ]);
-    return new EvictionOrder(step, evict, claims, new Set(lastReplicasOn(step.node.name, { pods, budgets, claims })));
+    const found = lastReplicasOn(step.node.name, { pods, budgets, claims }).filter(
+      ({ workload }) => !isAccepted(subjectOf(workload), step.settings),
+    );
+    // If only one pod is Ready because an earlier drain of this node took the others, it is still needed.
+    const before = found.length > 0 ? (await requireLease(step)).progress.served?.workloads : undefined;
+    const guarded = found.map((last) => ({ ...last, required: last.required || (before?.[last.workload] ?? 0) > 1 }));
+    return new EvictionOrder(step, evict, claims, new Set(guarded));
   }
 
   /** Successors become Ready on other nodes, which a watch of this node's pods does not show. */
@@ -76,6 +84,13 @@ export class EvictionOrder {
         held.set(podId(pod), `keeps ${workload} available until a pod is Ready on another node: ${awaited}`);
     }
     return held;
+  }
+
+  /** What to do if the drain has timed out while pods are held. */
+  get wayOut(): string | undefined {
+    const subjects = [...this.guarded].map(({ workload }) => subjectOf(workload));
+    if (subjects.length === 0) return undefined;
+    return `fix the pod that does not start, then npx prox-ops roll. To accept the downtime, add ${howToAccept(subjects)}`;
   }
 
   /** What may still give the workload a Ready pod on another node; undefined if nothing does. */

@@ -2,6 +2,7 @@ import { isSilent, STOP_ITS_VM } from '../actions/outOfService.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import type { Settings } from '../contract.js';
 import { listed } from '../runtime/errors.js';
+import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, byWorkload } from '../workloads/replicas.js';
@@ -30,7 +31,7 @@ export function drainWaitFindings(
   return [
     ...terminating.flatMap((pod) => stuckPod(node, pod, settings, now)),
     ...returningWithVolume(drain, state),
-    ...lastReplicas(node, state, now),
+    ...lastReplicas(node, state, settings, now),
     ...stuckVolumes(node, state, now),
   ];
 }
@@ -95,17 +96,17 @@ function returningWithVolume({ node, recreated, fits }: Drain, { claims }: Kuber
   );
 }
 
-function lastReplicas(node: string, state: KubernetesState, now: number): Finding[] {
-  return lastReplicasOn(node, state).flatMap(({ workload, ready: [last, ...more], others, required }) => {
+function lastReplicas(node: string, state: KubernetesState, settings: Settings, now: number): Finding[] {
+  return lastReplicasOn(node, state).flatMap(({ workload, ready, others, required }) => {
     const awaited = others.filter((pod) => isOnItsWay(pod, node));
     const isStuck = awaited.length > 0 && awaited.every((pod) => notReadyFor(pod, now) >= STARTS_WITHIN);
-    if (!required || !last || more.length > 0 || !isStuck) return [];
+    if (!required || ready.length > 1 || !isStuck || isAccepted(subjectOf(workload), settings)) return [];
     return blocker({
       node,
       object: workload,
       expected: 'a Ready pod on another node before its last one is evicted',
       found: listed(awaited.map(whyNotReady)),
-      remedy: `fix that pod; or accept the downtime: kubectl cordon ${node}; ${deleteCommand(last)}; kubectl uncordon ${node}`,
+      remedy: `fix that pod; or accept the downtime: prox-ops roll ${howToAccept([subjectOf(workload)])}`,
     });
   });
 }

@@ -61,9 +61,21 @@ describe('the evictions of a drain', () => {
     await expectStepError(
       drain(),
       /shop-1 \(keeps Deployment default\/shop available .* shop-0x on w2: Pending/,
-      /kubectl delete pod/,
+      /acceptMissing=default\/shop/,
     );
     assert.deepEqual(story, ['shop-0']);
+  });
+
+  it('keep it in a resumed drain, too, until its loss is accepted', async () => {
+    deploy(world, 'Deployment', 'shop', ['w1', 'w1']);
+    afterEviction((name) => world.pod(name, 'w2', { metadata, status: STARTING }));
+    const { ctx, deps } = world.run('run-1');
+    await world.clock.run(leave('turn', world.inputs('w1'), ctx, deps));
+    await expectStepError(drain());
+    await expectStepError(drain(), /keeps Deployment/);
+    world.set({ acceptMissing: ['default/shop'] });
+    await drain();
+    assert.deepEqual(story, ['shop-0', 'shop-1']);
   });
 
   it('continue if no other node can run the successor', async () => {

@@ -4,6 +4,7 @@ import { createLogUpdate } from 'log-update';
 import { printable } from '../run/format';
 import type { RunLog } from '../run/runLog';
 import { PACE, Picture } from './picture';
+import { findingLines } from './plan';
 import { eventText } from './text';
 
 /** Erases the current line and moves the cursor up. */
@@ -19,6 +20,11 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   const screen = new Redrawing(out);
   log.listen((event) => {
     picture.add(event);
+    if (event.type !== 'preflight' || event.warnings.length === 0) return;
+    // They stay above the picture, and above the question whether to begin.
+    screen.clear();
+    const lines = [`${event.warnings.length} warning(s):`, ...event.warnings.flatMap(findingLines)];
+    out.write(`${lines.map((line) => printable(line)).join('\n')}\n\n`);
   });
   const draw = () => {
     screen.draw(picture.text({ columns: out.columns, rows: out.rows }));

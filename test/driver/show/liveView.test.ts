@@ -4,18 +4,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
+import type { Finding } from '@prox-ops/operations';
 import { RunLog } from '../../../driver/run/runLog';
 import { liveView } from '../../../driver/show/live';
 import { nodesOf, OPENED, started } from '../../support/events';
 
 /** Runs a view on a terminal of this size. @returns its output. */
-function outputFor(size: { columns: number; rows: number }): string {
+function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = []): string {
   const directory = mkdtempSync(join(tmpdir(), 'prox-ops-live-'));
   try {
     const log = new RunLog(directory, 'run');
     const screen = Object.assign(new PassThrough(), size, { isTTY: true });
     const view = liveView(log, screen as unknown as NodeJS.WriteStream);
     log.emit(OPENED);
+    log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
     log.emit(started(nodesOf(3)));
     view.close();
     return stripVTControlCharacters(String(screen.read()));
@@ -28,6 +30,12 @@ describe('driver/show/live', () => {
   it('cuts lines to the width of the terminal', () => {
     assert.match(outputFor({ columns: 100, rows: 30 }), /· k8s-ctrl-1 {2}v1\.11\.3 -> v1\.12\.4/);
     assert.match(outputFor({ columns: 12, rows: 30 }), /· k8s-ctrl…/);
+  });
+
+  it('prints the warnings of the preflight above the picture', () => {
+    const texts = { object: 'pod a/db-0', expected: 'a volume', found: 'an emptyDir', remedy: 'copy it' };
+    const output = outputFor({ columns: 100, rows: 30 }, [{ severity: 'warning', topic: 'pod', ...texts }]);
+    assert.match(output, /! pod a\/db-0\n.*found an emptyDir\n.*copy it[^]*k8s-ctrl-1/);
   });
 
   it('assumes a usual size if the terminal reports none, such as a serial console', () => {

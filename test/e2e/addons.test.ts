@@ -247,6 +247,13 @@ describe('add-ons on the real engine and API server', () => {
       await kubernetes.delete(`${path}/replicas/pvc-double-r-${one}`);
     });
 
+    it('allow reading the databases of CloudNativePG', async () => {
+      await define({ plural: 'clusters', kind: 'Cluster', group: 'postgresql.cnpg.io', scope: 'Namespaced' });
+      const { kubernetes } = await connect(inputs.access, realClock);
+      assert.deepEqual((await kubernetes.list('/apis/postgresql.cnpg.io/v1/clusters')) ?? [], []);
+      await requested(['list clusters']);
+    });
+
     it('are exactly those that the driver uses', () => {
       const { used, unknown } = driverRequests(engine);
       assert.deepEqual(unknown, []);

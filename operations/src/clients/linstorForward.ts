@@ -3,7 +3,8 @@ import type { Duplex } from 'node:stream';
 import type { LinstorAccess } from '../contract.js';
 import { exchange } from './http.js';
 import type { Kubernetes } from './kubernetes.js';
-import { holds, type Pod } from './kubernetesObjects.js';
+import { type Pod } from './kubernetesObjects.js';
+import { isServing } from './podLife.js';
 import { encrypt, readClientCertificate } from './linstorTls.js';
 import type { Transport } from './linstor.js';
 
@@ -45,7 +46,7 @@ class PodAgent extends Agent {
   private async open(): Promise<Duplex> {
     const { namespace, selector, clientSecret } = this.access;
     const pods = await this.kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, { labelSelector: selector });
-    const ready = pods?.find((pod) => holds(pod, 'Ready') && pod.metadata.deletionTimestamp === undefined);
+    const ready = pods?.find(isServing);
     if (!ready) {
       const found = pods?.map((pod) => pod.metadata.name).join(', ') || 'none';
       throw new Error(`expected a Ready pod for ${selector} in ${namespace}, found: ${found}`);

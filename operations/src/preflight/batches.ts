@@ -1,5 +1,6 @@
 import { judgePod } from '../actions/podFilters.js';
 import { holds } from '../clients/kubernetesObjects.js';
+import { isLiving } from '../clients/podLife.js';
 import { storageAlone, storageConflict } from './batchStorage.js';
 import { workloadAlone, workloadConflict, type LeavingPods } from './batchWorkloads.js';
 import type { PreflightRequest, NodeChange } from './request.js';
@@ -130,7 +131,7 @@ class BatchPlanner {
   }
 
   private leaving(node: string, scene: Scene): LeavingPods {
-    const pods = scene.podsOn(node).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    const pods = scene.podsOn(node).filter(isLiving);
     return { node, evict: pods.filter((pod) => judgePod(pod, this.request.settings).kind === 'evict') };
   }
 }

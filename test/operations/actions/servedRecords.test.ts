@@ -77,7 +77,7 @@ describe('what a node served (I10)', () => {
   });
 
   for (const [title, edit] of Object.entries({
-    'scaled down': () => void (world.kubernetes.at(SHOP).spec.replicas = 1),
+    'scaled down': (): void => void (world.kubernetes.at(SHOP).spec.replicas = 1),
     deleted: () => world.kubernetes.remove(SHOP),
   }))
     it(`is not expected once it is ${title}`, async () => {
@@ -163,7 +163,7 @@ describe('what a node served (I10)', () => {
       shop(backOff);
     });
 
-    it('stops the next node, also in later runs, but not the repair of its own node', async () => {
+    it('stops the next node, also in later runs, but not the repair of the node that served it', async () => {
       await expectStepError(begin('w2'), /earlier nodes of this rollout.*CrashLoopBackOff/, /lease released/);
       nextRun();
       await expectStepError(begin('w2'), /shop has 1 of 2/);

@@ -73,6 +73,8 @@ class Cluster {
       volumes: [],
       classes: [],
       csiNodes: [],
+      controllers: { sets: new Map(), databases: new Map() },
+      attachments: [],
       removedKinds: {},
       satellites: [],
       storage,

@@ -8,6 +8,7 @@ import semver from 'semver';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
 import { after } from './after';
+import { configurationGuards } from './lifecycle/configurationGuards';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
@@ -143,7 +144,7 @@ export class TalosNode extends pulumi.ComponentResource {
   }
 
   private createConfiguration(): talos.machine.ConfigurationApply {
-    const { node, secrets } = this.args;
+    const { node, secrets, config, access } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.vm.id.apply(() => node.address);
     return new talos.machine.ConfigurationApply(
@@ -163,6 +164,9 @@ export class TalosNode extends pulumi.ComponentResource {
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm],
+        ...(node.role === 'controlplane' && {
+          hooks: configurationGuards({ node: targetOf(node), settings: stepSettings(config) }, access),
+        }),
       },
     );
   }

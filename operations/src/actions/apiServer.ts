@@ -2,7 +2,7 @@ import { apiServerProblems } from '../checks/apiServers.js';
 import { textOf } from '../checks/check.js';
 import { readEtcd, type EtcdView } from '../checks/etcdView.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
-import { holds, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
+import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { PreconditionFailed } from '../runtime/errors.js';
@@ -19,15 +19,19 @@ const OTHERS_ANSWER = 30;
 
 /**
  * Call before the node's API server stops, for whatever reason: the others must serve, and one of them gets the VIP.
- * @param write see `moveVip`. @throws PreconditionFailed.
+ * @throws PreconditionFailed.
  */
-export async function handOverApi(step: Step, view: EtcdView, write?: typeof fenced): Promise<void> {
+export async function handOverApi(
+  step: Step,
+  view: EtcdView,
+  { timeout = OTHERS_ANSWER, write = fenced } = {},
+): Promise<void> {
   const { session, node } = step;
   const look = async (): Promise<Look<void>> => {
     const problems = await apiServerProblems(session.apiServers, view, node.address);
     return problems.length === 0 ? { done: undefined } : { waiting: textOf(problems) };
   };
-  await expectWithin(step, { expected: 'all other API servers to be ready', timeout: OTHERS_ANSWER, look });
+  await expectWithin(step, { expected: 'all other API servers to be ready', timeout, look });
   const running = [...view.live.values()].map(({ address }) => address);
   if (running.length > 1 && running.includes(node.address)) await moveVip(step, write);
 }
@@ -80,7 +84,7 @@ export async function awaitApiServer(step: Step, holdsLease: boolean): Promise<v
 async function missingPods(step: Step, holdsLease: boolean): Promise<string> {
   const found = holdsLease ? undefined : await readNode(step);
   // In a first build, the node may wait for the user's CNI. Until then, Kubernetes marks its pods as not ready.
-  if (found && !holds(found, 'Ready')) return '';
+  if (found?.status?.conditions?.some(({ message }) => message?.includes('NetworkPluginNotReady'))) return '';
   const [defined, pods] = await Promise.all([step.session.talos.staticPods(step.node.address), systemPods(step)]);
   // A machine's configuration may disable the other two.
   if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos to define its static pods';

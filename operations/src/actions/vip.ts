@@ -1,7 +1,7 @@
 import { TalosError } from '../clients/talos.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step.js';
-import { fenced } from './rolloutLease.js';
+import type { fenced } from './rolloutLease.js';
 
 /** Talos lists the kubelet's pods every 15 s. A restart before the first list has no effect, so it is repeated. */
 const RESIGNS_WITHIN = 20;
@@ -16,9 +16,9 @@ const ELECTED_WITHIN = 90;
  * Talos has no call for this, but resigns when the kubelet stops. The node is then last in the election's queue, so the
  * VIP does not return unless all others resign. If the node keeps the VIP, that is only reported: it must still be
  * possible to replace it.
- * @param write for a caller without the rollout lease.
+ * @param write `fenced`, unless the caller has no rollout lease.
  */
-export async function moveVip(step: Step, write: typeof fenced = fenced): Promise<void> {
+export async function moveVip(step: Step, write: typeof fenced): Promise<void> {
   const { session, node } = step;
   const resigned = async (): Promise<Look<boolean>> =>
     (await session.apiServers.holdsVip(node.address)) ? { waiting: 'it to give up the VIP' } : { done: true };

@@ -1,0 +1,33 @@
+import type { ApiServerRestarts } from '@prox-ops/operations/dist/apiServerRestarts';
+import { runContext } from '@prox-ops/operations/dist/runContext';
+import type { StepInputs } from '@prox-ops/operations/dist/step';
+import * as pulumi from '@pulumi/pulumi';
+
+type Operations = typeof import('@prox-ops/operations/dist/apiServerRestarts');
+
+/** One for all control planes of an update. */
+let restarts: ApiServerRestarts | undefined;
+
+/** Hooks for the machine configuration of a control plane, so that API servers restart one at a time. */
+export function configurationGuards(
+  inputs: Pick<StepInputs, 'node' | 'settings'>,
+  access: pulumi.Output<StepInputs['access']>,
+): pulumi.ResourceHookBinding {
+  const { name } = inputs.node;
+  const hook = (when: 'before' | 'after'): pulumi.ResourceHook =>
+    new pulumi.ResourceHook(`${when}-api-server-of-${name}-restarts`, async ({ oldInputs, newInputs }) => {
+      // A Kubernetes update does the same itself, under the rollout lease.
+      if (runContext().keptKubelets?.[name] !== undefined) return;
+      // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook runs
+      const operations = require('@prox-ops/operations/dist/apiServerRestarts') as Operations;
+      if (!operations.restartsStaticPods(textIn(oldInputs), textIn(newInputs))) return;
+      restarts ??= new operations.ApiServerRestarts({ report: (line) => void pulumi.log.info(line) });
+      await restarts[when]({ ...inputs, access: await new Promise((resolve) => access.apply(resolve)) });
+    });
+  return { beforeUpdate: [hook('before')], afterUpdate: [hook('after')] };
+}
+
+/** A hook gets a secret in a wrapper. */
+function textIn(inputs: Record<string, unknown> | undefined): string {
+  return String(pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? ''));
+}

@@ -61,6 +61,8 @@ export interface RollPlan {
   inPlace: Change[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
   removed?: string[];
+  /** Updates of kube-proxy, flannel and CoreDNS. Known only when no node is left to change. */
+  components?: string[];
 }
 
 /**

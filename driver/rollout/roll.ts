@@ -31,6 +31,7 @@ import { updateKubernetes } from './kubernetesUpdate';
 import { settingsOf } from '../stack/settings';
 import { forgetAdopted, stackConfig, stackFileOf } from '../stack/stackFile';
 import { withStrategy } from './strategy';
+import { plannedComponents, updateComponents } from './talosManifests';
 import { BatchReplacement } from './batchReplacement';
 import { NodeReplacement } from './nodeReplacement';
 import { upgradeNode } from './upgrade';
@@ -84,7 +85,8 @@ async function run(options: RollOptions): Promise<Result> {
   const interrupted = interruptedBatch(leaseIn(context));
   // Changes in place wait until no node is left to replace.
   const others = plan.nodes.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
-  if (!interrupted && nodes.length === 0 && others.length === 0) {
+  const components = await plannedComponents(options.stack, plan, context);
+  if (!interrupted && nodes.length + others.length + components.length === 0) {
     await cleanUpAfterCrash(options, config, 'nothing to do');
     return { outcome: 'nothing to do', exitCode: ExitCode.ok };
   }
@@ -92,7 +94,7 @@ async function run(options: RollOptions): Promise<Result> {
   const urgent = urgentConfigurations(plan, context, options);
   if (blocked !== undefined)
     return finishOnly(options, nodes, context, await configureBlocked(options, urgent, blocked));
-  if (!(await options.confirm({ ...plan, nodes }))) return stopped(ExitCode.interrupted, 'not confirmed');
+  if (!(await options.confirm({ ...plan, nodes, components }))) return stopped(ExitCode.interrupted, 'not confirmed');
   logStart(options, nodes, expected);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
@@ -224,7 +226,11 @@ async function replaceNodes(
     if (stop !== undefined) return stopped(stop);
     left = left.filter((node) => !batch.includes(node));
   }
-  await applyRemainingChanges(options, plan, nodes);
+  if (new Set(nodes.map(({ name }) => name)).size >= plan.nodes.length) {
+    await applyRemainingChanges(options, plan);
+    const failure = await updateComponents(options);
+    if (failure !== undefined) return stopped(options.signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
+  }
   return { outcome: 'done', exitCode: ExitCode.ok };
 }
 
@@ -322,8 +328,7 @@ async function prepare(options: RollOptions, plan: RollPlan): Promise<void> {
  * left to replace. Settings of only this run (`--set`) are in the state of the nodes that joined with them: this
  * update removes them.
  */
-async function applyRemainingChanges(options: RollOptions, plan: RollPlan, nodes: PlannedNode[]): Promise<void> {
-  if (new Set(nodes.map(({ name }) => name)).size < plan.nodes.length) return;
+async function applyRemainingChanges(options: RollOptions, plan: RollPlan): Promise<void> {
   if (plan.inPlace.length === 0 && settingsOf(options.stack) === undefined) return;
   await applyUpdate(options, {
     run: { overrides: undefined },

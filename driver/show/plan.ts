@@ -31,6 +31,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     nodes,
     prepare: plan.prepare.map(brief),
     inPlace: plan.inPlace.map(brief),
+    ...(plan.components?.length && { components: plan.components }),
     effects: vmEffects(plan.inPlace),
     blockers: report.blockers,
     warnings: report.warnings,
@@ -50,8 +51,8 @@ export function planText(
   report?: PreflightReport,
   parallel = report?.parallelPlan?.parallel ?? 1,
 ): string {
-  const { nodes, prepare, inPlace, removed = [] } = plan;
-  const nothing = nodes.length + prepare.length + inPlace.length + removed.length === 0;
+  const { nodes, prepare, inPlace, removed = [], components = [] } = plan;
+  const nothing = nodes.length + prepare.length + inPlace.length + removed.length + components.length === 0;
   const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
   return [...lines, ...(report ? verdict(report, nothing) : [])].join('\n');
 }
@@ -66,6 +67,7 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
   }
   if (plan.inPlace.length > 0) lines.push(`Last: ${plan.inPlace.length} resource(s) that replace no node.`);
   for (const { vm, effect, why } of vmEffects(plan.inPlace)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
+  for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
   return lines;
 }
 
@@ -150,6 +152,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
     ...batchTable(report),
     ...others(plan),
+    ...(plan.components ?? []).map((component) => `Update ${markdownText(component)}.\n`),
     ...(warnings.length > 0
       ? [`<details><summary>${warnings.length} warning(s)</summary>\n\n${findings(warnings)}\n</details>\n`]
       : []),
@@ -157,9 +160,9 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   return shortened(parts.join('\n'), '`npx prox-ops plan`');
 }
 
-function headline({ nodes: planned, prepare, inPlace }: RollPlan, report: PreflightReport): string {
+function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPlan, report: PreflightReport): string {
   const { blockers, expected } = report;
-  if (planned.length + prepare.length + inPlace.length === 0)
+  if (planned.length + prepare.length + inPlace.length + components.length === 0)
     return '✅ Nothing to do: all nodes match the stack file.';
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;

@@ -11,6 +11,7 @@ import { preflightReport, type PreflightReport } from '../../plan/preflightRepor
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
 import { type StrategyOptions, withStrategy } from '../../rollout/strategy';
+import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
 export interface PlanCommandOptions extends CommonOptions, StrategyOptions {
@@ -34,7 +35,8 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   await refuseUnknownNodes(stack, options.nodes);
   const [all, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
   const selected = selectNodes(all, options.nodes);
-  const plan = { ...selected, nodes: withStrategy(selected.nodes, cluster.config, options) };
+  const components = await plannedComponents(stack, all, cluster);
+  const plan = { ...selected, components, nodes: withStrategy(selected.nodes, cluster.config, options) };
   const report = {
     ...(await preflightReport(stack, plan, cluster)),
     ...parallelPlanFor(plan, cluster, options.parallel),

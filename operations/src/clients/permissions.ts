@@ -101,6 +101,8 @@ const TABLE = [
   ['everywhere', '/apis/apps/v1', 'statefulsets', 'list'],
   // Whether a database of CloudNativePG has its instances again.
   ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
+  // Versions of kube-proxy and flannel.
+  ['kube-system', '/apis/apps/v1', 'daemonsets', 'list'],
   // Health of CoreDNS.
   ['kube-system', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
   // `orphans`: names that lead to a machine that no longer exists.

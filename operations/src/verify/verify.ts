@@ -8,6 +8,7 @@ import { etcdSnapshotsCheck } from './etcdSnapshots.js';
 import type { ExpectedCluster } from './expected.js';
 import { ingressCheck } from './ingress.js';
 import { type MachineReader, Machines } from './machines.js';
+import { manifestsCheck } from './manifests.js';
 import { membersCheck } from './members.js';
 import { linksCheck, multusCheck, vlansCheck, type VmReader } from './network.js';
 import { claimsCheck, replicasCheck, volsyncCheck, volumeSnapshotsCheck } from './volumes.js';
@@ -27,6 +28,7 @@ export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders):
   return [
     versionsCheck(expected, machines),
     imagesCheck(expected, machines),
+    manifestsCheck,
     membersCheck(expected, readers.talos),
     kubernetesNodesCheck,
     etcdCheck,

@@ -1,0 +1,59 @@
+import { connect, PreconditionFailed, realClock } from '@prox-ops/operations';
+import { compareManifests, type Component } from '@prox-ops/operations/dist/manifests/compare';
+import { objectsOf, updateComponent } from '@prox-ops/operations/dist/manifests/update';
+import { clusterAccess } from '../engine/access';
+import type { RollPlan } from '../plan/plan';
+import { isKubernetesUp, type RolloutContext } from '../plan/rolloutContext';
+import { messageOf } from '../run/exit';
+import { stackConfig } from '../stack/stackFile';
+import { bestEffort } from './bestEffort';
+import { tryReadLease } from './lease';
+import type { ReplacementOptions } from './update';
+
+type Options = Pick<ReplacementOptions, 'stack' | 'log' | 'signal'>;
+
+/** None while a node is in progress. */
+async function outdatedComponents(stack: Options['stack']): Promise<Component[]> {
+  const access = await clusterAccess(stack, await stackConfig(stack));
+  const components = await compareManifests(await connect(access, realClock), access.controlPlanes);
+  const outdated = components.filter(({ state }) => state === 'outdated');
+  return outdated.length > 0 && (await tryReadLease(stack))?.inProgress.length ? [] : outdated;
+}
+
+function changeOf({ name, runs, wanted }: Component): string {
+  return `${name} from ${runs} to ${wanted}`;
+}
+
+/** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. None if that is not known. */
+export async function plannedComponents(
+  stack: Options['stack'],
+  plan: RollPlan,
+  context: RolloutContext,
+): Promise<string[]> {
+  if (plan.nodes.length > 0 || !isKubernetesUp(context)) return [];
+  return (await outdatedComponents(stack).catch(() => [])).map(changeOf);
+}
+
+/** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */
+export async function updateComponents(options: Options): Promise<string | undefined> {
+  const { stack, log, signal } = options;
+  const outdated: Component[] = [];
+  const left = 'kube-proxy, flannel and CoreDNS may be outdated. Next: prox-ops roll';
+  await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
+  for (const component of outdated) {
+    const config = await stackConfig(stack);
+    const access = await clusterAccess(stack, config);
+    const { kubernetes } = await connect(access, realClock);
+    const report = (line: string): void => log.progress(line);
+    const waiting = { clock: realClock, signal, report, timeout: config.rollout.healthTimeout };
+    try {
+      signal.throwIfAborted();
+      report(`updating ${changeOf(component)}`);
+      await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
+    } catch (error) {
+      const next = (error instanceof PreconditionFailed && error.next) || 'prox-ops roll';
+      return `All nodes are up to date, but ${component.name} is not: ${messageOf(error)}. Next: ${next}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,95 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { KubeObject } from '../clients/kubernetesObjects.js';
+import type { StepContext } from '../contract.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { until, type Look } from '../runtime/waiting.js';
+import { readWorkload, type Component, type Workload } from './compare.js';
+import { withoutForeignFields } from './ownership.js';
+
+/** Objects of any kind. */
+export interface Objects {
+  read(object: KubeObject): Promise<KubeObject | undefined>;
+  /** Server-side apply, in the name of Talos. */
+  apply(object: KubeObject, dryRun: boolean): Promise<void>;
+}
+
+export interface Updating extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
+  kubernetes: Kubernetes;
+  objects: Objects;
+  /** Seconds for each pod. */
+  timeout: number;
+}
+
+/** Talos adds it when it creates an object. `talosctl upgrade-k8s` prunes only objects that have it. */
+const INVENTORY = 'config.k8s.io/owning-inventory';
+const LOOK_EVERY = 2_000;
+
+/** Applies the manifest, and waits until all pods are replaced. Deletes nothing. @throws PreconditionFailed. */
+export async function updateComponent({ name, workload, others }: Component, updating: Updating): Promise<void> {
+  const { kubernetes, objects, clock, signal, report, timeout } = updating;
+  // The image comes last: it shows the next run whether this one has finished.
+  const own = await Promise.all(
+    [...others, workload].map(async (object) => ownPart(object, await objects.read(object))),
+  );
+  for (const dryRun of [true, false]) for (const object of own) await objects.apply(object, dryRun);
+  const pods = podsOf((await readWorkload(kubernetes, workload)) ?? workload);
+  await until({
+    clock,
+    signal,
+    timeout: 1000 * timeout * Math.max(pods, 1),
+    every: LOOK_EVERY,
+    look: async () => progressOf((await readWorkload(kubernetes, workload)) ?? workload),
+    onWaiting: (text) => report(`${name}: ${text}`),
+    onTimeout: ({ waiting, seconds }) => {
+      const next = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem, then prox-ops roll`;
+      throw new PreconditionFailed(
+        `new pods of ${name} within ${seconds} s (rollout.healthTimeout for each)`,
+        waiting,
+        next,
+      );
+    },
+  });
+}
+
+function ownPart(wanted: KubeObject, live: KubeObject | undefined): KubeObject {
+  const inventory = live?.metadata.annotations?.[INVENTORY];
+  const kept = inventory !== undefined && { annotations: { ...wanted.metadata.annotations, [INVENTORY]: inventory } };
+  return withoutForeignFields({ ...wanted, metadata: { ...wanted.metadata, ...kept } }, live);
+}
+
+function podsOf({ spec, status }: Workload): number {
+  return status?.desiredNumberScheduled ?? spec?.replicas ?? 0;
+}
+
+function progressOf(live: Workload): Look<void> {
+  const { metadata, status = {} } = live;
+  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 1)) return { waiting: 'waiting for its controller' };
+  const pods = Math.max(podsOf(live), status.replicas ?? 0);
+  const updated = status.updatedNumberScheduled ?? status.updatedReplicas ?? 0;
+  const ready = status.numberAvailable ?? status.availableReplicas ?? 0;
+  return Math.min(updated, ready) >= pods
+    ? { done: undefined }
+    : { waiting: `${updated} of ${pods} pods new, ${ready} ready` };
+}
+
+/** @param kubeconfig of the administrator: the driver's own roles cannot change roles. */
+export function objectsOf(kubeconfig: string): Objects {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- slow to load, and rarely needed
+  const library = require('@kubernetes/client-node') as typeof import('@kubernetes/client-node');
+  const config = new library.KubeConfig();
+  config.loadFromString(kubeconfig);
+  const api = library.KubernetesObjectApi.makeApiClient(config);
+  type Given = { apiVersion: string; kind: string; metadata: { name: string } };
+  return {
+    read: (object) =>
+      api.read<Given>(object as Given).catch((error: unknown) => {
+        if (error instanceof library.ApiException && error.code === 404) return undefined;
+        throw error;
+      }),
+    // Forced, because Kubernetes counts what older releases of Talos have created as another manager's.
+    apply: async (object, dryRun) => {
+      const strategy = library.PatchStrategy.ServerSideApply;
+      await api.patch(object as Given, undefined, dryRun ? 'All' : undefined, 'talos', true, strategy);
+    },
+  };
+}

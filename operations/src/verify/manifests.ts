@@ -1,0 +1,18 @@
+import { skipped, verdict, type Check } from '../checks/check.js';
+import { compareManifests } from '../manifests/compare.js';
+
+export const manifestsCheck: Check = {
+  id: 'manifests',
+  describe: "kube-proxy, flannel and CoreDNS have the images of Talos' manifests, unless others manage them",
+  how: 'talosctl get manifests on every control plane; Kubernetes: DaemonSets and Deployments in kube-system',
+  run: async ({ session, access }) => {
+    const components = await compareManifests(session, access.controlPlanes);
+    if (components.length === 0) return skipped('Talos has installed none of them');
+    const problems = components
+      .filter(({ state }) => state === 'outdated')
+      .map(({ name, runs, wanted }) => `${name} has ${runs}, not ${wanted}. Next: prox-ops roll`);
+    const notes = { current: '', outdated: '', foreign: ' (managed by others)', mixed: ' (the control planes differ)' };
+    const found = components.map(({ name, state }) => `${name}${notes[state]}`);
+    return verdict(problems, "the images of Talos' manifests", found.join(', '));
+  },
+};

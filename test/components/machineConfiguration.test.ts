@@ -32,6 +32,15 @@ describe('machine configurations, rendered and validated by talosctl', () => {
       assert.match(await machines.of(shippedStack('Pulumi.prod.yaml', 'v1.13.10'), 'k8s-work-4'), /name: nvidia/);
     });
 
+    it('give taints to the kubelet of a worker, because Kubernetes refuses them from Talos', async () => {
+      const config = home();
+      for (const node of Object.values(config.nodes)) node.taints = { gpu: 'true:NoSchedule' };
+      const worker = await machines.of(config, 'home-2');
+      assert.match(worker, /registerWithTaints:\n +- effect: NoSchedule\n +key: gpu\n +value: "true"/);
+      assert.doesNotMatch(worker, /^ +nodeTaints/m);
+      assert.match(await machines.of(config, 'home-1'), /^ +nodeTaints/m);
+    });
+
     it('have IPv6 next to IPv4 addresses', async () => {
       const text = await machines.of(home(), 'home-1');
       for (const part of [

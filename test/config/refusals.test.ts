@@ -15,6 +15,11 @@ describe('config: stack files', () => {
       assert.deepEqual(checkStackText(readFileSync(join(VALID, name), 'utf8')).problems, []);
     });
 
+  it('accepts a Proxmox host that is also the gateway', () => {
+    const text = readFileSync(join(VALID, 'small.yaml'), 'utf8').replace(/https:.*:8006/, 'https://10.0.0.254:8006');
+    assert.deepEqual(checkStackText(text).problems, []);
+  });
+
   for (const name of INVALID)
     it(`refuses ${name} only for that reason`, () => {
       assert.equal(problemText(checkStackText(invalidStack(name)).problems), `1 problem:\n  ${REFUSALS[name]}`);

@@ -8,6 +8,7 @@ import {
   parseDataDisk,
   parseEtcdStatus,
   parseExtensions,
+  parseLinks,
   parseMachineStatus,
   parseMembers,
   parseVolumes,
@@ -15,6 +16,13 @@ import {
 } from '../../../operations/src/clients/talosOutput';
 
 const CONFIG = 'contexts:\n  test:\n    key: c2VjcmV0\n';
+
+describe('the links that talosctl prints', () => {
+  it('have their current MAC address if they have no permanent one', () => {
+    const spec = { permanentAddr: '', hardwareAddr: 'BC:24:11:00:00:01' };
+    assert.equal(parseLinks(JSON.stringify({ spec }))[0]?.mac, 'bc:24:11:00:00:01');
+  });
+});
 
 describe('the volumes that talosctl prints', () => {
   it('are on the disk of their partition, on a whole disk, or on none', () => {

@@ -181,6 +181,11 @@ describe('R002-6 verification', () => {
     it('pass if all are as planned', async () =>
       assert.equal(await look('members'), 'pass: 6 nodes on their machines'));
 
+    it('pass if discovery is off', async () => {
+      discovered = [];
+      assert.match(await look('members'), /^pass/);
+    });
+
     it('fail if a node is missing, unknown or on another machine', async () => {
       world.kubernetes.remove('/api/v1/nodes/w3');
       world.kubernetes.put('/api/v1/nodes/old', { status: { nodeInfo: { systemUUID: 'x' } } });

@@ -2,7 +2,7 @@ import { optionParts, sizeInGib, tagsIn } from '@prox-ops/operations';
 import { isCsiVolume } from '@prox-ops/operations/dist/dataDisk/holder';
 import { reservedTags } from '../../config/plan';
 import type { Findings } from './findings';
-import { at, isObject, mainDocument } from './liveCluster';
+import { at, isObject, mainDocument, objects, text } from './liveCluster';
 import { nicsOf } from './composeNetwork';
 import type { Pair } from './pairing';
 import { mostCommon, numbered } from './properties';
@@ -97,9 +97,17 @@ export function composeNode(pair: Pair, context: NodeContext): Raw {
     ...startup(vm.config['startup']),
     ...filled('tags', tagsOf(pair, context)),
     ...filled('labels', textMap(at(machine, 'nodeLabels'))),
-    ...filled('taints', textMap(at(machine, 'nodeTaints'))),
+    ...filled('taints', { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) }),
     ...(context.release && { release: context.release }),
   };
+}
+
+/** A worker can get taints only from its kubelet. */
+function registeredTaints(machine: unknown): Record<string, string> {
+  const taints = objects(at(machine, 'kubelet', 'extraConfig', 'registerWithTaints'));
+  return Object.fromEntries(
+    taints.map(({ key, value, effect }) => [String(key), [text(value), text(effect)].filter(Boolean).join(':')]),
+  );
 }
 
 function networking(pair: Pair, { networks, findings }: NodeContext): Raw {

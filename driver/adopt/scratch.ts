@@ -52,7 +52,7 @@ export class Scratch {
     const scratch = new Scratch(root, project.stackName, environment);
     try {
       for (const folder of ['state', 'project']) mkdirSync(join(root, folder), { mode: 0o700 });
-      // A folder becomes a project only after the trial. Until then, the package's program stands for its index.ts.
+      // A folder becomes a project only after the trial. Until then, the package's program runs instead of its index.ts.
       const program = enclosingProject(project.directory) ?? packageRoot();
       const document = parseDocument(readFileSync(join(program, 'Pulumi.yaml'), 'utf8'));
       const main = document.get('main');

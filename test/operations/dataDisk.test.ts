@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ProxmoxError } from '../../operations/src/clients/proxmoxRequest';
 import { type DataDiskSizeInputs, dataDiskSizeProvider, growDataDisk } from '../../operations/src/dataDisk/providers';
 import { handOver, refuseUsedDisk, takeBack, usesDataDisk } from '../../operations/src/dataDisk/handOver';
 import { type DataDiskOrder, provideDataDisk, withDataDisk } from '../../operations/src/dataDisk/holder';
@@ -35,7 +36,11 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     return [name, Object.fromEntries(new URLSearchParams(query))];
   };
   const api = {
-    call: async <T>(method: string, path: string): Promise<T> => (await lab.ok(method, ...split(path))) as T,
+    call: async <T>(method: string, path: string): Promise<T> => {
+      const { status, reason, data } = await lab.call(method, ...split(path));
+      if (status !== 200) throw new ProxmoxError(`${method} ${path}: ${status} ${reason}`, status);
+      return data as T;
+    },
     task: async (_host: string, method: string, path: string): Promise<void> =>
       assert.equal(await lab.task(method, ...split(path)), 'OK'),
     untilUnlocked: () => Promise.resolve(),
@@ -53,6 +58,22 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     );
     const refused = await lab.call('DELETE', `nodes/odin/qemu/${HOLDER}`, { purge: 1 });
     assert.notEqual(refused.status, 200);
+  });
+
+  it('stops the search for a free id if Proxmox forbids it, or fails', async () => {
+    const answering = (start: string, answer: () => Promise<unknown>) => {
+      const call = <T>(method: string, path: string) =>
+        (path.startsWith(start) ? answer() : api.call(method, path)) as Promise<T>;
+      return provideDataDisk({ ...api, call }, ORDER);
+    };
+    await assert.rejects(
+      answering('/cluster/options', async () => ({ 'next-id': { enforce: 1 } })),
+      /ids from 100 to 999999/,
+    );
+    await assert.rejects(
+      answering(`/cluster/nextid?vmid=${HOLDER}`, () => Promise.reject(new ProxmoxError('busy', 500))),
+      /busy/,
+    );
   });
 
   it('is found again after the state was lost, and by a run that was killed before', async () => {

@@ -5,7 +5,7 @@ import type { StackConfig } from '../../../config/schema';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { Blocked, type CommandError, ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project';
+import { openToChange } from '../../engine/project';
 import { keptDataDisks, missingNodes, rebuild } from '../../rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../rebuild/snapshot';
@@ -29,7 +29,7 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
 export async function rebuildCommand(options: RebuildCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const stack = await openStack(project);
+  const stack = await openToChange(project);
   const config = await stackConfig(stack);
   const held = await requireSecrets(stack);
   const { secretsCopy, identity } = options;

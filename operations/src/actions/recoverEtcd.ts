@@ -65,7 +65,8 @@ function notYet(error: unknown): Look<string> {
   throw new PreconditionFailed('the machine to accept the snapshot', text);
 }
 
-async function running({ talos, address, name }: Recovery): Promise<Look<string>> {
+async function running(recovery: Recovery): Promise<Look<string>> {
+  const { talos, address, name } = recovery;
   try {
     const members = await talos.etcdMembers(address);
     const own = members.find(({ hostname, learner }) => hostname === name && !learner);
@@ -73,13 +74,16 @@ async function running({ talos, address, name }: Recovery): Promise<Look<string>
     return { waiting: `etcd has ${members.length} member(s), none of them ${name}` };
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    return recovering(talos, address, name);
+    return recovering(recovery);
   }
 }
 
 /** Only the state of the etcd service shows that the snapshot cannot be used. */
-async function recovering(talos: Recovery['talos'], address: string, name: string): Promise<Look<string>> {
-  const state = await talos.serviceState(address, 'etcd').catch((error: unknown) => messageOf(error));
+async function recovering({ talos, address, name, clock, signal }: Recovery): Promise<Look<string>> {
+  const read = (): Promise<string> => talos.serviceState(address, 'etcd').catch(messageOf);
+  let state = await read();
+  // Every bootstrap takes the service through `Failed` for a moment.
+  if (state.startsWith('Failed')) state = await clock.delay(LOOK_EVERY, signal).then(read);
   if (!state.startsWith('Failed')) return { waiting: `etcd is ${state}` };
   throw new PreconditionFailed(
     `etcd to start from the snapshot on ${name}`,

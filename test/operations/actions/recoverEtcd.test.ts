@@ -110,6 +110,14 @@ describe('restoring etcd from a snapshot', () => {
     await stopped(/found Failed: error recovering from the snapshot/);
   });
 
+  it('continues if the etcd service is Failed only for a moment', async () => {
+    machine.runs.unshift(away);
+    machine.service = 'Failed: context canceled';
+    clock.after(1_000, () => void (machine.service = 'Running'));
+    await recover();
+    assert.match(lines.join('\n'), /etcd runs from the snapshot/);
+  });
+
   it('fails if the machine never answers', async () => {
     machine.up.splice(0, 1, away);
     await stopped(/expected c1 to accept the snapshot within 60 s; found connection refused/);

@@ -32,10 +32,11 @@ type Clients = Pick<Session, 'kubernetes' | 'talos'>;
 /** Compares the images in the cluster with Talos' manifests. Leaves out what is disabled, or was deleted. */
 export async function compareManifests({ kubernetes, talos }: Clients, controlPlanes: string[]): Promise<Component[]> {
   const all = await Promise.all(controlPlanes.map((address) => talos.manifests(address)));
-  const compared = MANIFESTS.map(async (id): Promise<Component[]> => {
+  const liveOf = await readWorkloads(kubernetes);
+  return MANIFESTS.flatMap((id): Component[] => {
     const objects = all[0]?.get(id) ?? [];
     const workload = objects.find(isWorkload);
-    const live = workload && (await readWorkload(kubernetes, workload));
+    const live = workload && liveOf(workload);
     if (!workload || !live) return [];
     const [runs, wanted] = [imagesOf(live, workload), imagesOf(workload)];
     let state: Component['state'] = runs === wanted ? 'current' : 'outdated';
@@ -44,15 +45,18 @@ export async function compareManifests({ kubernetes, talos }: Clients, controlPl
     const others = objects.filter((object) => object !== workload);
     return [{ name: workload.metadata.name, state, runs, wanted, workload, others }];
   });
-  return (await Promise.all(compared)).flat();
 }
 
-export async function readWorkload(
+/** @returns a function that finds a workload of a manifest in the cluster. */
+export async function readWorkloads(
   kubernetes: Clients['kubernetes'],
-  { kind, metadata }: Workload,
-): Promise<Workload | undefined> {
-  const path = `/apis/apps/v1/namespaces/kube-system/${kind === 'DaemonSet' ? 'daemonsets' : 'deployments'}` as const;
-  return (await kubernetes.list<Workload>(path, { fieldSelector: `metadata.name=${metadata.name}` }))?.[0];
+): Promise<(wanted: Workload) => Workload | undefined> {
+  const [daemonSets, deployments] = await Promise.all([
+    kubernetes.list<Workload>('/apis/apps/v1/namespaces/kube-system/daemonsets'),
+    kubernetes.list<Workload>('/apis/apps/v1/namespaces/kube-system/deployments'),
+  ]);
+  return ({ kind, metadata: { name } }) =>
+    (kind === 'DaemonSet' ? daemonSets : deployments)?.find(({ metadata }) => metadata.name === name);
 }
 
 function isWorkload(object: KubeObject): object is Workload {

@@ -3,7 +3,7 @@ import type { KubeObject } from '../clients/kubernetesObjects.js';
 import type { StepContext } from '../contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
-import { readWorkload, type Component, type Workload } from './compare.js';
+import { readWorkloads, type Component, type Workload } from './compare.js';
 import { withoutForeignFields } from './ownership.js';
 
 /** Objects of any kind. */
@@ -32,13 +32,14 @@ export async function updateComponent({ name, workload, others }: Component, upd
     [...others, workload].map(async (object) => ownPart(object, await objects.read(object))),
   );
   for (const dryRun of [true, false]) for (const object of own) await objects.apply(object, dryRun);
-  const pods = podsOf((await readWorkload(kubernetes, workload)) ?? workload);
+  const live = async (): Promise<Workload> => (await readWorkloads(kubernetes))(workload) ?? workload;
+  const pods = podsOf(await live());
   await until({
     clock,
     signal,
     timeout: 1000 * timeout * Math.max(pods, 1),
     every: LOOK_EVERY,
-    look: async () => progressOf((await readWorkload(kubernetes, workload)) ?? workload),
+    look: async () => progressOf(await live()),
     onWaiting: (text) => report(`${name}: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
       const next = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem, then prox-ops roll`;

@@ -10,6 +10,7 @@ import {
   talosVersions,
 } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
+import { rawStack } from '../support/stack-files';
 
 const ONLY = 'k8s-ctrl-1';
 const NODES = [ONLY, 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
@@ -75,6 +76,21 @@ describe('a cluster with one control plane on the real engine', () => {
     assert.equal(memoryOf(ONLY), 12_288);
     assert.deepEqual(await objectIds(engine), objects);
     await succeeds('health');
+  });
+
+  it('gets another VM, with the steps of the manual, if its new API server never starts', async () => {
+    const objects = await objectIds(engine);
+    setMemory(13_312);
+    engine.lab.faults.set('api-server-crashes', ONLY, 1);
+    const failed = await engine.proxOps('roll', '--yes', '--nodes', ONLY, '--set', 'nodeReadyTimeout=10');
+    assert.equal(failed.code, 4, failed.output);
+    const { name } = rawStack(engine.stackFile).cluster as { name: string };
+    await succeeds('snapshot', `.prox-ops/snapshots/etcd-${name}-${ONLY}-for-next-vm.db`);
+    const { vmid } = engine.lab.status().vms.find((vm) => vm.name === ONLY) ?? assert.fail();
+    engine.lab.parts.proxmox.byHand.stop(vmid);
+    engine.lab.parts.proxmox.byHand.remove(vmid);
+    assert.match(await succeeds('roll', '--yes', '--nodes', ONLY), /kubelet of k8s-work-1: restarted/);
+    assert.deepEqual(await objectIds(engine), objects);
   });
 
   for (const [index, phase] of (['create VM', 'join'] as const).entries()) {

@@ -3,7 +3,7 @@ import type { Machine, World } from '../world/world.js';
 import { ApiError, ifExists, retryOnConflict } from './connection.js';
 import type { Gate } from './gate.js';
 import { CSI_DRIVER, DEVICE_PLUGIN, KUBELET_LABEL, KUBELET_UP, NEVER_READY, NO_NETWORK } from './names.js';
-import { bootStatus, deviceStatus, gpuCount, registeredNode, restartStatus } from './node-object.js';
+import { bootStatus, deviceStatus, gpuCount, machineId, registeredNode, restartStatus } from './node-object.js';
 import { restartedPod } from './pod-restart.js';
 import type { Session } from './session.js';
 import { isMirrorPod, isOutdated, mirrorPods } from './static-pods.js';
@@ -122,7 +122,8 @@ export class Kubelets {
     const node = await retryOnConflict(() => this.putNode(session, machine));
     await this.putStatus(session, machine, run.booted);
     await this.putCsiNode(session, node);
-    if (run.booted) await this.restartContainers(session, machine.node);
+    const isNewMachine = existing?.status?.nodeInfo?.machineID !== machineId(machine);
+    if (run.booted) await this.restartContainers(session, machine.node, isNewMachine);
     await this.putMirrorPods(session, machine, node);
     if (run.over.signal.aborted) return;
     const never = this.world.faults.has('never-ready', machine.node) ? 'true' : null;
@@ -168,14 +169,14 @@ export class Kubelets {
     });
   }
 
-  private async restartContainers({ connection }: Session, node: string): Promise<void> {
+  private async restartContainers({ connection }: Session, node: string, isNewMachine: boolean): Promise<void> {
     const path = `/api/v1/pods?fieldSelector=${encodeURIComponent(`spec.nodeName=${node}`)}`;
     const { items } = await connection.get<{ items: V1Pod[] }>(path);
     const now = new Date(this.world.clock.now());
     await Promise.all(
       items.map(async (pod) => {
         if (isMirrorPod(pod)) return void (await ifExists(connection.delete(podPath(pod), { gracePeriodSeconds: 0 })));
-        const restarted = restartedPod(pod, now);
+        const restarted = restartedPod(pod, now, isNewMachine);
         if (!restarted) return;
         await ifExists(connection.patch(podPath(pod), 'merge', restarted.metadata));
         await ifExists(connection.patch(`${podPath(pod)}/status`, 'strategic', restarted.status));

@@ -120,7 +120,7 @@ function identity(machine: Machine): object {
 /**
  * Talos creates it on the disk at the first boot. So a recreated machine has a new one, although its UUID is the same.
  */
-function machineId(machine: Machine): string {
+export function machineId(machine: Machine): string {
   return createHash('sha256').update(`${machine.uuid} ${machine.generation}`).digest('hex').slice(0, 32);
 }
 

@@ -267,7 +267,7 @@ describe('lab/kubernetes: the real control plane', () => {
     const [again] = await untilPods((pods) =>
       pods.some((pod) => pod.metadata!.uid === satellite.metadata!.uid && isReady(pod)),
     ).then((pods) => pods.filter((pod) => pod.metadata!.uid === satellite.metadata!.uid));
-    assert.equal(again!.status?.containerStatuses?.[0]?.restartCount, 1);
+    assert.equal(again!.status?.containerStatuses?.[0]?.restartCount, 0);
     await cordon(host, false);
     await workloadsReady();
   });

@@ -76,6 +76,8 @@ export function driverRequests(engine: EngineLab): DriverRequests {
     if (user.username !== DRIVER_USER) continue;
     const path = requestURI.split('?')[0] ?? '';
     if (responseStatus?.code === 403) found.refused.push(`${verb} ${path}`);
+    // Every user may read it.
+    if (path === '/readyz') continue;
     const line = tableLine(verb as Verb, path);
     if (line === undefined) found.unknown.push(`${verb} ${path}`);
     else found.used.add(line);

@@ -73,7 +73,8 @@ export async function objectIds(engine: EngineLab): Promise<Record<string, strin
     core.listSecretForAllNamespaces(),
     core.listConfigMapForAllNamespaces(),
     core.listServiceForAllNamespaces(),
-    core.listPodForAllNamespaces({ fieldSelector: 'spec.nodeName=k8s-work-1' }),
+    // The pods of the network are replaced after etcd is restored.
+    core.listPodForAllNamespaces({ fieldSelector: 'spec.nodeName=k8s-work-1,metadata.namespace!=kube-system' }),
   ]);
   const objects = lists.flatMap(({ kind = '', items }) => items.map(({ metadata }) => ({ kind, ...metadata })));
   return Object.fromEntries(

@@ -90,7 +90,9 @@ export class EtcdService {
    */
   bootstrap(): void {
     this.checkBootstrap();
-    this.run.abort();
+    // Talos first cancels the service, which waits to join.
+    this.fail('Failed to run pre stage: context canceled');
+    this.set('Finished', 'Bootstrap requested');
     const { cluster, member } = this.registry.bootstrap(this.machine.talosCluster, this.peer);
     this.storeData(cluster, member);
     this.set('Running', 'Started task etcd');

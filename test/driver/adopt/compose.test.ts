@@ -115,6 +115,13 @@ describe('R004-CR adopt: the stack file for an existing cluster', () => {
     assert.equal(config.addons.driverAccess, false);
   });
 
+  it('has the taints that a kubelet registers with', () => {
+    const cluster = live();
+    const kubelet = { extraConfig: { registerWithTaints: [{ key: 'gpu', value: 'true', effect: 'NoSchedule' }] } };
+    for (const { documents } of cluster.nodes) Object.assign(documents[0]?.['machine'] as object, { kubelet });
+    assert.deepEqual(rawNode(composed(cluster).result, 'node-1')['taints'], { gpu: 'true:NoSchedule' });
+  });
+
   it('does not take a volume of Proxmox CSI for a data disk', () => {
     const cluster = live();
     Object.assign(cluster.proxmox.vms[3]?.config ?? {}, { scsi1: 'fast:vm-9999-pvc-1,size=10G' });

@@ -6,20 +6,28 @@ import type { VolumeCopy } from './last-copies.js';
  */
 
 /** A volume that can be used on only one node is on that node's disk. */
-export function localCopy({ spec, status }: V1PersistentVolume): VolumeCopy | undefined {
+export function localCopy(volume: V1PersistentVolume): VolumeCopy | undefined {
+  const { spec, status } = volume;
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const names = terms.flatMap(valuesOf);
   const { namespace, name } = spec?.claimRef ?? {};
-  if (status?.phase !== 'Bound' || names.length !== 1) return undefined;
+  if (status?.phase !== 'Bound' || names.length !== 1 || isCache(volume)) return undefined;
   return { volume: `${namespace}/${name}`, node: names[0] ?? '', ...at(spec?.hostPath?.path ?? spec?.local?.path) };
 }
 
-function at(path: string | undefined): Pick<VolumeCopy, 'path'> {
+/** VolSync fills it again from its repository. */
+export function isCache({ spec }: V1PersistentVolume): boolean {
+  return /^volsync-.+-cache$/.test(spec?.claimRef?.name ?? '');
+}
+
+export function at(path: string | undefined): Pick<VolumeCopy, 'path'> {
   return path === undefined || path.startsWith('/dev/') ? {} : { path };
 }
 
 function valuesOf({ matchExpressions = [] }: V1NodeSelectorTerm): string[] {
-  return matchExpressions.flatMap(({ operator, values = [] }) => (operator === 'In' ? values : []));
+  return matchExpressions.flatMap(({ key, operator, values = [] }) =>
+    operator === 'In' && /(hostname|node|nodename)$/.test(key) ? values : [],
+  );
 }
 
 export interface LonghornReplica extends KubernetesObject {

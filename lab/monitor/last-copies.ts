@@ -7,6 +7,8 @@ export interface VolumeCopy {
   node: string;
   /** The directory that it is in; absent if it is on a separate device. */
   path?: string;
+  /** Nothing replicates it: what other nodes have under this name is other data. */
+  unique?: true;
 }
 
 /** Talos mounts the volumes of the data disk here. Everything else is on the system disk. */
@@ -32,6 +34,7 @@ export class LastCopyRule {
     const before = this.copies.get(key);
     if (copy === undefined) this.copies.delete(key);
     else this.copies.set(key, copy);
+    if ((copy ?? before)?.unique) return;
     const { volume, node } = copy ?? before ?? { volume: '', node: '' };
     const nodes = new Set([...this.copies.values()].filter((one) => one.volume === volume).map((one) => one.node));
     if (nodes.size > 1) this.replicated.add(volume);
@@ -52,7 +55,7 @@ export class LastCopyRule {
     const lost = [...this.copies].filter(([, copy]) => copy.node === node && !isKept(copy));
     for (const [key] of lost) this.copies.delete(key);
     if (!judged || !this.fleet.node(node)) return;
-    const left = new Set([...this.copies.values()].map(({ volume }) => volume));
+    const left = new Set([...this.copies.values()].filter(({ unique }) => !unique).map(({ volume }) => volume));
     for (const volume of new Set(lost.map(([, copy]) => copy.volume))) {
       if (left.has(volume) || this.expendable.has(volume)) continue;
       this.report(

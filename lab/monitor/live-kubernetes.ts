@@ -14,9 +14,12 @@ import {
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CephCluster, CephCopies, localCopy, longhornCopy, type LonghornReplica } from './copies.js';
 import type { BudgetStatus, KubernetesSink, KubernetesSource, NodeStatus } from './kubernetes.js';
+import { WrittenData } from './written-data.js';
 
 /** Milliseconds before a broken watch is restarted. */
 const PAUSE = 200;
+/** With their API groups. */
+const WORKLOADS = { deployments: 'apps', statefulsets: 'apps', daemonsets: 'apps', cronjobs: 'batch' };
 
 /** The Kubernetes API, through a separate client. Reopens broken watches. */
 export class LiveKubernetes implements KubernetesSource {
@@ -40,20 +43,18 @@ export class LiveKubernetes implements KubernetesSource {
       seen: (node) => sink.node(nameOf(node), nodeStatus(node)),
       gone: (node) => sink.node(nameOf(node), undefined),
     });
+    const written = this.followData(sink);
     const ceph = new CephCopies((key, copy) => sink.copy(key, copy));
     this.watch('/api/v1/pods', () => this.core.listPodForAllNamespaces(), {
       seen: (pod) => {
         sink.pod(keyOf(pod), pod.metadata?.labels ?? {});
         ceph.onPod(keyOf(pod), pod);
+        written.onPod(pod);
       },
       gone: (pod) => {
         sink.pod(keyOf(pod), undefined);
         ceph.podGone(keyOf(pod));
       },
-    });
-    this.watch('/api/v1/persistentvolumes', () => this.core.listPersistentVolume(), {
-      seen: (volume) => sink.copy(`volume ${nameOf(volume)}`, localCopy(volume)),
-      gone: (volume) => sink.copy(`volume ${nameOf(volume)}`, undefined),
     });
     this.watchCustom<LonghornReplica>('longhorn.io', 'v1beta2', 'replicas', {
       seen: (replica) => sink.copy(`replica ${keyOf(replica)}`, longhornCopy(replica)),
@@ -81,6 +82,23 @@ export class LiveKubernetes implements KubernetesSource {
   stop(): void {
     this.stopping.abort();
     for (const informer of this.informers) void informer.stop();
+  }
+
+  private followData(sink: KubernetesSink): WrittenData {
+    const written = new WrittenData((key, copy) => sink.copy(key, copy));
+    this.watch('/api/v1/persistentvolumes', () => this.core.listPersistentVolume(), {
+      seen: (volume) => {
+        sink.copy(`volume ${nameOf(volume)}`, localCopy(volume));
+        written.onVolume(volume);
+      },
+      gone: (volume) => {
+        sink.copy(`volume ${nameOf(volume)}`, undefined);
+        written.onVolume(volume, true);
+      },
+    });
+    for (const [plural, group] of Object.entries(WORKLOADS))
+      this.watchCustom(group, 'v1', plural, { seen: () => undefined, gone: (one) => written.workloadGone(keyOf(one)) });
+    return written;
   }
 
   private watchCustom<T extends KubernetesObject>(

@@ -9,6 +9,7 @@ import {
   type V1PersistentVolumeSpec,
   type V1PodSpec,
 } from '@kubernetes/client-node';
+import { lastReplicaPolicy } from '../../lab/kubernetes/longhorn/manifests';
 import type { LonghornNode, Volume } from '../../lab/kubernetes/longhorn/objects';
 import { adminConfig } from './driver-identity';
 import type { EngineLab } from './engine-lab';
@@ -38,6 +39,7 @@ export async function localVolume(
 export async function longhorn(engine: EngineLab, nodes: string[], path = '/var/lib/longhorn'): Promise<void> {
   const objects = await clientOf(engine);
   await objects.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: LONGHORN } });
+  for (const policy of lastReplicaPolicy()) await objects.create(policy);
   const settings = {
     // Shorter than a replacement: without the guard, Longhorn would copy each replica to another node.
     'replica-replenishment-wait-interval': '60',
@@ -80,6 +82,14 @@ export async function stopUser(engine: EngineLab, volume: string): Promise<void>
     if (status?.state === 'detached') return;
     await pause();
   }
+}
+
+/** Deletes a volume that no pod uses, with its claim. */
+export async function deleteLonghornVolume(engine: EngineLab, name: string): Promise<void> {
+  const objects = await clientOf(engine);
+  await objects.delete({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name, namespace: 'default' } });
+  await objects.delete({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name } });
+  await objects.delete(ofLonghorn('Volume', name, {}));
 }
 
 /** Names of all replicas, and the settings that decide how long Longhorn waits for them. */

@@ -8,6 +8,7 @@ import {
   API,
   DRIVER,
   INSTANCE_MANAGER,
+  LAST_REPLICA,
   NAMESPACE,
   REBUILT_AT,
   type DiskStatus,
@@ -46,7 +47,20 @@ export class Longhorn {
       await this.reportDisks(node, alignDisks(node, objects.replicas));
       await this.instanceManager(node, objects);
     }
+    await this.markLastReplicas(objects);
     for (const volume of objects.volumes) await this.volume(volume, objects);
+  }
+
+  /** See `lastReplicaPolicy`. An evicted replica is deleted in the pass that completes its successor. */
+  private async markLastReplicas({ replicas, volumes }: Objects): Promise<void> {
+    for (const replica of replicas) {
+      const { volumeName, evictionRequested } = replica.spec;
+      const [first, second] = replicas.filter(({ spec }) => spec.volumeName === volumeName && spec.healthyAt !== '');
+      const isLast = first === replica && !second && !evictionRequested && volumes.map(nameOf).includes(volumeName);
+      if (isLast === (replica.metadata?.annotations?.[LAST_REPLICA] !== undefined)) continue;
+      const annotations = { [LAST_REPLICA]: isLast ? 'true' : null };
+      await this.patch(`${API}/replicas/${nameOf(replica)}`, { metadata: { annotations } });
+    }
   }
 
   /** The node's system disk was deleted, and its data disk, unless that is kept. */

@@ -1,5 +1,5 @@
 import type { Disk } from './disks.js';
-import { INSTANCE_MANAGER, NAMESPACE, REBUILT_AT, type LonghornNode, type Volume } from './objects.js';
+import { INSTANCE_MANAGER, LAST_REPLICA, NAMESPACE, REBUILT_AT, type LonghornNode, type Volume } from './objects.js';
 
 /** Selects the instance manager of a node. */
 function labelsOf(node: string): Record<string, string> {
@@ -42,4 +42,23 @@ export function newReplica({ metadata, spec }: Volume, disk: Disk, rebuiltAt: nu
     },
     spec: { ...never, ...disk, volumeName: metadata?.name, volumeSize: spec.size },
   };
+}
+
+/** Stands for Longhorn's webhook, which refuses to delete the last replica of a volume that still exists. */
+export function lastReplicaPolicy(): object[] {
+  const name = 'validator.longhorn.io';
+  const header = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name } };
+  const rule = { apiGroups: ['longhorn.io'], apiVersions: ['*'], operations: ['DELETE'], resources: ['replicas'] };
+  const validation = {
+    expression: `!has(oldObject.metadata.annotations) || !('${LAST_REPLICA}' in oldObject.metadata.annotations)`,
+    message: 'the volume has no other available replica',
+  };
+  return [
+    {
+      ...header,
+      kind: 'ValidatingAdmissionPolicy',
+      spec: { matchConstraints: { resourceRules: [rule] }, validations: [validation] },
+    },
+    { ...header, kind: 'ValidatingAdmissionPolicyBinding', spec: { policyName: name, validationActions: ['Deny'] } },
+  ];
 }

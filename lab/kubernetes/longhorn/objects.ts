@@ -56,3 +56,6 @@ export const INSTANCE_MANAGER = 'instance-manager';
 
 /** Annotation of the lab: when a rebuild ends. */
 export const REBUILT_AT = 'lab.prox-ops.io/rebuilt-at';
+
+/** Annotation of the lab: the only replica of its volume that has data. */
+export const LAST_REPLICA = 'lab.prox-ops.io/last-replica';

@@ -49,6 +49,7 @@ export class DriverAccess extends Component<DriverAccessArgs> {
     return driverRoles({
       leaseNamespace,
       suspended,
+      checks: rollout.checks,
       ...(forwarded && { linstorNamespace: linstor.namespace }),
       ...(secret !== undefined && { linstorSecret: { namespace: linstor!.namespace, name: secret } }),
     });

@@ -1,5 +1,6 @@
 import { ADOPTED_RULES } from './adopted';
 import { AUTOMATION_RULES } from './automation';
+import { CHECK_RULES } from './checks';
 import { CILIUM_RULES } from './cilium';
 import { DATA_DISK_RULES } from './dataDisks';
 import { DUAL_STACK_RULES } from './dualStack';
@@ -23,6 +24,7 @@ export const RULES: Rule[] = [
   ...RELEASE_RULES,
   ...LABEL_RULES,
   ...TIMEOUT_RULES,
+  ...CHECK_RULES,
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...CILIUM_RULES,

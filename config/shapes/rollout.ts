@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { pinnedImage } from '../pins';
+import { check } from './checks';
 import { flag, form, oneOf, seconds, text, url, whole } from './scalars';
 
 export const linstor = z
@@ -31,8 +32,8 @@ export const rollout = z
     expendableVolumes: z
       .array(
         form(
-          /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?|:\/.+)$/,
-          'a volume by its claim, as NAMESPACE/CLAIM, or a directory of the node, as NAMESPACE:/PATH',
+          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*)$/,
+          'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME or persistentVolume:NAME, with * for any text',
         ),
       )
       .default([])
@@ -54,6 +55,10 @@ export const rollout = z
       .array(form(/^[a-z0-9][a-z0-9-]*\/[a-z0-9][a-z0-9.-]*$/, 'a PodDisruptionBudget, as NAMESPACE/NAME'))
       .default([])
       .describe('Budgets that allow no eviction, because their operator moves the pods of a cordoned node itself.'),
+    acceptedCephWarnings: z
+      .array(form(/^[A-Z][A-Z0-9_]*$/, 'the code of a warning of Ceph, like MON_DISK_LOW'))
+      .default([])
+      .describe('Warnings of Ceph that do not stop a rollout. Missing copies, OSDs and monitors always do.'),
     nodeReadyTimeout: seconds.default(600).describe('Seconds until a new node is Ready.'),
     etcdTimeout: seconds.default(600).describe('Seconds for an etcd member to leave, and for a new one to catch up.'),
     snapshotDirectory: text.default('.prox-ops/snapshots').describe('Directory for etcd snapshots.'),
@@ -61,6 +66,7 @@ export const rollout = z
     healthCheckTimeout: seconds.default(30).describe('Seconds for one health check.'),
     healthPasses: whole(1).default(2).describe('Times in a row that each check must pass.'),
     healthTries: whole(1).default(3).describe('Attempts before the node counts as unhealthy.'),
+    checks: z.array(check).default([]).describe('Your own checks, which must pass before and after each node.'),
     networkProbe: flag
       .default(true)
       .describe('Test the pod network of a new node with a Job: DNS, services and other nodes.'),

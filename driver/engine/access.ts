@@ -45,7 +45,12 @@ export async function talosAccess(stack: ReadableStack): Promise<string> {
 /** The settings of the lifecycle steps. The engine runs them in the program's directory, which may not be the stack's. */
 export function settingsOfSteps(stack: ReadableStack, config: StackConfig): Settings {
   const snapshotDirectory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
-  return { ...stepSettings(config), snapshotDirectory };
+  const hasCommand = config.rollout.checks.some(({ command }) => command !== undefined);
+  return {
+    ...stepSettings(config),
+    snapshotDirectory,
+    ...(hasCommand && { checkDirectory: resolve(stack.workspace.workDir) }),
+  };
 }
 
 /**

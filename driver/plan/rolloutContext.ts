@@ -1,8 +1,8 @@
-import { ProxmoxError, readCluster, stepSettings, type Finding, type Snapshot } from '@prox-ops/operations';
+import { ProxmoxError, readCluster, type Finding, type Snapshot } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { clusterAccess, proxmoxToken, savedEtcd } from '../engine/access';
+import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock, ownership } from '../engine/locks/owner';
 import { lockStore, type StackLock } from '../engine/locks/store';
@@ -65,7 +65,7 @@ export async function readSnapshot(
 ): Promise<RolloutContext['snapshot']> {
   try {
     const access = await clusterAccess(stack, config);
-    const snapshot = await readCluster({ ...access, controlPlanes }, stepSettings(config));
+    const snapshot = await readCluster({ ...access, controlPlanes }, settingsOfSteps(stack, config));
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes) return snapshot;
     return { unbuilt: `the only control plane is being replaced, and its etcd is in ${saved}` };

@@ -1,3 +1,5 @@
+import type { OwnCheck } from './checks/own/definition.js';
+
 /**
  * Inputs of the leave and join steps. All of it is plain data, stored in the stack's state: it must be enough to drain
  * the node after the program that created it has changed or is gone.
@@ -75,13 +77,19 @@ export interface Settings {
   deleteEmptyDirData: boolean;
   /** Evict pods that no controller will recreate. */
   evictUnmanagedPods: boolean;
-  /** Volumes whose last copy may be deleted with a node's VM: NAMESPACE/CLAIM or NAMESPACE:/PATH. Absent: none. */
+  /** Volumes whose last copy may be deleted with a node's VM: names, patterns or storage classes. Absent: none. */
   expendableVolumes?: string[];
   /**
    * CSI drivers that prox-ops does not know, whose volumes are safe when a node's VM is replaced: they are not on the
    * node, or on its kept data disk. Absent: none.
    */
   safeDrivers?: string[];
+  /** Codes of Ceph's warnings that do not stop a rollout. Absent: only the harmless ones. */
+  acceptedCephWarnings?: string[];
+  /** The user's own checks. Absent: none. */
+  checks?: OwnCheck[];
+  /** Where their commands run. Absent: in the current directory. */
+  checkDirectory?: string;
   /** What may be missing after a change: NAMESPACE/WORKLOAD, or NODE:NAME of a device or CSI driver. Absent: nothing. */
   acceptMissing?: string[];
   /** PodDisruptionBudgets, as NAMESPACE/NAME, whose operator moves the pods of a cordoned node. Absent: none. */
@@ -154,6 +162,8 @@ export interface StepContext {
   keepsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */
   successor?: NodeTarget | null;
+  /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
+  keepsRunning?: true;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
 }

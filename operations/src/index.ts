@@ -33,6 +33,7 @@ export { realClock } from './runtime/clock.js';
 export { lookAtProcess, realProcesses, userName, type RunningProcess } from './runtime/processes.js';
 export { until, WaitTimeout, type Look } from './runtime/waiting.js';
 export { type Check, type CheckContext } from './checks/check.js';
+export { ownChecks } from './checks/own/ownChecks.js';
 export { awaitHealthy, CHECKS, runChecks, type CheckReport, type HealthReport } from './checks/runner.js';
 export { verifyChecks, verifyCluster, type VerifyReaders } from './verify/verify.js';
 export type { ExpectedCluster, ExpectedNode, HeldCertificate } from './verify/expected.js';

@@ -42,7 +42,7 @@ class KubernetesUpdate extends InPlaceRun {
 
   async run(): Promise<InPlaceResult> {
     try {
-      await this.phase('preflight', () => this.leave('turn', { keepsVm: true }));
+      await this.phase('preflight', () => this.leave('turn', { keepsVm: true, keepsRunning: true }));
     } catch (error) {
       if (error instanceof StepError) return { outcome: 'restored', why: error.message };
       throw error;

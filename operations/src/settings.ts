@@ -39,7 +39,14 @@ export interface StackSettings {
 /** The settings that the lifecycle steps of a stack run with. */
 export function stepSettings({ rollout, linstor }: StackSettings): Settings {
   const known = Object.entries(rollout).filter(([name]) => name in DEFAULT_SETTINGS);
-  const { networkProbe = true, probeImage, expendableVolumes = [], safeDrivers = [] } = rollout;
+  const {
+    networkProbe = true,
+    probeImage,
+    expendableVolumes = [],
+    safeDrivers = [],
+    acceptedCephWarnings = [],
+    checks = [],
+  } = rollout;
   const { acceptMissing = [], operatorBudgets = [] } = rollout;
   return {
     ...DEFAULT_SETTINGS,
@@ -49,6 +56,8 @@ export function stepSettings({ rollout, linstor }: StackSettings): Settings {
     ...(safeDrivers.length > 0 && { safeDrivers }),
     ...(acceptMissing.length > 0 && { acceptMissing }),
     ...(operatorBudgets.length > 0 && { operatorBudgets }),
+    ...(acceptedCephWarnings.length > 0 && { acceptedCephWarnings }),
+    ...(checks.length > 0 && { checks }),
     ...(linstor && {
       linstorGuardEnabled: linstor.guardEnabled,
       linstorStoragePool: linstor.storagePool,

@@ -18,6 +18,7 @@ import { checkBeforeDelete } from './actions/checkBeforeDelete.js';
 import { restoreMemberships } from './actions/memberships.js';
 import { waitUntilComplete } from './actions/keptStorage.js';
 import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from './actions/dataDisk.js';
+import { ownChecksAfter } from './actions/ownChecks.js';
 import { plannedVm } from './actions/plannedVm.js';
 import { renewDisks } from './actions/longhornDisks.js';
 import { probeDuringJoin } from './actions/networkProbes.js';
@@ -372,6 +373,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });
   if (!health.ok) await unhealthy(step, health);
   step.report(health.summary);
+  await ownChecksAfter(step);
   await fileSnapshot(step.inputs, step.ctx.clock);
   await releaseWithRecord(step, 'healthy');
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };

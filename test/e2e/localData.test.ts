@@ -1,5 +1,12 @@
 import assert from 'node:assert/strict';
-import { localVolume, longhorn, longhornVolume, rookCeph, stopUser } from '../support/disk-storage';
+import {
+  deleteLonghornVolume,
+  localVolume,
+  longhorn,
+  longhornVolume,
+  rookCeph,
+  stopUser,
+} from '../support/disk-storage';
 import { cordoned, editStack, generations, planMove, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
@@ -111,6 +118,10 @@ describe("data on the nodes' own disks", () => {
     });
     await stopUser(engine, 'pvc-single');
     for (const volume of [...expendable, 'longhorn-system/pvc-single']) engine.lab.monitor.allowLoss(volume);
+    const stopped = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
+    assert.equal(stopped.code, 4, stopped.output);
+    assert.match(stopped.output, /delete the claim and the volume of default\/pvc-single/);
+    await deleteLonghornVolume(engine, 'pvc-single');
     const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
     assert.equal(roll.code, 0, roll.output);
     assert.equal(talosVersions(engine)['k8s-work-1'], NEW.talos);

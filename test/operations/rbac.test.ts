@@ -53,9 +53,9 @@ describe('the RBAC roles of the driver', () => {
     ]);
   });
 
-  it('allow Jobs only in the namespace of the lease', () => {
+  it('allow to change Jobs only in the namespace of the lease', () => {
     const namespaces = driverRoles(settings).flatMap(({ namespace, rules }) =>
-      rules.some(({ resources }) => resources.includes('jobs')) ? [namespace] : [],
+      rules.some(({ resources, verbs }) => resources.includes('jobs') && verbs.join() !== 'list') ? [namespace] : [],
     );
     assert.deepEqual(namespaces, ['rollouts']);
   });

@@ -37,7 +37,18 @@ export function foreignDestinations(
         : [`${key}: must not change in a pull request`],
     ),
     ...changedSettings(trusted.top, proposed.top),
+    ...newCommands(trusted.config, proposed.config),
   ];
+}
+
+/** A plan runs the commands of `rollout.checks` with access to the cluster. */
+function newCommands(trusted: StackConfig, proposed: StackConfig): string[] {
+  const known = trusted.rollout.checks.map(({ command }) => JSON.stringify(command));
+  return proposed.rollout.checks.flatMap(({ command }, index) =>
+    command === undefined || known.includes(JSON.stringify(command))
+      ? []
+      : [`prox-ops:rollout.checks.${index}.command: a new or changed command must be reviewed before it runs`],
+  );
 }
 
 /** Lists changed provider settings and secrets: those must be merged before they are used. */

@@ -1,13 +1,14 @@
 import {
   awaitHealthy,
+  CHECKS,
   connect,
+  ownChecks,
   probeOnRequest,
   realClock,
   runChecks,
-  stepSettings,
   type HealthReport,
 } from '@prox-ops/operations';
-import { clusterAccess } from '../../engine/access';
+import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { ExitCode } from '../../run/exit';
 import { watchInterrupts } from '../../run/interrupts';
@@ -46,12 +47,13 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
   const context = {
     session,
     access,
-    settings: stepSettings(config),
+    settings: settingsOfSteps(stack, config),
     clock: realClock,
     ...(probe && { probe: probeOnRequest(session, access, signal) }),
   };
-  if (!wait) return runChecks(context);
-  return awaitHealthy(context, { signal, report: (message) => void process.stderr.write(`${message}\n`) });
+  const checks = [...CHECKS, ...ownChecks(context.settings)];
+  if (!wait) return runChecks(context, checks);
+  return awaitHealthy(context, { signal, checks, report: (message) => void process.stderr.write(`${message}\n`) });
 }
 
 /** After the first Ctrl-C, cleans up and stops. The second one stops at once. */

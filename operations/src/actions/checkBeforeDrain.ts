@@ -11,6 +11,7 @@ import { guardForLeaving } from './linstorLeave.js';
 import { checkDataDisk } from './dataDisk.js';
 import { keepsDataDisk, prepareAbsence } from './keptStorage.js';
 import { assertEtcdCanSpare } from './onlyControlPlane.js';
+import { ownChecksBefore } from './ownChecks.js';
 import { plannedVm } from './plannedVm.js';
 import { recordServed } from './servedRecords.js';
 import { refuseLastCopies } from './storageGuard.js';
@@ -25,6 +26,8 @@ const LINSTOR_ANSWERS = 10;
  */
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
   const { session, settings, inputs, ctx } = step;
+  // First, because it may take long: everything else must be true right before the drain.
+  if (lease.wasInService) await ownChecksBefore(step);
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
@@ -37,7 +40,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     linstorProblems(step, lease, away),
   ]);
   // If the node is already out of service, it may cause these failures itself, and must be finished.
-  const others = lease.wasInService ? inWords(blockingFailures(health)) : [];
+  const others = lease.wasInService ? inWords(blockingFailures(health, step.node.name)) : [];
   const wrong = [...nodeProblems(nodes, away), ...asked.flat(), ...others];
   if (wrong.length > 0)
     throw new PreconditionFailed(

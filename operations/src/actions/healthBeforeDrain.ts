@@ -1,4 +1,5 @@
 import { baselineOf, type Baseline } from '../checks/baseline.js';
+import { cephCheck } from '../checks/ceph.js';
 import type { Check, CheckContext } from '../checks/check.js';
 import { dnsCheck } from '../checks/dns.js';
 import { fluxCheck } from '../checks/flux.js';
@@ -6,7 +7,7 @@ import { gpuCheck } from '../checks/gpu.js';
 import { longhornCheck } from '../checks/longhorn.js';
 import { podsBeforeCheck } from '../checks/pods.js';
 import { runChecks, type CheckReport, type HealthReport } from '../checks/runner.js';
-import { cephCheck } from '../checks/storage.js';
+import { csiBeforeCheck } from '../checks/storage.js';
 import type { Step } from '../step.js';
 import { recordProgress, type HeldLease } from './rolloutLease.js';
 
@@ -17,6 +18,7 @@ import { recordProgress, type HeldLease } from './rolloutLease.js';
 export const BEFORE_CHECKS: readonly Check[] = [
   podsBeforeCheck,
   cephCheck,
+  csiBeforeCheck,
   longhornCheck,
   fluxCheck,
   dnsCheck,
@@ -27,11 +29,20 @@ interface Failure {
   id: string;
   expected: string;
   found: string;
+  /** Empty if the check has none. */
+  remedy: string;
 }
 
-/** Failures that stop a replacement before it begins. */
-export function blockingFailures({ checks }: HealthReport): Failure[] {
-  return failed(checks, false);
+/** Failures that stop a replacement before it begins. @param node the one that is replaced. */
+export function blockingFailures({ checks }: HealthReport, node?: string): Failure[] {
+  const isCured = ({ result }: CheckReport): boolean =>
+    node !== undefined &&
+    result.outcome === 'fail' &&
+    result.problems?.every(({ curedBy }) => curedBy === node) === true;
+  return failed(
+    checks.filter((check) => !isCured(check)),
+    false,
+  );
 }
 
 /** Existing failures that are reported and then ignored. */
@@ -42,12 +53,13 @@ export function ignoredFailures({ checks }: HealthReport): Failure[] {
 function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
   return checks.flatMap(({ id, result }) => {
     if (result.outcome !== 'fail' || isExcusable(id, result.problems) !== excusable) return [];
-    return [{ id, expected: result.expected, found: result.found }];
+    const remedy = [...new Set(result.problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
+    return [{ id, expected: result.expected, found: result.found, remedy }];
   });
 }
 
 export function inWords(failures: readonly Failure[]): string[] {
-  return failures.map(({ id, found }) => `${id}: ${found}`);
+  return failures.map(({ id, found, remedy }) => `${id}: ${found}${remedy && ` (${remedy})`}`);
 }
 
 /** A check that did not finish reports no problems that could be excused. */

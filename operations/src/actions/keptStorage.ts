@@ -4,6 +4,7 @@ import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import type { Obstacle, Rebuild, StorageSystem } from '../storage/backend.js';
 import { seenDataDisk, staysOnDataDisk } from '../storage/dataDisk.js';
+import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { readStorage } from '../storage/guard.js';
 import { LinstorSystem } from '../storage/linstor.js';
 import { waitFor, type Step } from '../step.js';
@@ -84,9 +85,8 @@ function describeKept(system: StorageSystem, node: string): string {
  */
 export async function prepareAbsence(step: Step, waits: boolean): Promise<void> {
   if (!keepsDataDisk(step)) await forgetDataDisk(step);
-  else if (waits) await waitUntilDispensable(step, false);
+  const systems = await (waits && !step.ctx.keepsRunning ? waitUntilItMayLeave(step) : systemsBefore(step));
   const keeps = await keptSystems(step, true);
-  const systems = await systemsBefore(step);
   await holdSettings(
     step,
     systems.flatMap((system) => system.settings?.(step.node.name, keeps.includes(system.name)) ?? []),
@@ -106,9 +106,28 @@ async function forgetDataDisk(step: Step): Promise<void> {
  */
 export async function waitUntilDispensable(step: Step, drained: boolean): Promise<void> {
   const others = await otherMembersOut(step);
+  await waitForObstacles(step, (systems) =>
+    systems.flatMap((system) => system.obstacles?.(step.node.name, { others, drained }) ?? []),
+  );
+}
+
+async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
+  const { node, ctx } = step;
+  const others = await otherMembersOut(step);
+  const way = { keepsVm: ctx.keepsVm === true, keepsDataDisk: keepsDataDisk(step), returns: ctx.successor !== null };
+  const departure = departureOf(way, way.keepsDataDisk ? await keptPaths(step) : []);
+  const systems = await waitForObstacles(step, (all) => obstaclesToLeaving(all, node.name, departure, others));
+  for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
+    step.report(`${describeObstacle(notice)}: ${notice.remedy}`);
+  return systems;
+}
+
+/** @returns the storage systems when no obstacle is left. */
+async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
+  let systems: StorageSystem[] = [];
   await waitWhileMoving(step, 'every volume to be available without this node', async () => {
-    const systems = await systemsBefore(step);
-    const obstacles = systems.flatMap((system) => system.obstacles?.(step.node.name, { others, drained }) ?? []);
+    systems = await systemsBefore(step);
+    const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
     if (lasting.length === 0) return obstacles.map(describeObstacle);
     throw new PreconditionFailed(
@@ -117,6 +136,7 @@ export async function waitUntilDispensable(step: Step, drained: boolean): Promis
       `${listed([...new Set(lasting.map(({ remedy }) => remedy))])}; then npx prox-ops roll`,
     );
   });
+  return systems;
 }
 
 function describeObstacle({ object, found }: Obstacle): string {
@@ -190,7 +210,8 @@ async function waitWhileMoving(step: Step, expected: string, look: () => Promise
       if (text !== last.text) last = { text, since: clock.elapsed() };
       if (clock.elapsed() - last.since < stuckAfter * 1000) return { waiting: text };
       const next = 'repair the storage system, then npx prox-ops roll. A rollback of the node does not help';
-      throw new PreconditionFailed(expected, `no change for ${stuckAfter} s (linstor.settleTimeout): ${text}`, next);
+      const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
+      throw new PreconditionFailed(expected, `no change for ${stuckAfter} s${setting}: ${text}`, next);
     },
   });
 }

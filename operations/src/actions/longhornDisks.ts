@@ -1,10 +1,13 @@
 import { KubernetesError } from '../clients/kubernetes.js';
-import type { Node } from '../clients/kubernetesObjects.js';
-import { listed, messageOf } from '../runtime/errors.js';
+import type { Metadata, Node } from '../clients/kubernetesObjects.js';
+import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { isOnDataDisk } from '../storage/dataDisk.js';
+import { readStorage } from '../storage/guard.js';
 import {
   DISK_REPLACED,
+  identify,
+  isGood,
   LONGHORN_API,
   placeOfDisk,
   type DiskStatus,
@@ -39,8 +42,8 @@ export async function noteDeletedDisks(step: Step, node: Node): Promise<void> {
 }
 
 /**
- * Longhorn never uses a directory again whose disk was replaced by an empty one, until its entry is recreated. Reports a
- * failure, but does not throw: the node itself works.
+ * Longhorn never uses a directory again whose disk was replaced by an empty one, until its entry is recreated. A timeout
+ * is only reported: the node itself works. @throws PreconditionFailed, see `removeReplicas`.
  */
 export async function renewDisks(step: Step): Promise<void> {
   const { longhornDisks: deleted } = (await requireLease(step)).progress;
@@ -82,14 +85,39 @@ async function renewDisk(step: Step, node: LonghornNode, [name, status]: [string
   if (disk.allowScheduling === true) return void (await change(name, { [name]: { allowScheduling: false } }));
   const replicas = (await kubernetes.list<Replica>(`${LONGHORN_API}/replicas`)) ?? [];
   const lost = replicas.filter(({ spec }) => spec?.diskID === status.diskUUID);
-  for (const { metadata } of lost)
-    await fenced(step, () =>
-      kubernetes.delete(`${LONGHORN_API}/namespaces/${metadata.namespace ?? ''}/replicas/${metadata.name}`),
-    );
+  await removeReplicas(step, lost, replicas);
   if (lost.length > 0 || (status.storageScheduled ?? 0) > 0) return;
   const allowScheduling = node.metadata.annotations?.[WAS_USED] === name;
   await change(null, { [name]: null, [another]: { ...disk, allowScheduling } });
   step.report(`Longhorn can use the new disk in ${disk.path}`);
+}
+
+/** @throws PreconditionFailed if Longhorn refuses to delete the last replica of a volume. Only the user may delete that. */
+async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Promise<void> {
+  const { kubernetes } = step.session;
+  const refused: Metadata[] = [];
+  for (const { metadata, spec } of lost) {
+    try {
+      await fenced(step, () =>
+        kubernetes.delete(`${LONGHORN_API}/namespaces/${metadata.namespace ?? ''}/replicas/${metadata.name}`),
+      );
+    } catch (error) {
+      const others = all.filter((other) => other.spec?.volumeName === spec?.volumeName && !lost.includes(other));
+      const isDenied = error instanceof KubernetesError && error.explanation.includes('denied');
+      if (!isDenied || others.some(isGood)) throw error;
+      refused.push({ ...metadata, name: spec?.volumeName ?? '' });
+    }
+  }
+  if (refused.length === 0) return;
+  const { cluster } = await readStorage(kubernetes);
+  const volumes = refused
+    .map((volume) => `${identify(volume, cluster).name} (Longhorn volume ${volume.name})`)
+    .join(', ');
+  throw new PreconditionFailed(
+    `Longhorn to use the new disk of ${step.node.name}`,
+    `it still lists the last replica of ${volumes}, which was deleted with the old disk`,
+    `delete the claim and the volume of ${volumes}, then npx prox-ops roll`,
+  );
 }
 
 async function readLonghornNode({ session, node }: Step): Promise<LonghornNode | undefined> {

@@ -1,9 +1,11 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step.js';
-import { sortLastCopies } from '../storage/dataDisk.js';
-import { acceptedBy, describeCopy, isAccepted, readStorage } from '../storage/guard.js';
+import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
+import type { LastCopy } from '../storage/backend.js';
+import { mayBeOnDataDisk, sortLastCopies } from '../storage/dataDisk.js';
+import { describeCopy, readStorage } from '../storage/guard.js';
 import { keepsDataDisk, keptPaths } from './keptStorage.js';
-import { otherMembersOut } from './rolloutLease.js';
+import { otherMembersOut, requireLease } from './rolloutLease.js';
 
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
@@ -17,18 +19,23 @@ export async function refuseLastCopies(step: Step): Promise<void> {
   const sorted = kept ? sortLastCopies(copies, await keptPaths(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isAccepted(copy, settings));
   if (lost.length === 0) {
-    const accepted = sorted.lost.filter(({ driver }) => driver === undefined).map(describeCopy);
-    if (accepted.length > 0)
-      step.report(`lost with the VM, as rollout.expendableVolumes accepts: ${accepted.join('; ')}`);
+    reportLosses(step, sorted.lost);
     if (sorted.waiting.length > 0)
       step.report(`not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`);
     return;
   }
-  const remedies = [...new Set(lost.map(({ remedy }) => remedy))].join('; ');
+  const isSilent = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
   throw new PreconditionFailed(
     `another copy of every volume on ${node.name}, whose disks are deleted with its VM`,
     lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
-    `save the data (${remedies}), then npx prox-ops roll. To accept this, add to prox-ops:rollout in the stack ` +
-      `file: ${acceptedBy(lost)}`,
+    isSilent ? wayOutOfSilence(lost) : `npx prox-ops roll, after one of these: ${waysOut(lost)}`,
   );
+}
+
+function reportLosses({ settings: { expendableVolumes = [] }, report }: Step, copies: readonly LastCopy[]): void {
+  const named = copies.filter((copy) => acceptedBy(copy, { expendableVolumes }) !== undefined);
+  const others = copies.filter((copy) => !named.includes(copy) && copy.dispensable !== undefined);
+  if (named.length > 0)
+    report(`lost with the VM, as rollout.expendableVolumes accepts: ${named.map(describeCopy).join('; ')}`);
+  if (others.length > 0) report(`lost with the VM: ${others.map(describeCopy).join('; ')}`);
 }

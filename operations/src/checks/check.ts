@@ -37,6 +37,10 @@ export interface Problem {
   occasional?: true;
   /** Storage that copies data: it only needs time. */
   recovering?: true;
+  /** The broken node that causes it. It does not stop the replacement of that node. */
+  curedBy?: string;
+  /** What to do if it blocks a rollout. */
+  remedy?: string;
 }
 
 export type CheckResult =

@@ -1,5 +1,5 @@
-import { usedVolumes } from '../storage/longhorn.js';
-import { skipped, verdict, type Check } from './check.js';
+import { usedVolumes, type UsedVolume } from '../storage/longhorn.js';
+import { skipped, verdict, type Check, type Problem } from './check.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {
@@ -10,13 +10,16 @@ export const longhornCheck: Check = {
   run: async ({ session }) => {
     const volumes = await usedVolumes(session.kubernetes);
     if (!volumes) return skipped('no Longhorn');
-    const problems = volumes
-      .filter(({ robustness }) => robustness !== 'healthy')
-      .map(({ name, robustness, state }) => ({
-        key: name,
-        text: `Longhorn volume ${name} is ${state}`,
-        ...(robustness === 'degraded' && { recovering: true as const }),
-      }));
+    const problems = volumes.filter(({ robustness }) => robustness !== 'healthy').flatMap(problemsOf);
     return verdict(problems, 'healthy volumes', `${volumes.length} volumes`);
   },
 };
+
+/** One for each missing replica: a volume that has always lacked one must still get back the one that it loses now. */
+function problemsOf({ name, robustness, state, missing }: UsedVolume): Problem[] {
+  return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
+    key: index === 0 ? name : `${name} lacks ${index + 1}`,
+    text: `Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`,
+    ...(robustness === 'degraded' && { recovering: true }),
+  }));
+}

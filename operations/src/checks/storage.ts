@@ -1,16 +1,19 @@
-import { fullName, holds, type Conditioned, type Pod } from '../clients/kubernetesObjects.js';
-import { outdated } from '../storage/rookCeph.js';
+import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import { staysOnNode, workloadOf } from '../storage/objects.js';
+import { subjectOf } from '../workloads/accepted.js';
+import { cephProblems } from './ceph.js';
 import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
 import { faults, nodeFaults } from './linstorRules.js';
 
-const CEPH_CLUSTERS = '/apis/ceph.rook.io/v1/cephclusters';
 /** CSI drivers have no common label, so their pods are found by name. */
 const CSI_POD = /(^|-)csi(-|$)/;
 
 export const storageCheck: Check = {
   id: 'storage',
-  describe: 'LINSTOR has no faulty resources and all satellites are online, Ceph is HEALTH_OK, CSI pods are Ready',
+  describe: 'LINSTOR has no faulty resources and all satellites are online, Ceph is healthy, CSI pods are Ready',
   how: 'LINSTOR: /v1/view/resources and /v1/nodes; Kubernetes: CephClusters and CSI pods',
+  excusable: true,
   run: async (ctx) => {
     const parts = await Promise.all([linstorPart(ctx), cephPart(ctx), csiPart(ctx)]);
     const present = parts.filter((part) => part !== undefined);
@@ -24,13 +27,15 @@ export const storageCheck: Check = {
   },
 };
 
-export const cephCheck: Check = {
-  id: 'ceph',
-  describe: 'Ceph is HEALTH_OK',
-  how: 'Kubernetes: CephClusters',
+/** Before a drain. It has the same id, so that the check afterwards ignores these pods, but never LINSTOR or Ceph. */
+export const csiBeforeCheck: Check = {
+  id: storageCheck.id,
+  describe: 'CSI pods are Ready',
+  how: 'Kubernetes: CSI pods',
+  excusable: true,
   run: async (ctx) => {
-    const ceph = await cephPart(ctx);
-    return ceph ? verdict(ceph.problems, 'HEALTH_OK', ceph.name) : skipped('no Ceph');
+    const part = await csiPart(ctx);
+    return part ? verdict(part.problems, 'CSI pods that are Ready', part.name) : skipped('no CSI driver');
   },
 };
 
@@ -39,55 +44,28 @@ interface Part {
   problems: (string | Problem)[];
 }
 
-/** What Ceph reports while it copies the data of a lost or new OSD. */
-const RECOVERING = [
-  'MON_DOWN',
-  'OBJECT_MISPLACED',
-  'OSDMAP_FLAGS',
-  'OSD_DOWN',
-  'OSD_FLAGS',
-  'OSD_HOST_DOWN',
-  'PG_AVAILABILITY',
-  'PG_DEGRADED',
-  'SLOW_OPS',
-];
-
 async function linstorPart({ session, excused = [] }: CheckContext): Promise<Part | undefined> {
   if (!session.linstor) return undefined;
   const [resources, nodes] = await Promise.all([session.linstor.resources(), session.linstor.nodes()]);
   return { name: `LINSTOR (${nodes.length} nodes)`, problems: [...faults(resources), ...nodeFaults(nodes, excused)] };
 }
 
-async function cephPart({ session }: CheckContext): Promise<Part | undefined> {
-  const clusters = await session.kubernetes.list<Conditioned>(CEPH_CLUSTERS);
-  if (!clusters || clusters.length === 0) return undefined;
-  const pods = (await session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
-  const problems = clusters.flatMap((cluster) => {
-    const health = cluster.status?.ceph?.health ?? 'no health reported';
-    const old = outdated(cluster, pods);
-    if (old !== undefined) {
-      const text = `Ceph ${fullName(cluster)}: ${old}`;
-      return [{ key: text, text, recovering: true as const }];
-    }
-    if (health === 'HEALTH_OK') return [];
-    const found = Object.entries(cluster.status?.ceph?.details ?? {});
-    const details = found.map(([code, { message }]) => `${code} ${message ?? ''}`.trim());
-    const text = `Ceph ${fullName(cluster)}: ${[health, ...details].join(', ')}`;
-    const recovering = found.length > 0 && found.every(([code]) => RECOVERING.includes(code));
-    return [{ key: text, text, ...(recovering && { recovering: true as const }) }];
-  });
-  return { name: 'Ceph', problems };
+async function cephPart(ctx: CheckContext): Promise<Part | undefined> {
+  const problems = await cephProblems(ctx);
+  return problems && { name: 'Ceph', problems };
 }
 
 async function csiPart(ctx: CheckContext): Promise<Part | undefined> {
   const pods = ((await ctx.session.kubernetes.list<Pod>('/api/v1/pods')) ?? []).filter(
-    ({ metadata, spec, status }) =>
-      CSI_POD.test(metadata.name) &&
-      metadata.deletionTimestamp === undefined &&
-      status?.phase !== 'Succeeded' &&
-      isChecked(ctx, spec?.nodeName),
+    (pod) => CSI_POD.test(pod.metadata.name) && isLiving(pod) && isChecked(ctx, pod.spec?.nodeName),
   );
   if (pods.length === 0) return undefined;
-  const problems = pods.filter((pod) => !holds(pod, 'Ready')).map((pod) => `CSI pod ${fullName(pod)} is not Ready`);
+  const problems = pods
+    .filter((pod) => !isServing(pod))
+    .map((pod) => ({
+      key: `CSI ${workloadOf(pod)}${staysOnNode(pod) ? ` on ${pod.spec?.nodeName}` : ''}`,
+      text: `CSI pod ${fullName(pod)} is not Ready`,
+      subject: subjectOf(workloadOf(pod)),
+    }));
   return { name: `${pods.length} CSI pods`, problems };
 }

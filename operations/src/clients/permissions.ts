@@ -81,6 +81,8 @@ const TABLE = [
   ['everywhere', '/apis/longhorn.io/v1beta2', 'nodes', 'list patch'],
   // Keeps failed replicas (staleReplicaTimeout) while a node with a kept data disk is replaced.
   ['everywhere', '/apis/longhorn.io/v1beta2', 'volumes', 'get list patch'],
+  // Volumes that were attached by hand, which no drain detaches.
+  ['everywhere', '/apis/longhorn.io/v1beta2', 'volumeattachments', 'list'],
   // Progress of rebuilds.
   ['everywhere', '/apis/longhorn.io/v1beta2', 'engines', 'list'],
   // Creates no new replicas (replica-replenishment-wait-interval) while such a node is replaced.
@@ -114,6 +116,9 @@ const TABLE = [
   // Health of the network: a probe on the replaced node, leftovers of killed runs, and why a probe has no pod.
   ['lease', '/apis/batch/v1', 'jobs', 'create list delete'],
   ['lease', '/api/v1', 'events', 'list watch'],
+  // Directories of jobs without pods, which would be lost with a node.
+  ['everywhere', '/apis/batch/v1', 'cronjobs', 'list'],
+  ['everywhere', '/apis/batch/v1', 'jobs', 'list'],
   // The LINSTOR controller, if no URL is configured. A WebSocket starts with a GET request. Since Kubernetes 1.35, that
   // also needs `create`.
   ['linstor', '/api/v1', 'pods/portforward', 'get create'],

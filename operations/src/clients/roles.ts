@@ -1,3 +1,4 @@
+import type { OwnCheck } from '../checks/own/definition.js';
 import { CLIENT_SECRET, PERMISSIONS, type Permission } from './permissions.js';
 
 /** An RBAC rule. */
@@ -22,6 +23,7 @@ export interface RoleSettings {
   linstorSecret?: { namespace: string; name: string };
   /** Kustomizations that are suspended during a rollout. */
   suspended?: readonly { namespace: string; name: string }[];
+  checks?: readonly OwnCheck[];
 }
 
 /**
@@ -30,7 +32,7 @@ export interface RoleSettings {
  */
 export function driverRoles(settings: RoleSettings, permissions: readonly Permission[] = PERMISSIONS): DriverRole[] {
   const roles = new Map<string, DriverRole>();
-  for (const permission of permissions) {
+  for (const permission of [...permissions, ...(settings.checks ?? []).flatMap(permissionOfCheck)]) {
     for (const { namespace, names } of scopesOf(permission, settings)) {
       const role = roles.get(namespace) ?? { ...(namespace !== '' && { namespace }), rules: [] };
       role.rules.push(rule(permission, names));
@@ -44,6 +46,19 @@ export function driverRoles(settings: RoleSettings, permissions: readonly Permis
     roles.set(namespace, role);
   }
   return [...roles.values()];
+}
+
+/** The cluster may not exist yet, so the name of the resource is derived from the kind. */
+function permissionOfCheck({ apiVersion, kind }: OwnCheck): Permission[] {
+  if (apiVersion === undefined || kind === undefined) return [];
+  const [version = '', group = ''] = apiVersion.split('/').reverse();
+  const stem = kind
+    .toLowerCase()
+    .replace(/(s|x|ch|sh)$/, '$1e')
+    .replace(/(?<![aeiou])y$/, 'ie');
+  return [
+    { group, version, resource: kind === 'Endpoints' ? 'endpoints' : `${stem}s`, where: 'everywhere', verbs: ['list'] },
+  ];
 }
 
 interface Scope {

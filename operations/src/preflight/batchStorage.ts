@@ -2,7 +2,7 @@ import { placementTogether } from '../checks/linstorPlacement.js';
 import { guardedReplicas, hasFlag, isDiskful, sameName } from '../checks/linstorRules.js';
 import type { LinstorResource } from '../clients/linstorTypes.js';
 import type { Settings } from '../contract.js';
-import { isAccepted } from '../storage/guard.js';
+import { isAccepted } from '../storage/acceptance.js';
 import { LINSTOR } from '../storage/linstor.js';
 import { guardedPools } from '../settings.js';
 import { storageOf } from './nodeStorage.js';

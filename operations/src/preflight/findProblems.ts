@@ -1,5 +1,7 @@
 import { healthBeforeDrain } from '../actions/healthBeforeDrain.js';
 import { evidenceOf } from '../checks/linstorEvidence.js';
+import { ownChecks } from '../checks/own/ownChecks.js';
+import { runChecks } from '../checks/runner.js';
 import { connect } from '../clients/session.js';
 import type { ClusterAccess } from '../contract.js';
 import { realClock } from '../runtime/clock.js';
@@ -13,11 +15,12 @@ import { etcdFindings, nodeFindings } from './nodes.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
 import { podWarnings } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
+import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from './scheduler/scene.js';
 import { takeSnapshot, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
-import { nodeStorageFindings, stays, storageOf, systemsOf, type NodeStorage } from './nodeStorage.js';
+import { nodeStorageFindings, stays, storageOf, storageWarnings, systemsOf, type NodeStorage } from './nodeStorage.js';
 import { replicasOf, storageFindings, unguardedFindings, type Replicas } from './storage.js';
 import { versionFindings } from './versions.js';
 
@@ -35,11 +38,12 @@ export interface Preflight {
 /** Reads the cluster once. @throws only if a client cannot be created. */
 export async function readCluster(access: ClusterAccess, settings: PreflightRequest['settings']): Promise<Snapshot> {
   const session = await connect(access, realClock);
-  const [snapshot, health] = await Promise.all([
+  const [own, snapshot, health] = await Promise.all([
+    runChecks({ session, settings, access, clock: realClock }, ownChecks(settings)),
     takeSnapshot(session, settings, access.controlPlanes, realClock.now()),
     healthBeforeDrain({ session, settings, access, clock: realClock }),
   ]);
-  return { ...snapshot, health };
+  return { ...snapshot, ownChecks: own, health };
 }
 
 /** All problems that the replacements would have, from one snapshot of the cluster. Pure. */
@@ -71,7 +75,9 @@ export function findProblems(
           linstor ? ask(linstor, (view) => storageFindings(view, changes, settings, evidence, evacuated)) : [],
           !linstor && settings.linstorGuardEnabled && evidence ? unguardedFindings(evidence) : [],
           // If the Kubernetes API does not answer, that is already reported.
-          health && 'value' in kubernetes ? healthFindings(health) : [],
+          health && 'value' in kubernetes ? healthFindings(health, changes[0]?.name) : [],
+          storageWarnings(snapshot),
+          ownCheckFindings(snapshot, changes),
         ].flat();
   const interrupted =
     isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
@@ -115,7 +121,7 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
     ...drains.flatMap(({ change, drain }) => drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change) })),
     ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
     ...podWarnings(drains.map(({ drain }) => drain)),
-    ...drains.flatMap(({ change, drain }) => nodeStorageFindings(change, snapshot, settings, movingPods(drain))),
+    ...drains.flatMap(({ change, drain }) => nodeStorageFindings(change, snapshot, request, movingPods(drain))),
   ];
 }
 

@@ -4,11 +4,11 @@ import { findingsAbout, type Finding } from './finding.js';
 
 const { blocker, warning } = findingsAbout('health');
 
-/** Health checks that already fail. They run again before each replacement. */
-export function healthFindings(health: HealthReport): Finding[] {
+/** Health checks that already fail. They run again before each replacement. @param first the node that leaves first. */
+export function healthFindings(health: HealthReport, first?: string): Finding[] {
   return [
-    ...blockingFailures(health).map(({ id, expected, found }) =>
-      blocker({ object: id, expected, found, remedy: 'fix it first. Details: prox-ops health' }),
+    ...blockingFailures(health, first).map(({ id, expected, found, remedy }) =>
+      blocker({ object: id, expected, found, remedy: remedy || 'fix it first. Details: prox-ops health' }),
     ),
     ...ignoredFailures(health).map(({ id, expected, found }) =>
       warning({

@@ -1,13 +1,16 @@
-import type { Settings } from '../contract.js';
+import { hasEnded } from '../clients/podLife.js';
 import { listed } from '../runtime/errors.js';
-import type { LastCopy, StorageSystem } from '../storage/backend.js';
+import { isAccepted } from '../storage/acceptance.js';
+import type { Departure, LastCopy, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk } from '../storage/dataDisk.js';
-import { acceptedBy, describeCopy, isAccepted } from '../storage/guard.js';
+import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
+import { describeCopy } from '../storage/guard.js';
 import { LinstorSystem } from '../storage/linstor.js';
-import { hasEnded, uses } from '../storage/objects.js';
+import { uses } from '../storage/objects.js';
 import { findingsAbout, type Finding } from './finding.js';
-import { fullName, type Pod } from '../clients/kubernetesObjects.js';
-import type { NodeChange } from './request.js';
+import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
+import { lossFindings } from './losses.js';
+import type { NodeChange, PreflightRequest } from './request.js';
 import type { Snapshot } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -62,31 +65,39 @@ export function stays(system: StorageSystem, change: NodeChange, { dataDisks }: 
 export function nodeStorageFindings(
   change: NodeChange,
   snapshot: Snapshot,
-  settings: Settings,
+  { settings, changes }: Pick<PreflightRequest, 'settings' | 'changes'>,
   moving: readonly Pod[],
 ): Finding[] {
   const { name: node, keepsVm, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
   const others = systems.filter((system) => !system.evacuates || stays(system, change, snapshot));
-  const copies = others.flatMap((system) => system.lastCopies(node, []));
+  const before = changes
+    .slice(0, changes.indexOf(change))
+    .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
+  const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
+  const copies = others.flatMap((system) => system.lastCopies(node, [], earlier));
   const kept = keepsDataDisk ? sortLastCopies(copies, snapshot.dataDisks[node] ?? []) : { lost: copies, waiting: [] };
-  const obstacles = keepsDataDisk
-    ? systems.flatMap((system) => system.obstacles?.(node, { others: [], drained: false }) ?? [])
-    : [];
+  const departure = departureIn(change, snapshot);
+  const obstacles = obstaclesToLeaving(systems, node, departure);
   const lost = keepsVm ? [] : kept.lost;
+  const directories = directoriesOn(node, systems);
   // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
   const isNeeded = (copy: LastCopy): boolean => {
     const accepted = isAccepted(copy, settings);
     if (kept.waiting.includes(copy)) return copy.remote === true || !accepted;
-    return copy.remote === true && (accepted || keepsVm === true);
+    if (copy.remote) return accepted || keepsVm === true;
+    return keepsVm === true && !accepted && directories.has(copy.name);
   };
   // With a data disk, the obstacles include pods that already run on other nodes.
   const elsewhere = keepsDataDisk ? [] : runningElsewhere(node, snapshot);
   const separated = copies
     .filter(isNeeded)
     .flatMap((copy) => separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving));
-  return [
-    ...lost.map((copy) => lostWithVm(copy, node, settings)),
+  const findings = [
+    ...lossFindings(lost, node, settings, keepsDataDisk === true && snapshot.dataDisks[node] === undefined),
+    ...systems
+      .flatMap((system) => system.notices?.(node, departure) ?? [])
+      .map((notice) => warning({ node, ...notice })),
     ...obstacles.map(({ object, found, remedy, temporary }) =>
       (temporary ? warning : blocker)({
         ...unavailable(node, object),
@@ -108,18 +119,38 @@ export function nodeStorageFindings(
         }),
       ),
   ];
+  return findings.map((finding) => afterBrokenNode(finding, before[0], snapshot));
+}
+
+/** Volumes that no system replicates, and that a pod on another node would find empty. */
+function directoriesOn(node: string, systems: readonly StorageSystem[]): Set<string> {
+  const copies = systems.filter(({ rebuilds }) => !rebuilds).flatMap((system) => system.copies(node));
+  return new Set(copies.filter(({ place }) => typeof place !== 'string').map(({ volume }) => volume));
+}
+
+/** About whole storage systems. */
+export function storageWarnings(snapshot: Snapshot): Finding[] {
+  return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map(warning));
+}
+
+function departureIn({ name, action, keepsVm, keepsDataDisk }: NodeChange, { dataDisks }: Snapshot): Departure {
+  const way = { keepsVm: keepsVm === true, keepsDataDisk: keepsDataDisk === true, returns: action !== 'remove' };
+  return departureOf(way, dataDisks[name] ?? []);
+}
+
+/** The copies of a broken node do not count, so later nodes seem to have the last ones. No loss needs to be accepted yet. */
+function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kubernetes }: Snapshot): Finding {
+  const nodes = 'value' in kubernetes ? kubernetes.value.nodes : [];
+  const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
+  if (broken === undefined || finding.severity !== 'blocker') return finding;
+  return {
+    ...finding,
+    remedy: `${broken} is not Ready, which may be the cause. Replace only that node first: prox-ops roll --nodes ${broken}`,
+  };
 }
 
 function unavailable(node: string, object: string): Pick<Finding, 'node' | 'object' | 'expected'> {
   return { node, object, expected: 'to be available while the node is away' };
-}
-
-function lostWithVm(copy: LastCopy, node: string, settings: Settings): Finding {
-  const about = { node, object: describeCopy(copy), expected: 'another copy of the data' };
-  if (isAccepted(copy, settings))
-    return warning({ ...about, found: copy.why, remedy: `nothing to do: accepted by ${acceptedBy([copy])}` });
-  const accept = `to accept this, add to prox-ops:rollout in the stack file: ${acceptedBy([copy])}`;
-  return blocker({ ...about, found: copy.why, remedy: `${copy.remedy}; ${accept}` });
 }
 
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {

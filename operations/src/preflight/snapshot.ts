@@ -56,6 +56,8 @@ export interface Snapshot {
   dataDisks: Record<string, string[]>;
   /** Result of the health checks that run before each replacement; absent if they did not run. */
   health?: HealthReport;
+  /** The same for `rollout.checks`. */
+  ownChecks?: HealthReport;
 }
 
 /** Only reads, and never throws: an error becomes part of the snapshot. */
@@ -77,13 +79,16 @@ export async function takeSnapshot(
   return { at: now, kubernetes, etcd, apiServers, proxmox, ...(storage && { linstor: storage }), dataDisks };
 }
 
-/** A machine that does not answer has none: then its volumes count as lost with its VM. */
+/** A machine that does not answer is left out: then its volumes count as lost with its VM. */
 async function readDataDisks(talos: Session['talos'], state: KubernetesState): Promise<Record<string, string[]>> {
   const found = state.nodes.map(async ({ metadata: { name }, status }): Promise<[string, string[]][]> => {
-    const places = state.storage.systems.flatMap((system) => system.copies(name)).map(({ place }) => place);
+    const places = state.storage.systems
+      .flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])])
+      .map(({ place }) => place);
     const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
     if (address === undefined || places.every((place) => typeof place === 'string')) return [];
-    return [[name, await dataDiskPaths(talos, address).catch(() => [])]];
+    const paths = await dataDiskPaths(talos, address).catch(() => undefined);
+    return paths ? [[name, paths]] : [];
   });
   return Object.fromEntries((await Promise.all(found)).flat());
 }

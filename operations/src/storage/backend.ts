@@ -38,9 +38,34 @@ export interface LastCopy {
   remote?: true;
   /** Its CSI driver, if prox-ops does not know it: `rollout.safeDrivers` accepts that. */
   driver?: string;
+  storageClass?: string;
+  /** Its loss is announced with this text, and does not block: a cache, or what a pod has on every node. */
+  dispensable?: string;
+  /** What the user must do after an accepted loss. */
+  afterLoss?: string;
+  /** It stands for many volumes: no pattern accepts its loss, and no message proposes that. */
+  wholeSystem?: true;
 }
 
-/** Why a node may not be away now, although its data stays on its disk. */
+/** How a node leaves. */
+export interface Departure {
+  keepsVm: boolean;
+  keepsDataDisk: boolean;
+  /** False if it leaves for good. */
+  returns: boolean;
+  /** Whether data in this place is deleted. */
+  deletes: (place: Place) => boolean;
+}
+
+/** Nodes that the same run changes before the one that is asked about. */
+export type Earlier = ReadonlyMap<string, Departure>;
+
+/** What the user should know before a node leaves. */
+export interface Notice extends Omit<Obstacle, 'temporary'> {
+  expected: string;
+}
+
+/** Why a node may not be away now, although no data would be lost. */
 export interface Obstacle {
   object: string;
   found: string;
@@ -87,7 +112,12 @@ export interface StorageSystem {
   /** It moves its last copies to other nodes before a VM is deleted with its disks. */
   evacuates?: true;
   copies: (node: string) => Copy[];
-  lastCopies: (node: string, away: readonly string[]) => LastCopy[];
+  lastCopies: (node: string, away: readonly string[], earlier?: Earlier) => LastCopy[];
+  /** Why the change of a node that is in service could not end, whatever happens to its disks. */
+  refusals?: (node: string, departure: Departure) => Obstacle[];
+  notices?: (node: string, departure: Departure) => Notice[];
+  /** About the whole system. */
+  warnings?: Notice[];
   /** May the node be away for some minutes, with its data disk kept? Yes if there are no obstacles. */
   obstacles?: (node: string, absence: Absence) => Obstacle[];
   /**
@@ -112,8 +142,11 @@ export type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
 /** One kind of storage. To support another one, add a file here and name it in `guard.ts`. */
 export interface StorageBackend extends Partial<SettingStore> {
   name: string;
-  /** Reads what only this backend needs. @throws when the API does not answer: unknown counts as unsafe. */
-  read: (kubernetes: Kubernetes, cluster: ClusterObjects) => Promise<StorageSystem>;
+  /**
+   * Reads what only this backend needs. @param idle see `readIdlePods`.
+   * @throws when the API does not answer: unknown counts as unsafe.
+   */
+  read: (kubernetes: Kubernetes, cluster: ClusterObjects, idle: readonly Pod[]) => Promise<StorageSystem>;
 }
 
 export const BACK_UP = 'back it up, or move it to storage that other nodes have a copy of';

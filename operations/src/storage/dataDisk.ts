@@ -59,11 +59,17 @@ export function sortLastCopies(
   copies: readonly LastCopy[],
   paths: readonly string[],
 ): { lost: LastCopy[]; waiting: LastCopy[] } {
-  const waiting = copies.filter(({ place }) => isOnDataDisk(place, paths));
-  return { lost: copies.filter((copy) => !waiting.includes(copy)), waiting };
+  const kept = copies.filter(({ place }) => isOnDataDisk(place, paths));
+  const waiting = kept.filter(({ dispensable }) => dispensable === undefined);
+  return { lost: copies.filter((copy) => !kept.includes(copy)), waiting };
 }
 
 /** Whether all copies of the system stay on the data disk. Otherwise, a system that can do so moves them away first. */
 export function staysOnDataDisk(system: StorageSystem, node: string, paths: readonly string[]): boolean {
   return system.copies(node).every(({ place }) => isOnDataDisk(place, paths));
+}
+
+/** Whether the directory is where Talos mounts user volumes. Only the machine knows on which disk they are. */
+export function mayBeOnDataDisk({ place }: LastCopy): boolean {
+  return typeof place !== 'string' && place.path.startsWith(USER_VOLUMES);
 }

@@ -29,6 +29,11 @@ export function isOnDevices(driver = ''): boolean {
   return ON_DEVICES.test(driver);
 }
 
+/** Whether each volume of the driver is on the disk of one node, whatever its affinity admits. */
+export function isLocal(driver = ''): boolean {
+  return isOnDevices(driver) || /^org\.democratic-csi\..*\b(local-hostpath|zfs-local)\b/.test(driver);
+}
+
 export function isKnown(driver: string): boolean {
   return isCheckedElsewhere(driver) || isOnDevices(driver) || REMOTE.some((known) => known.test(driver));
 }

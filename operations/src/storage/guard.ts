@@ -1,6 +1,5 @@
 import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
-import type { Settings } from '../contract.js';
 import type { ClusterObjects, LastCopy, Setting, SettingStore, StorageBackend, StorageSystem } from './backend.js';
 import { hostPaths } from './hostPaths.js';
 import { linstorSettings } from './linstor.js';
@@ -9,6 +8,7 @@ import { longhorn } from './longhorn.js';
 import { mayastor } from './mayastor.js';
 import { rookCeph } from './rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
+import { readIdlePods } from './writers.js';
 
 /** LINSTOR has its own API: `LinstorSystem` answers for it. */
 const BACKENDS: readonly StorageBackend[] = [longhorn, rookCeph, mayastor, localVolumes, hostPaths, unknownDrivers];
@@ -24,7 +24,8 @@ export interface StorageSnapshot {
 /** Sends only reads. @param known objects that the caller has already read. @throws when the API does not answer. */
 export async function readStorage(kubernetes: Kubernetes, known?: ClusterObjects): Promise<StorageSnapshot> {
   const cluster = known ?? (await readObjects(kubernetes));
-  const systems = await Promise.all(BACKENDS.map((backend) => backend.read(kubernetes, cluster)));
+  const idle = await readIdlePods(kubernetes, cluster);
+  const systems = await Promise.all(BACKENDS.map((backend) => backend.read(kubernetes, cluster, idle)));
   return {
     cluster,
     systems,
@@ -47,30 +48,6 @@ export function storeOf({ system }: Setting): SettingStore {
   const found = [linstorSettings, ...BACKENDS].find(({ name }) => name === system);
   if (found?.readSetting && found.writeSetting) return found as SettingStore;
   throw new Error(`expected a storage system whose settings prox-ops can restore, found ${system}`);
-}
-
-/** Whether the stack file accepts the loss of the volume, or that its CSI driver is not known. */
-export function isAccepted(
-  { name, driver }: LastCopy,
-  { expendableVolumes = [], safeDrivers = [] }: Pick<Settings, 'expendableVolumes' | 'safeDrivers'>,
-): boolean {
-  return expendableVolumes.includes(name) || (driver !== undefined && safeDrivers.includes(driver));
-}
-
-/** The key of the stack file that accepts the copy, with the value to add. */
-export function acceptedBy(copies: readonly LastCopy[]): string {
-  const list = (key: string, names: string[]): string[] =>
-    names.length > 0 ? [`${key}: [${[...new Set(names)].map((name) => `'${name}'`).join(', ')}]`] : [];
-  return [
-    ...list(
-      'expendableVolumes',
-      copies.flatMap(({ name, driver }) => (driver === undefined ? [name] : [])),
-    ),
-    ...list(
-      'safeDrivers',
-      copies.flatMap(({ driver = [] }) => driver),
-    ),
-  ].join(' and ');
 }
 
 /** `data/db-0 (PersistentVolume pvc-1, used by StatefulSet data/db)` */

@@ -1,99 +1,107 @@
-import type { Kubernetes } from '../clients/kubernetes.js';
-import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
-import { isSelected, tolerates } from '../preflight/scheduler/nodeFilters.js';
+import type { Pod } from '../clients/kubernetesObjects.js';
+import { hasEnded } from '../clients/podLife.js';
+import { isSelected } from '../preflight/scheduler/nodeFilters.js';
 import { BACK_UP, type ClusterObjects, type LastCopy, type StorageBackend } from './backend.js';
-import { hasEnded, ownerOf, podsOf, withoutEndSlash, workloadOf } from './objects.js';
+import { ownerOf, staysOnNode, withoutEndSlash, workloadOf } from './objects.js';
+import { Writers } from './writers.js';
+
+const NAME = 'hostPath directories';
 
 /** Directories that belong to the operating system or that every new machine recreates. */
 const SYSTEM =
-  /^\/$|^\/(bin|boot|dev|etc|lib|lib64|proc|run|sbin|sys|tmp|usr|opt\/cni|var\/(run|log|lib\/(kubelet|containerd|cni)))(\/|$)/;
+  /^\/$|^\/(bin|boot|dev|etc|lib|lib64|proc|run|sbin|sys|system|tmp|usr|opt\/cni|var\/(run|log|lib\/(kubelet|containerd|cni)))(\/|$)/;
+
+/**
+ * A DaemonSet that mounts one of these serves its node: a network or CSI plugin, a log collector, an exporter. Its other
+ * directories have state about this machine, which the next one does not need.
+ */
+const OF_AGENTS =
+  /^\/(var\/log)?$|^\/(proc|sys\/(fs|kernel)|(opt|etc)\/cni|(var\/)?run\/containerd|var\/(log\/(pods|containers|journal|audit)|lib\/(kubelet|containerd|cni)))(\/|$)/;
 
 /** Storage systems whose pods mount the node's disk, and whose data another backend or guard checks. */
 const STORAGE_PODS: [label: string, value: RegExp][] = [
-  ['app', /^rook-ceph-|^csi-(rbd|cephfs)/],
+  ['app', /^rook-(ceph-|discover$)|^csi-(rbd|cephfs)|\.csi\.ceph\.com-(ctrl|node)plugin|^longhorn-|^io-engine$/],
   ['longhorn.io/component', /./],
   ['longhorn.io/managed-by', /./],
+  ['recurring-job.longhorn.io', /./],
   ['app.kubernetes.io/component', /^linstor-/],
 ];
 
-/**
- * Directories of the node's disk that pods mount directly. DaemonSet pods are ignored: they start with an empty
- * directory on every new node (logs, sockets, caches, CNI plugins).
- */
+/** Labels that select a kind of node, and not the one node that has an application's hardware or data. */
+const KIND_OF_NODE = /kubernetes\.io\/(os|arch)$|^node-role\.kubernetes\.io\/|^nvidia\.com\//;
+
+/** Directories of the node's disk that pods mount directly. */
 export const hostPaths: StorageBackend = {
-  name: 'hostPath directories',
-  read: async (kubernetes, cluster) => {
-    const stopped = await stoppedPods(kubernetes);
-    const onDisk = (node: string) => directoriesOf([...podsOf(node, cluster), ...finishedJobs(node, cluster)], node);
-    return {
-      name: 'hostPath directories',
-      copies: (node) => onDisk(node).map(({ name, place }) => ({ volume: name, bytes: 0, place })),
-      lastCopies: (node) => {
-        const known = onDisk(node);
-        const left = directoriesOf(
-          stopped.filter((pod) => mayRunOn(node, pod, cluster)),
-          node,
-        );
-        return [...known, ...left.filter(({ name }) => !known.some((copy) => copy.name === name)).map(ofStopped)];
-      },
+  name: NAME,
+  read: (_, cluster, idle) => {
+    const writers = new Writers({ ...cluster, pods: cluster.pods.filter(mayKeepData) }, idle.filter(mayKeepData));
+    const lastCopies = (node: string): LastCopy[] => {
+      const known = directoriesOf(writers.seenOn(node), node, cluster);
+      const possible = directoriesOf(writers.possibleOn(node), node, cluster).filter(
+        ({ name, dispensable }) => !known.some((copy) => copy.name === name && (dispensable ?? !copy.dispensable)),
+      );
+      return [...known, ...possible.map(ofIdle)];
     };
+    return Promise.resolve({
+      name: NAME,
+      lastCopies,
+      copies: (node) =>
+        lastCopies(node)
+          .filter(({ dispensable }) => dispensable === undefined)
+          .map(({ name, place }) => ({ volume: name, bytes: 0, place })),
+    });
   },
 };
 
-const SCALABLE = { Deployment: '/apis/apps/v1/deployments', StatefulSet: '/apis/apps/v1/statefulsets' } as const;
-
-/** Pods of workloads that are scaled to zero. Their data is still on the node on which they ran. */
-async function stoppedPods(kubernetes: Kubernetes): Promise<Pod[]> {
-  const found = Object.entries(SCALABLE).map(async ([kind, path]) => {
-    const all = (await kubernetes.list<KubeObject<{ replicas?: number; template?: Pod }>>(path)) ?? [];
-    return all.flatMap(({ metadata: { name, namespace = 'default' }, spec: { replicas, template } = {} }): Pod[] => {
-      const metadata = { ...template?.metadata, name, namespace, ownerReferences: [{ kind, name, controller: true }] };
-      return replicas === 0 && template ? [{ ...template, metadata }] : [];
-    });
-  });
-  return (await Promise.all(found)).flat();
+function ofIdle(copy: LastCopy): LastCopy {
+  const remedy = `${copy.remedy}; if its data is on another node, bind its workload to that one (nodeSelector)`;
+  return { ...copy, why: `${copy.why}, if its workload has ever run there`, remedy };
 }
 
-/** Kubernetes does not record where a pod has run. Its own taints, as of a drained node, are temporary. */
-function mayRunOn(name: string, pod: Pod, { nodes }: ClusterObjects): boolean {
-  const node = nodes.find(({ metadata }) => metadata.name === name);
-  const taints = (node?.spec?.taints ?? []).filter(({ key }) => !key.startsWith('node.kubernetes.io/'));
-  return node === undefined || (isSelected(pod, node) && taints.every((taint) => tolerates(pod, taint)));
-}
-
-function ofStopped(copy: LastCopy): LastCopy {
-  const why = `${copy.why}, if its workload ran there before it was scaled to zero`;
-  return { ...copy, why, remedy: `start its workload, which shows the node; or ${copy.remedy}` };
-}
-
-function directoriesOf(pods: readonly Pod[], node: string): LastCopy[] {
-  const users = new Map<string, Set<string>>();
-  for (const pod of pods.filter(mayKeepData))
+function directoriesOf(pods: readonly Pod[], node: string, cluster: ClusterObjects): LastCopy[] {
+  const users = new Map<string, Pod[]>();
+  for (const pod of pods)
     for (const path of pathsOf(pod)) {
       const name = `${pod.metadata.namespace ?? 'default'}:${path}`;
-      users.set(name, (users.get(name) ?? new Set()).add(workloadOf(pod)));
+      users.set(name, [...(users.get(name) ?? []), pod]);
     }
   return [...users].map(([name, usedBy]) => {
     const path = name.slice(name.indexOf(':') + 1);
     return {
       name,
       object: `hostPath ${path}`,
-      usedBy: [...usedBy],
+      usedBy: [...new Set(usedBy.map(workloadOf))],
       why: `the directory is on the disk of ${node}`,
       remedy: BACK_UP,
       place: { path },
+      ...(usedBy.every((pod) => staysOnNode(pod) && !isBoundToOneNode(pod, cluster)) && {
+        dispensable: `its pod starts with an empty ${path} on the new machine. If it needs the data, ${BACK_UP}`,
+      }),
     };
   });
 }
 
-/** A CronJob's data is on the node between its runs, too. Security scanners only read the node's directories. */
-function finishedJobs(node: string, { pods }: ClusterObjects): Pod[] {
-  return pods
-    .filter((pod) => pod.spec?.nodeName === node && hasEnded(pod) && ownerOf(pod)?.kind === 'Job')
-    .map((pod) => ({
-      ...pod,
-      spec: { ...pod.spec, volumes: pod.spec?.volumes?.filter(({ name }) => writes(pod, name)) ?? [] },
-    }));
+/** A DaemonSet that selects one of several nodes is an application. Its pods' affinity always names one node. */
+function isBoundToOneNode({ metadata, spec }: Pod, { nodes }: ClusterObjects): boolean {
+  const labels = Object.entries(spec?.nodeSelector ?? {}).filter(([key]) => !KIND_OF_NODE.test(key));
+  const pod = { metadata, spec: { nodeSelector: Object.fromEntries(labels) } };
+  return labels.length > 0 && nodes.filter((node) => isSelected(pod, node)).length === 1;
+}
+
+function mayKeepData(pod: Pod): boolean {
+  const paths = (pod.spec?.volumes ?? []).flatMap(({ hostPath }) => (hostPath ? withoutEndSlash(hostPath.path) : []));
+  if (paths.length === 0 || (staysOnNode(pod) && paths.some((path) => OF_AGENTS.test(path)))) return false;
+  return !STORAGE_PODS.some(([label, value]) => value.test(pod.metadata.labels?.[label] ?? ''));
+}
+
+/** What an application only reads may be its media library. Jobs and DaemonSets that only read are scanners. */
+function pathsOf(pod: Pod): string[] {
+  const mustWrite = hasEnded(pod) || staysOnNode(pod) || ['Job', 'CronJob'].includes(ownerOf(pod)?.kind ?? '');
+  return (pod.spec?.volumes ?? []).flatMap(({ name, hostPath }) => {
+    if (!hostPath || ['Socket', 'CharDevice'].includes(hostPath.type ?? '')) return [];
+    const path = withoutEndSlash(hostPath.path);
+    return SYSTEM.test(path) || (mustWrite && !writes(pod, name)) ? [] : [path];
+  });
 }
 
 function writes({ spec }: Pod, volume: string): boolean {
@@ -101,19 +109,4 @@ function writes({ spec }: Pod, volume: string): boolean {
     (one) => one.volumeMounts ?? [],
   );
   return mounts.some(({ name, readOnly }) => name === volume && readOnly !== true);
-}
-
-function mayKeepData(pod: Pod): boolean {
-  const { annotations = {}, labels = {} } = pod.metadata;
-  const isStatic = annotations['kubernetes.io/config.mirror'] !== undefined;
-  const perNode = ownerOf(pod)?.kind === 'DaemonSet';
-  return !isStatic && !perNode && !STORAGE_PODS.some(([label, value]) => value.test(labels[label] ?? ''));
-}
-
-function pathsOf({ spec }: Pod): string[] {
-  return (spec?.volumes ?? []).flatMap(({ hostPath }) => {
-    if (!hostPath || ['Socket', 'CharDevice'].includes(hostPath.type ?? '')) return [];
-    const path = withoutEndSlash(hostPath.path);
-    return SYSTEM.test(path) ? [] : [path];
-  });
 }

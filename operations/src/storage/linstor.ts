@@ -18,6 +18,7 @@ import type {
   Absence,
   ClusterObjects,
   Copy,
+  Departure,
   LastCopy,
   Obstacle,
   Place,
@@ -26,7 +27,7 @@ import type {
   SettingStore,
   StorageSystem,
 } from './backend.js';
-import { claimOf, usersOf } from './objects.js';
+import { claimOf, stayingUsers, usersOf } from './objects.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -99,6 +100,20 @@ export class LinstorSystem implements StorageSystem {
     const isAway = satellite?.connection_status !== 'ONLINE';
     const own = isAway ? [] : this.unavailable(node, absence);
     return absence.drained ? [...own, ...this.faulty(isAway ? [node, ...absence.others] : absence.others)] : own;
+  }
+
+  /** The VM is not deleted while a replica that stays on its data disk is in use. */
+  refusals(node: string, { keepsDataDisk, keepsVm }: Departure): Obstacle[] {
+    if (!keepsDataDisk || keepsVm) return [];
+    return this.on(node)
+      .filter(({ state }) => state?.in_use)
+      .flatMap(({ name }) =>
+        stayingUsers(this.claimOf(name), node, this.cluster).map((user) => ({
+          object: `LINSTOR resource ${name}`,
+          found: `${user} uses it, so it would still be in use after the drain`,
+          remedy: `stop its pod on ${node} during the rollout`,
+        })),
+      );
   }
 
   private unavailable(node: string, { others, drained }: Absence): Obstacle[] {

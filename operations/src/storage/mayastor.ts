@@ -1,5 +1,5 @@
 import type { StorageBackend } from './backend.js';
-import { claimOf, hasData, podsOf, usersOf } from './objects.js';
+import { hasData, identityOf, podsOf } from './objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
 
@@ -15,9 +15,8 @@ export const mayastor: StorageBackend = {
         return cluster.volumes
           .filter((volume) => volume.spec?.csi?.driver === DRIVER && hasData(volume))
           .map((volume) => ({
-            name: claimOf(volume),
+            ...identityOf(volume, cluster),
             object: `PersistentVolume ${volume.metadata.name}`,
-            usedBy: usersOf(claimOf(volume), cluster),
             why: `Kubernetes does not show where Mayastor keeps its replicas: the last one may be on ${node}`,
             remedy:
               'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',

@@ -1,24 +1,21 @@
-import { type Volume, type Pod, fullName } from '../clients/kubernetesObjects.js';
+import type { Volume, Pod } from '../clients/kubernetesObjects.js';
+import { hasEnded } from '../clients/podLife.js';
 import { quantity } from '../preflight/scheduler/requests.js';
-import type { ClusterObjects } from './backend.js';
+import { matchesTerms } from '../preflight/scheduler/selectors.js';
+import type { ClusterObjects, LastCopy } from './backend.js';
 
 const HOST_NAME = 'kubernetes.io/hostname';
-const ENDED = ['Succeeded', 'Failed'];
 /** Kubernetes names each run of a CronJob after its time, in minutes. */
 const CRON_JOB = /^(.+)-\d{8}$/;
 
 /** Pods that run on the node, and those that wait for it because they may run nowhere else. */
-export function podsOf(node: string, { pods, nodes }: ClusterObjects): Pod[] {
+export function podsOf(node: string, { pods, nodes }: Pick<ClusterObjects, 'nodes' | 'pods'>): Pod[] {
   const hostName = nodes.find(({ metadata }) => metadata.name === node)?.metadata.labels?.[HOST_NAME] ?? node;
   return pods.filter((pod) => {
     if (hasEnded(pod)) return false;
     const { nodeName, nodeSelector } = pod.spec ?? {};
     return nodeName === undefined ? nodeSelector?.[HOST_NAME] === hostName : nodeName === node;
   });
-}
-
-export function hasEnded({ status }: Pod): boolean {
-  return ENDED.includes(status?.phase ?? '');
 }
 
 /** The object that creates the pod. */
@@ -43,6 +40,16 @@ export function usersOf(claim: string, { pods }: ClusterObjects): string[] {
   return [...new Set(pods.filter((pod) => uses(pod, claim)).map(workloadOf))];
 }
 
+/** No drain evicts it: a static pod, or one of a DaemonSet. */
+export function staysOnNode(pod: Pod): boolean {
+  return ownerOf(pod)?.kind === 'DaemonSet' || pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
+}
+
+/** Workloads that still use a claim on the node after its drain. */
+export function stayingUsers(claim: string, node: string, cluster: ClusterObjects): string[] {
+  return usersOf(claim, { ...cluster, pods: podsOf(node, cluster).filter(staysOnNode) });
+}
+
 /** @param volume the name of a `LastCopy` */
 export function uses({ metadata: { namespace = 'default' }, spec }: Pod, volume: string): boolean {
   return (spec?.volumes ?? []).some(
@@ -56,10 +63,19 @@ export function withoutEndSlash(path: string): string {
   return path.replace(/(?<=.)\/+$/, '');
 }
 
-/** NAMESPACE/CLAIM of a volume; its own name when no claim was ever bound to it. */
+/** NAMESPACE/CLAIM of a volume; persistentVolume:NAME if it has no claim. */
 export function claimOf(volume: Volume): string {
   const { claimRef } = volume.spec ?? {};
-  return claimRef ? `${claimRef.namespace}/${claimRef.name}` : fullName(volume);
+  return claimRef ? `${claimRef.namespace}/${claimRef.name}` : `persistentVolume:${volume.metadata.name}`;
+}
+
+/** What users know a volume by. */
+export type Identity = Pick<LastCopy, 'name' | 'usedBy' | 'storageClass'>;
+
+export function identityOf(volume: Volume, cluster: ClusterObjects): Identity {
+  const name = claimOf(volume);
+  const { storageClassName: storageClass = '' } = volume.spec ?? {};
+  return { name, usedBy: usersOf(name, cluster), ...(storageClass !== '' && { storageClass }) };
 }
 
 /** Kubernetes sets one of these when it binds a volume to a claim. */
@@ -78,4 +94,10 @@ export function hasData({ metadata, spec, status }: Volume): boolean {
 export function bytesOf({ spec }: Volume): number {
   const size = spec?.capacity?.storage;
   return size === undefined ? 0 : quantity('storage', size);
+}
+
+/** The nodes that its affinity admits; undefined if it has none. */
+export function admittedNodes({ spec }: Volume, { nodes }: ClusterObjects): string[] | undefined {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms;
+  return terms && nodes.filter((node) => matchesTerms(terms, node)).map(({ metadata }) => metadata.name);
 }

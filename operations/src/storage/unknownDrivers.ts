@@ -1,6 +1,7 @@
+import type { Volume } from '../clients/kubernetesObjects.js';
 import { BACK_UP, type StorageBackend } from './backend.js';
 import { isKnown } from './drivers.js';
-import { claimOf, hasData, usersOf } from './objects.js';
+import { admittedNodes, hasData, identityOf } from './objects.js';
 
 /**
  * Volumes of a CSI driver that prox-ops does not know. They may belong to a distributed storage system, with the last
@@ -11,21 +12,32 @@ export const unknownDrivers: StorageBackend = {
   read: (_, cluster) => {
     const volumes = cluster.volumes.flatMap((volume) => {
       const driver = volume.spec?.csi?.driver;
-      // A volume with a node affinity is on one node: `localVolumes` checks it.
-      if (driver === undefined || isKnown(driver) || volume.spec?.nodeAffinity || !hasData(volume)) return [];
-      return [{ driver, name: claimOf(volume), object: `PersistentVolume ${volume.metadata.name}` }];
+      if (driver === undefined || isKnown(driver) || !hasData(volume)) return [];
+      const nodes = admittedNodes(volume, cluster);
+      // `localVolumes` checks a volume that only one node can use.
+      if (nodes && (nodes.length < 2 || isOfAZone(volume))) return [];
+      return [{ ...identityOf(volume, cluster), driver, nodes, object: `PersistentVolume ${volume.metadata.name}` }];
     });
     return Promise.resolve({
       name: 'unknown CSI drivers',
       copies: () => [],
       lastCopies: (node) =>
-        volumes.map((volume) => ({
-          ...volume,
-          usedBy: usersOf(volume.name, cluster),
-          why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
-          remedy: `check where the driver keeps its data, and ${BACK_UP}`,
-          place: 'unknown' as const,
-        })),
+        volumes.flatMap(({ nodes, ...volume }) =>
+          nodes?.includes(node) === false
+            ? []
+            : {
+                ...volume,
+                why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
+                remedy: `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
+                place: 'unknown' as const,
+              },
+        ),
     });
   },
 };
+
+/** A disk of the hypervisor, which any VM of its zone can attach. */
+function isOfAZone({ spec }: Volume): boolean {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  return terms.every(({ matchExpressions }) => matchExpressions?.every(({ key }) => /\/(zone|region)$/.test(key)));
+}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { join, leave, type LifecycleInputs, type LifecycleStep } from '../../../operations/src/index';
+import { join, KubernetesError, leave, type LifecycleInputs, type LifecycleStep } from '../../../operations/src/index';
 import { StorageWorld } from '../storage/world';
 import type { Run } from '../support/world';
 
@@ -109,6 +109,23 @@ describe("Longhorn's disks of a replaced node", () => {
     world.clock.after(1_000, longhorn);
     await returns({ keepsDataDisk: true });
     assert.ok(world.kubernetes.at(`${API}/replicas/pvc-1-r-w1`));
+  });
+
+  it('stop the rollout until the claim of a lost volume is deleted', async () => {
+    world.volume('cache', { csi: { driver: 'driver.longhorn.io', volumeHandle: 'pvc-1' } });
+    world.kubernetes.remove(`${API}/replicas/pvc-1-r-w2`);
+    world.set({ expendableVolumes: ['data/cache'] });
+    await leaves();
+    machine('machine-2');
+    longhorn();
+    world.kubernetes.onWrite = (line) => {
+      if (line.includes('/replicas/')) throw new KubernetesError(422, 'Invalid', 'webhook denied the request', line);
+    };
+    await assert.rejects(returns(), /delete the claim and the volume of data\/cache/);
+    assert.notEqual(world.lease()?.spec.holderIdentity, '');
+    world.kubernetes.remove(`${API}/replicas/pvc-1-r-w1`);
+    await returns();
+    assert.equal(world.kubernetes.at(NODE).spec.disks['default-new'].allowScheduling, true);
   });
 
   it('are reported if Longhorn does not accept the new ones', async () => {

@@ -81,7 +81,7 @@ describe('storage guard: PersistentVolumes on the disk of one node', () => {
     const { spec, ...volume } = world.kubernetes.at(path);
     const metadata = { annotations: { 'pv.kubernetes.io/bound-by-controller': 'yes' } };
     world.kubernetes.put(path, { ...volume, metadata, spec: { ...spec, claimRef: undefined } });
-    assert.deepEqual(await world.lost('w1'), ['pv-photos']);
+    assert.deepEqual(await world.lost('w1'), ['persistentVolume:pv-photos']);
   });
 
   it('finds the volume of a node whose Node object was deleted', async () => {

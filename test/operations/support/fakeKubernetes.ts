@@ -60,6 +60,11 @@ export class FakeKubernetes implements Kubernetes {
     return Promise.resolve(served ? found.map(([, object]) => structuredClone(object)) : undefined);
   }
 
+  async readAny(path: string): Promise<unknown> {
+    const items = [...this.objects].filter(([key]) => inCollection(key, path)).map(([, object]) => object);
+    return Promise.resolve(this.objects.get(path) ?? { items });
+  }
+
   async create(path: string, body: Any): Promise<unknown> {
     this.write('create', `POST ${path}`);
     if (path.endsWith('/eviction')) return this.evict(path.replace(/\/eviction$/, ''));

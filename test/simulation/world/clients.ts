@@ -66,6 +66,10 @@ class KubernetesClient implements Kubernetes {
     return this.ask(`GET ${path}`, false, () => this.world.api.list(path, query));
   }
 
+  readAny(path: string): Promise<Any> {
+    return this.get(path);
+  }
+
   create(path: string, body: Any): Promise<Any> {
     const { api, workloads } = this.world;
     return this.ask(`POST ${path}`, true, () =>

@@ -1,0 +1,76 @@
+import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
+import type { ClusterObjects } from '../storage/backend.js';
+import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/cephDaemons.js';
+import { causeOf, codesOf, isAcceptable, isHarmless, isRecovery, reportedCodes } from '../storage/cephHealth.js';
+import { skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
+
+export const cephCheck: Check = {
+  id: 'ceph',
+  describe: 'Ceph is HEALTH_OK, or has only harmless warnings',
+  how: 'Kubernetes: CephClusters',
+  run: async (ctx) => {
+    const problems = await cephProblems(ctx);
+    return problems ? verdict(problems, 'HEALTH_OK', 'Ceph') : skipped('no Ceph');
+  },
+};
+
+/** @returns undefined without Ceph. */
+export async function cephProblems({
+  session: { kubernetes },
+  settings,
+}: CheckContext): Promise<Problem[] | undefined> {
+  const clusters = await kubernetes.list<Conditioned>('/apis/ceph.rook.io/v1/cephclusters');
+  if (!clusters || clusters.length === 0) return undefined;
+  const [pods = [], nodes = []] = await Promise.all([
+    kubernetes.list<Pod>('/api/v1/pods'),
+    kubernetes.list<Node>('/api/v1/nodes'),
+  ]);
+  return clusters.flatMap((ceph) => {
+    const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
+    if (!found) return [];
+    const text = `Ceph ${fullName(ceph)}: ${found.text}`;
+    return [{ ...found, key: text, text }];
+  });
+}
+
+function problemOf(
+  ceph: Conditioned,
+  cluster: Pick<ClusterObjects, 'nodes' | 'pods'>,
+  accepted: readonly string[],
+): Omit<Problem, 'key'> | undefined {
+  const health = ceph.status?.ceph?.health ?? 'no health reported';
+  const old = outdated(ceph, cluster.pods);
+  if (old !== undefined)
+    return { text: old, recovering: true, remedy: "wait a minute for the next status; Rook's operator must run" };
+  const all = reportedCodes(ceph);
+  const warns = health === 'HEALTH_WARN' && all.length > 0;
+  const codes = warns
+    ? all.filter((code) => !isHarmless(code) && !(isAcceptable(code) && accepted.includes(code)))
+    : all;
+  if (health === 'HEALTH_OK' || (warns && codes.length === 0)) return undefined;
+  const curedBy = warns ? causeOf(ceph, codes, cluster) : undefined;
+  return {
+    text: [health, ...codesOf(ceph, codes)].join(', ') + lostDisks(ceph, cluster.pods),
+    remedy: remedyOf(warns ? codes : [], curedBy),
+    // Rook also lists the warnings that are muted in Ceph, so others may be among them.
+    ...(codes.some(isRecovery) && (warns || codes.every(isRecovery)) && { recovering: true }),
+    ...(curedBy !== undefined && { curedBy }),
+  };
+}
+
+function remedyOf(warnings: readonly string[], node: string | undefined): string {
+  if (node !== undefined) return `repair ${node}, or replace it first: prox-ops roll --replace ${node}`;
+  const repair = 'wait until Ceph has recovered, or repair it (ceph health detail)';
+  const acceptable = warnings.filter(
+    (code) => isAcceptable(code) && (!isRecovery(code) || warnings.every(isAcceptable)),
+  );
+  if (acceptable.length === 0) return repair;
+  return `${repair}; to accept a warning, add to prox-ops:rollout in the stack file: acceptedCephWarnings: [${acceptable.join(', ')}]`;
+}
+
+/** An OSD whose disk is gone crashes for ever. */
+function lostDisks(ceph: Conditioned, pods: readonly Pod[]): string {
+  const osds = daemonsOf(OSD, ceph, pods).filter(crashes);
+  if (osds.length === 0) return '';
+  return ` (OSD ${osds.map(idOf).join(', ')} crashes. Only if its disk was deleted: ${purgeCommand(ceph, osds)})`;
+}

@@ -1,0 +1,49 @@
+import type { Settings } from '../contract.js';
+import type { LastCopy } from './backend.js';
+
+type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
+
+/** The entry of the stack file that accepts the loss of the volume, or that its CSI driver is not known. */
+export function acceptedBy(
+  copy: LastCopy,
+  { expendableVolumes = [], safeDrivers = [] }: Accepting,
+): string | undefined {
+  const entry = expendableVolumes.find((pattern) => isNamedBy(copy, pattern));
+  if (entry !== undefined) return setting('expendableVolumes', [entry]);
+  return copy.driver !== undefined && safeDrivers.includes(copy.driver)
+    ? setting('safeDrivers', [copy.driver])
+    : undefined;
+}
+
+/** Whether the VM may be deleted with this copy. */
+export function isAccepted(copy: LastCopy, settings: Accepting): boolean {
+  return copy.dispensable !== undefined || acceptedBy(copy, settings) !== undefined;
+}
+
+/** `*` does not match the colon, so a pattern for claims never accepts a directory. */
+function isNamedBy({ name, storageClass, wholeSystem }: LastCopy, pattern: string): boolean {
+  if (wholeSystem) return name === pattern;
+  const parts = pattern.replace(/\/+$/, '').split(/\*+/);
+  const expression = new RegExp(`^${parts.map((part) => part.replace(/\W/g, '\\$&')).join('[^:]*')}$`);
+  return expression.test(name) || (storageClass !== undefined && expression.test(`storageClass:${storageClass}`));
+}
+
+/** How to save these copies, and how to accept the loss of only these. */
+export function waysOut(copies: readonly LastCopy[]): string {
+  const names = copies.filter(({ wholeSystem }) => !wholeSystem).map(({ name }) => name);
+  const accept = `to accept the loss, add to prox-ops:rollout in the stack file: ${setting('expendableVolumes', names)}`;
+  return [...new Set(copies.map(({ remedy }) => remedy)), ...(names.length > 0 ? [accept] : [])].join('; ');
+}
+
+/** For directories that are probably on the data disk, if the machine cannot confirm that. */
+export function wayOutOfSilence(copies: readonly LastCopy[]): string {
+  const names = [...new Set(copies.map(({ name }) => name))].join(',');
+  return (
+    'its machine does not answer, so it cannot confirm that the directory is on its data disk. If it is on a user volume of ' +
+    `that disk, nothing is lost: replace only this node, with --set 'rollout.expendableVolumes=${names.replaceAll("'", "'\\''")}'`
+  );
+}
+
+function setting(key: keyof Accepting, values: readonly string[]): string {
+  return `${key}: [${[...new Set(values)].map((value) => `'${value.replaceAll("'", "''")}'`).join(', ')}]`;
+}

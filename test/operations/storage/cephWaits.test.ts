@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { join } from '../../../operations/src/index';
+import { HOST, LivedIn, ownedBy, writing } from './livedIn';
+
+const KEPT = { keepsDataDisk: true } as const;
+const DOWN = { conditions: [{ type: 'Ready', status: 'False' }] };
+
+describe('Rook-Ceph: the plan and the steps agree', () => {
+  let home: LivedIn;
+  const daemon = (kind: string, node: string, status = {}, suffix = '') =>
+    home.world.pod(`${kind}-${node}${suffix}`, node, {
+      metadata: {
+        ...ownedBy('ReplicaSet', `${kind}-${node}`),
+        labels: { app: `rook-ceph-${kind}`, 'ceph-osd-id': node.slice(1) },
+      },
+      spec: { ...writing('/var/lib/rook'), nodeSelector: { [HOST]: node } },
+      status,
+    });
+  const warns = (messages: Record<string, string>) => {
+    const details = Object.entries(messages).map(([code, message]) => [code, { message }]);
+    const ceph = { health: details.length > 0 ? 'HEALTH_WARN' : 'HEALTH_OK', details: Object.fromEntries(details) };
+    home.put('/apis/ceph.rook.io/v1', 'cephclusters', 'ceph', { status: { ceph } });
+  };
+  const dies = (more = {}) => {
+    home.world.ready('w1', false);
+    for (const kind of ['osd', 'mon']) daemon(kind, 'w1', DOWN);
+    warns({ OSD_DOWN: '1 osds down', OSD_HOST_DOWN: '', MON_DOWN: '1/3 mons down', PG_DEGRADED: '', ...more });
+  };
+  const lastStep = () => {
+    const { ctx, deps } = home.world.run('run-1');
+    return home.world.clock.run(join('turn', home.world.inputs('w1'), ctx, deps));
+  };
+
+  beforeEach(() => {
+    home = new LivedIn();
+    for (const node of ['w1', 'w2', 'w3'])
+      for (const kind of ['osd', 'mon', 'exporter', 'crashcollector']) daemon(kind, node);
+    warns({});
+  });
+
+  it('report nothing about a healthy cluster', async () => {
+    assert.deepEqual(await home.findings(['w1'], KEPT), []);
+  });
+
+  it('replace a dead node whose daemons cause all warnings, and no other node', async () => {
+    dies();
+    assert.equal(await home.plan(['w1'], KEPT), '');
+    assert.match(await home.plan(['w2'], KEPT), /^blocker - ceph: .*roll --replace w1$/m);
+    await home.firstStep(KEPT);
+  });
+
+  for (const more of [{ OSD_DOWN: '2 osds down' }, { OBJECT_UNFOUND: '' }, { PG_AVAILABILITY: '' }])
+    it(`do not delete the disks of a dead node with ${JSON.stringify(more)}`, async () => {
+      dies(more);
+      assert.match(await home.plan(), /^blocker/);
+      await assert.rejects(home.firstStep(), new RegExp(Object.keys(more).join()));
+    });
+
+  it('only warn, and only once, about a harmless warning', async () => {
+    warns({ BLUESTORE_SLOW_OP_ALERT: '', AUTH_INSECURE_KEYS_ALLOWED: '' });
+    assert.match(await home.plan(['w1', 'w2'], KEPT), /^warning - Ceph cluster [^\n]*BLUESTORE_SLOW_OP_ALERT[^\n]*$/);
+    await home.firstStep();
+    await lastStep();
+  });
+
+  it('name the setting that accepts another warning, but never accept missing copies', async () => {
+    warns({ MON_DISK_LOW: '' });
+    assert.match(await home.plan(['w1'], KEPT), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
+    home.world.set({ acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'], expendableVolumes: ['*/*'] });
+    assert.equal(await home.plan(['w1'], KEPT), '');
+    warns({ PG_DEGRADED: '' });
+    assert.equal((await home.plan()).match(/^blocker/gm)?.length, 2);
+    assert.doesNotMatch(await home.plan(), /accept/);
+  });
+
+  it('name the OSD that must be purged if its disk is deleted', async () => {
+    assert.match(await home.plan(), /^warning w1 .*purge-osd 1 --force/);
+    await home.firstStep();
+    daemon('osd', 'w1', { ...DOWN, initContainerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff' } } }] });
+    warns({ OSD_DOWN: '1 osds down' });
+    await assert.rejects(lastStep(), /purge-osd 1 --force/);
+  });
+
+  it('refuse to wait for an operator that is scaled to zero', async () => {
+    const template = { metadata: { labels: { app: 'rook-ceph-operator' } } };
+    home.put('/apis/apps/v1', 'deployments', 'operator', { spec: { replicas: 0, template } });
+    assert.match(await home.plan(['w1'], KEPT), /^blocker .*operator has no pod/);
+    await assert.rejects(home.firstStep(KEPT), /operator has no pod/);
+  });
+
+  it('ignore what a reboot has left behind, and a CSI pod that was already broken', async () => {
+    for (const kind of ['osd', 'mon']) daemon(kind, 'w2', { ...DOWN, phase: 'Failed' }, '-old');
+    home.world.pod('csi-resizer-old', 'w2', { status: { ...DOWN, phase: 'Failed' } });
+    home.world.pod('csi-smb', 'w3', { metadata: ownedBy('DaemonSet', 'csi-smb'), status: DOWN });
+    assert.equal(await home.plan(['w1'], KEPT), '');
+    await home.firstStep();
+    await lastStep();
+  });
+});

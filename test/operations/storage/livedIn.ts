@@ -1,0 +1,82 @@
+import { healthBeforeDrain } from '../../../operations/src/actions/healthBeforeDrain';
+import {
+  findProblems,
+  leave,
+  ownChecks,
+  runChecks,
+  type Finding,
+  type NodeChange,
+} from '../../../operations/src/index';
+import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { change, cluster, CONTROL_PLANES } from '../support/preflight';
+
+export const HOST = 'kubernetes.io/hostname';
+
+/** Asks both the plan and the first step of a node about one cluster. */
+export class LivedIn {
+  readonly world = cluster();
+
+  put(api: string, kind: string, name: string, object: Record<string, unknown> = {}): void {
+    const metadata = { namespace: 'default', ...(object.metadata as object) };
+    this.world.kubernetes.put(`${api}/namespaces/default/${kind}/${name}`, { ...object, metadata });
+  }
+
+  /** A volume that is bound to the claim default/NAME. */
+  volume(name: string, spec: object, claim: object = {}): void {
+    this.world.kubernetes.put(`/api/v1/persistentvolumes/pv-${name}`, {
+      spec: { claimRef: { namespace: 'default', name }, ...spec },
+      status: { phase: 'Bound' },
+    });
+    this.put('/api/v1', 'persistentvolumeclaims', name, { metadata: claim, spec: { volumeName: `pv-${name}` } });
+  }
+
+  async context() {
+    const { world } = this;
+    const { access, settings } = world.inputs('w1');
+    return {
+      session: await world.run('plan').deps.connect!(access, world.clock),
+      access,
+      settings,
+      clock: world.clock,
+    };
+  }
+
+  async findings(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<Finding[]> {
+    const { world } = this;
+    const context = await this.context();
+    const snapshot = await takeSnapshot(context.session, context.settings, CONTROL_PLANES, world.clock.now());
+    const health = await world.clock.run(healthBeforeDrain(context));
+    const own = await world.clock.run(runChecks(context, ownChecks(context.settings)));
+    const request = { changes: nodes.map((node) => change(world, node, how)), prepare: [], settings: context.settings };
+    return findProblems({ ...snapshot, health, ownChecks: own }, request, CONTROL_PLANES).findings;
+  }
+
+  /** All blockers, and the warnings about storage, one on each line. */
+  async plan(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<string> {
+    return (await this.findings(nodes, how))
+      .filter(({ severity, topic }) => severity === 'blocker' || topic === 'storage')
+      .map(({ severity, node = '-', object, found, remedy }) => `${severity} ${node} ${object}: ${found} => ${remedy}`)
+      .join('\n');
+  }
+
+  firstStep({ keepsDataDisk, keepsVm }: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {
+    const { ctx, deps } = this.world.run('run-1');
+    const inputs = this.world.inputs(node, keepsDataDisk && { keepsDataDisk });
+    return this.world.clock.run(leave('turn', inputs, { ...ctx, ...(keepsVm && { keepsVm }) }, deps));
+  }
+}
+
+export const ownedBy = (kind: string, name: string) => ({ ownerReferences: [{ kind, name, controller: true }] });
+export const claiming = (claimName: string) => ({ volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] });
+
+export function writing(...paths: string[]) {
+  return {
+    volumes: paths.map((path, index) => ({ name: `v${index}`, hostPath: { path } })),
+    containers: [{ name: 'app', volumeMounts: paths.map((mountPath, index) => ({ name: `v${index}`, mountPath })) }],
+  };
+}
+
+export function admitting(...values: string[]) {
+  const expression = values.length > 0 ? { key: HOST, operator: 'In', values } : { key: HOST, operator: 'Exists' };
+  return { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [expression] }] } } };
+}

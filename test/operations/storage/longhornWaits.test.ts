@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import { join } from '../../../operations/src/index';
+import { budget } from '../support/preflight';
+import { claiming, HOST, LivedIn, ownedBy } from './livedIn';
+
+const API = '/apis/longhorn.io/v1beta2';
+const KEPT = { keepsDataDisk: true } as const;
+
+describe('Longhorn: the plan and the first step agree', () => {
+  let home: LivedIn;
+  const disk = (node: string, allowScheduling = true) =>
+    home.put(API, 'nodes', node, {
+      spec: { disks: { main: { path: '/var/mnt/data', allowScheduling } } },
+      status: { diskStatus: { main: { diskUUID: node, conditions: [{ type: 'Ready', status: 'True' }] } } },
+    });
+  const replica = (nodeID: string, healthyAt = 'yesterday') =>
+    home.put(API, 'replicas', `r-${nodeID}`, {
+      spec: { volumeName: 'v', nodeID, diskID: nodeID, diskPath: '/var/mnt/data', healthyAt },
+    });
+  const volume = (nodes: string[], status: object = {}) => {
+    for (const node of nodes) {
+      disk(node);
+      replica(node);
+    }
+    home.put(API, 'volumes', 'v', {
+      spec: { numberOfReplicas: 3 },
+      status: {
+        state: 'attached',
+        robustness: nodes.length < 3 ? 'degraded' : 'healthy',
+        currentNodeID: 'w1',
+        ...status,
+      },
+    });
+  };
+  const ticket = (type: string) =>
+    home.put(API, 'volumeattachments', 'v', { spec: { attachmentTickets: { a: { type } } } });
+  const manager = () =>
+    home.world.pod('manager', 'w1', {
+      metadata: { labels: { 'longhorn.io/component': 'instance-manager', app: 'web' } },
+    });
+
+  beforeEach(() => {
+    home = new LivedIn();
+    home.world.machine('w1').userVolumes = ['data'];
+    home.volume('notes', { csi: { driver: 'driver.longhorn.io', volumeHandle: 'v' } });
+  });
+
+  for (const nodes of [['w1'], ['w1', 'w2']])
+    it(`do not wait for a third replica on ${nodes.length} node(s)`, async () => {
+      volume(nodes);
+      replica('', '');
+      home.world.pod('notes', 'w1', { spec: { ...claiming('notes'), nodeSelector: { [HOST]: 'w1' } } });
+      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker|the rollout waits/);
+      await home.firstStep(KEPT);
+    });
+
+  it('wait for a third replica only if Longhorn can place it', async () => {
+    volume(['w1', 'w2']);
+    disk('w3');
+    assert.match(await home.plan(['w1'], KEPT), /the rollout waits/);
+    volume(['w1', 'w2'], { conditions: [{ type: 'Scheduled', status: 'False' }] });
+    assert.equal(await home.plan(['w1'], KEPT), '');
+  });
+
+  it('let a volume that was always degraded get its deleted replica back before the next node', async () => {
+    const { world } = home;
+    volume(['w1', 'w2']);
+    await home.firstStep();
+    replica('w1', '');
+    const rebuilt = world.clock.now() + 900_000;
+    world.clock.after(900_000, () => replica('w1'));
+    const { ctx, deps } = world.run('run-1');
+    await world.clock.run(join('turn', world.inputs('w1'), ctx, deps));
+    assert.ok(world.clock.now() >= rebuilt);
+  });
+
+  const endless: [string, () => void, RegExp][] = [
+    ['a volume that was attached by hand', () => ticket('longhorn-api'), /volume v: it was attached to w1 by hand/],
+    ['an attached volume without a pod', manager, /volume v: it was attached to w1 by hand/],
+    [
+      'the volume of a DaemonSet',
+      () => home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('notes') }),
+      /DaemonSet default\/d uses it/,
+    ],
+    ['a disk without scheduling', () => disk('w1', false), /scheduling is disabled/],
+    [
+      'rebuilds that are switched off',
+      () => home.put(API, 'settings', 'concurrent-replica-rebuild-per-node-limit', { value: '0' }),
+      /limit is 0/,
+    ],
+  ];
+  for (const [title, prepare, message] of endless)
+    for (const how of [{}, KEPT, { keepsVm: true } as const])
+      it(`refuse ${title}: ${JSON.stringify(how)}`, async () => {
+        volume(['w1', 'w2', 'w3']);
+        prepare();
+        assert.match(await home.plan(['w1'], how), new RegExp(`^blocker .*${message.source}`));
+        await assert.rejects(home.firstStep(how), message);
+      });
+
+  it('refuse an eviction of replicas that no node can take', async () => {
+    volume(['w1', 'w2', 'w3']);
+    home.put(API, 'settings', 'node-drain-policy', { value: 'block-for-eviction' });
+    assert.match(await home.plan(), /^blocker .*no other node can take/);
+    assert.equal(await home.plan(['w1'], KEPT), '');
+    await assert.rejects(home.firstStep(), /no other node can take/);
+  });
+
+  it('accept a volume that is attached for a backup', async () => {
+    volume(['w1', 'w2', 'w3']);
+    manager();
+    ticket('backup-controller');
+    assert.equal(await home.plan(), '');
+  });
+
+  it('refuse an instance manager with two budgets', async () => {
+    volume(['w1', 'w2', 'w3'], { currentNodeID: 'w2' });
+    manager();
+    for (const name of ['old', 'new']) budget(home.world, name, {});
+    assert.match(await home.plan(), /^blocker w1 .*default\/old, default\/new/);
+  });
+
+  it('refuse the only replica of a detached volume', async () => {
+    volume(['w1'], { state: 'detached' });
+    assert.match(await home.plan(), /^blocker w1 default\/notes .*last good one/);
+  });
+
+  it('count the replicas of a detached volume that earlier nodes of the run lose', async () => {
+    volume(['w1', 'w2', 'w3'], { state: 'detached' });
+    assert.match(
+      await home.plan(['w1', 'w2', 'w3']),
+      /^blocker w3 default\/notes .*first deletes its replicas on w1, w2/,
+    );
+    assert.match(await home.plan(['w1', 'w2']), /^warning w1 detached Longhorn volumes/);
+    assert.equal(await home.plan(['w1', 'w2', 'w3'], { keepsVm: true }), '');
+  });
+
+  it('refuse every node with a disk for a volume without replica objects', async () => {
+    volume(['w1', 'w2', 'w3']);
+    home.volume('shards', { csi: { driver: 'driver.longhorn.io', volumeHandle: 'coded' } });
+    assert.match(await home.plan(), /^blocker w1 default\/shards .*cannot be located/);
+    assert.equal(await home.plan(['c1']), '');
+  });
+
+  it('do not propose a loss because the first node of the run is dead', async () => {
+    volume(['w1', 'w2'], { currentNodeID: 'w2' });
+    home.world.ready('w1', false);
+    assert.match(await home.plan(['w1', 'w2']), /^blocker w2 .*roll --nodes w1$/);
+    assert.equal(await home.plan(['w1']), '');
+  });
+});

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import { rollout } from '../../../config/shapes/rollout';
+import { admitting, claiming, HOST, LivedIn, ownedBy, writing } from './livedIn';
+
+describe('data on the disks of a node', () => {
+  let home: LivedIn;
+  const pinned = { nodeSelector: { [HOST]: 'w1' } };
+  const local = { local: { path: '/var/albums' } };
+  const blocked = async () => (await home.plan(['w1', 'w2', 'w3'])).match(/(?<=^blocker )\w+/gm)?.join() ?? '';
+  const cronJob = (spec: object) =>
+    home.put('/apis/batch/v1', 'cronjobs', 'export', { spec: { jobTemplate: { spec: { template: { spec } } } } });
+  const daemon = (name: string, spec: object) =>
+    home.world.pod(name, 'w1', { metadata: ownedBy('DaemonSet', name), spec });
+  const usedOnW1 = (volume: object) => {
+    home.volume('albums', volume);
+    home.world.pod('viewer', 'w1', { spec: claiming('albums') });
+  };
+
+  beforeEach(() => {
+    home = new LivedIn();
+  });
+
+  const found: [string, () => void, string][] = [
+    ['a local volume that admits two nodes', () => usedOnW1({ ...local, ...admitting('w1', 'w2') }), 'w1'],
+    ['a hostPath volume that admits all nodes', () => usedOnW1({ hostPath: local.local, ...admitting() }), 'w1'],
+    [
+      'an unused volume that admits two nodes',
+      () => home.volume('albums', { ...local, ...admitting('w1', 'w3') }),
+      'w1,w3',
+    ],
+    ['a volume of local-path', () => usedOnW1({ hostPath: { path: '/opt/local-path/a' }, ...admitting('w1') }), 'w1'],
+    [
+      'a local volume of democratic-csi',
+      () => usedOnW1({ csi: { driver: 'org.democratic-csi.local-hostpath' }, ...admitting('w1') }),
+      'w1',
+    ],
+    [
+      'a volume of an unknown driver on two nodes',
+      () => usedOnW1({ csi: { driver: 'x.example.com' }, ...admitting('w1', 'w2') }),
+      'w1,w2',
+    ],
+    [
+      'the directory of an application',
+      () => home.world.pod('hub', 'w1', { spec: writing('/var/hub', '/run/dbus') }),
+      'w1',
+    ],
+    [
+      'the directory of a pod that has failed',
+      () => home.world.pod('hub', 'w1', { spec: writing('/var/hub'), status: { phase: 'Failed' } }),
+      'w1',
+    ],
+    ['the directory of a CronJob without pods', () => cronJob({ ...writing('/var/exports'), ...pinned }), 'w1'],
+    ['the directory of a CronJob with a nodeName', () => cronJob({ ...writing('/var/exports'), nodeName: 'w1' }), 'w1'],
+    ['the directory of a CronJob that runs anywhere', () => cronJob(writing('/var/exports')), 'w1,w2,w3'],
+    ['the directory of a DaemonSet for one node', () => daemon('radio', { ...writing('/var/radio'), ...pinned }), 'w1'],
+  ];
+  for (const [title, prepare, nodes] of found)
+    it(`blocks the plan and the step for ${title}, until the proposed entry accepts it`, async () => {
+      prepare();
+      assert.equal(await blocked(), nodes);
+      await assert.rejects(home.firstStep(), /another copy of every volume on w1/);
+      const entry = /expendableVolumes: \['(.+)'\]/.exec(await home.plan())?.[1];
+      home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
+      assert.equal(await blocked(), '');
+      await home.firstStep();
+    });
+
+  it('blocks a change in place if the pod would start on another node without its data', async () => {
+    usedOnW1({ ...local, ...admitting('w1', 'w2') });
+    assert.match(await home.plan(['w1'], { keepsVm: true }), /^blocker .*would run on another node/);
+  });
+
+  it('does not count the directory of a CronJob as lost if it is on the data disk', async () => {
+    home.world.machine('w1').userVolumes = ['data'];
+    cronJob({ ...writing('/var/mnt/data/exports'), ...pinned });
+    assert.doesNotMatch(await home.plan(['w1'], { keepsDataDisk: true }), /blocker/);
+  });
+
+  it('proposes an exception for one run if a dead machine cannot confirm its data disk', async () => {
+    home.world.machine('w1').reachable = false;
+    usedOnW1({ local: { path: '/var/mnt/data/albums' }, ...admitting('w1') });
+    const advice = /--set 'rollout.expendableVolumes=default\/albums'/;
+    assert.match(await home.plan(['w1'], { keepsDataDisk: true }), advice);
+    await assert.rejects(home.firstStep({ keepsDataDisk: true }), advice);
+  });
+
+  it('announces the loss of what a DaemonSet keeps on every node', async () => {
+    daemon('resolver', { ...writing('/var/lib/resolver'), nodeSelector: { 'kubernetes.io/os': 'linux' } });
+    assert.match(await home.plan(), /^warning w1 default:\/var\/lib\/resolver [^\n]*$/);
+    await home.firstStep();
+    assert.match(home.world.log, /lost with the VM: default:\/var\/lib\/resolver/);
+  });
+
+  it('reports nothing about agents of the node, storage systems and remote volumes', async () => {
+    daemon('flannel', writing('/run/flannel', '/etc/cni/net.d'));
+    daemon('kube-proxy', writing('/lib/modules', '/run/xtables.lock'));
+    daemon('cilium', writing('/sys/fs/bpf', '/var/run/cilium', '/opt/cni/bin'));
+    daemon('calico', writing('/var/lib/calico', '/opt/cni/bin'));
+    daemon('vector', writing('/var/log/', '/var/lib/vector'));
+    daemon('iscsi', { ...writing('/var/lib/kubelet/plugins', '/var/lib/iscsi'), ...pinned });
+    const labels = { app: 'rook-ceph.rbd.csi.ceph.com-ctrlplugin' };
+    home.world.pod('rbd', 'w1', { metadata: { labels }, spec: writing('/var/lib/cephcsi/log') });
+    home.volume('a', { csi: { driver: 'csi.proxmox.sinextra.dev' }, ...admitting('w1') });
+    home.volume('b', { csi: { driver: 'org.democratic-csi.nfs' } });
+    home.volume('c', { nfs: { server: 'nas', path: '/c' }, ...admitting('w1') });
+    assert.equal(await home.plan(), '');
+  });
+
+  it('warns once about the caches of VolSync, and blocks for a volume that it has restored', async () => {
+    const spec = { ...local, ...admitting('w1') };
+    for (const app of ['mail', 'notes'])
+      home.volume(`volsync-src-${app}-cache`, spec, ownedBy('ReplicationSource', app));
+    assert.match(await home.plan(), /^warning w1 2 volumes[^\n]*$/);
+    home.volume('volsync-mail-dest', spec, ownedBy('ReplicationDestination', 'mail'));
+    assert.equal(await blocked(), 'w1');
+  });
+
+  for (const [entry, left] of [
+    ['*/tmp-*', 'default/albums default:/var/a.b/c'],
+    ['*/*', 'default:/var/a.b/c'],
+    ['storageClass:scratch', 'default/albums default:/var/a.b/c'],
+    ['default:/var/a.b/*', 'default/tmp-1 default/albums'],
+    ['default:/var/a.b/c/', 'default/tmp-1 default/albums'],
+    ['default/tmp.1', 'default/tmp-1 default/albums default:/var/a.b/c'],
+  ])
+    it(`accepts only what ${entry} names`, async () => {
+      home.volume('tmp-1', { ...local, ...admitting('w1'), storageClassName: 'scratch' });
+      home.volume('albums', { ...local, ...admitting('w1'), storageClassName: 'scratch-not' });
+      home.world.pod('hub', 'w1', { spec: writing('/var/a.b/c') });
+      home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
+      assert.equal((await home.plan()).match(/(?<=^blocker w1 )\S+/gm)?.join(' '), left);
+    });
+});

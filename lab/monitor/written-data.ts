@@ -44,7 +44,7 @@ export class WrittenData {
     }
   }
 
-  /** Whoever deletes a workload gives up its directories. @param workload NAMESPACE/NAME */
+  /** A user who deletes a workload gives up its directories. @param workload NAMESPACE/NAME */
   workloadGone(workload: string): void {
     for (const [key, pod] of this.writers) {
       if (!pod.startsWith(`${workload}-`)) continue;

@@ -44,7 +44,7 @@ export function newReplica({ metadata, spec }: Volume, disk: Disk, rebuiltAt: nu
   };
 }
 
-/** Stands for Longhorn's webhook, which refuses to delete the last replica of a volume that still exists. */
+/** Emulates Longhorn's webhook, which refuses to delete the last replica of a volume that still exists. */
 export function lastReplicaPolicy(): object[] {
   const name = 'validator.longhorn.io';
   const header = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name } };

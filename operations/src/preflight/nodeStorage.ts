@@ -5,13 +5,12 @@ import type { Departure, LastCopy, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
-import { LinstorSystem } from '../storage/linstor.js';
 import { uses } from '../storage/objects.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { lossFindings } from './losses.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import type { Snapshot } from './snapshot.js';
+import { withLinstor, type Snapshot } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -30,10 +29,7 @@ export interface NodeStorage {
 
 /** Every storage system of the cluster; none if it could not be read. */
 export function systemsOf({ kubernetes, linstor }: Snapshot): StorageSystem[] {
-  if (!('value' in kubernetes)) return [];
-  const { storage } = kubernetes.value;
-  const own = linstor && 'value' in linstor ? [new LinstorSystem(linstor.value, storage.cluster)] : [];
-  return [...own, ...storage.systems];
+  return 'value' in kubernetes ? withLinstor(kubernetes.value.storage, linstor) : [];
 }
 
 export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[] {

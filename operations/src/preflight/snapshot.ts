@@ -19,10 +19,12 @@ import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../contract.js';
 import { messageOf } from '../runtime/errors.js';
+import type { StorageSystem } from '../storage/backend.js';
 import { dataDiskPaths } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { workloadOf } from '../storage/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
+import { LinstorSystem } from '../storage/linstor.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from './scheduler/scene.js';
 
@@ -74,15 +76,25 @@ export async function takeSnapshot(
     read(() => session.proxmox.site()),
     linstor && settings.linstorGuardEnabled ? read(() => readView(linstor)) : undefined,
   ]);
-  const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value) : {};
+  const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value, storage) : {};
   const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
   return { at: now, kubernetes, etcd, apiServers, proxmox, ...(storage && { linstor: storage }), dataDisks };
 }
 
+/** Every storage system that could be read. */
+export function withLinstor({ systems, cluster }: StorageSnapshot, linstor: Snapshot['linstor']): StorageSystem[] {
+  return linstor && 'value' in linstor ? [new LinstorSystem(linstor.value, cluster), ...systems] : systems;
+}
+
 /** A machine that does not answer is left out: then its volumes count as lost with its VM. */
-async function readDataDisks(talos: Session['talos'], state: KubernetesState): Promise<Record<string, string[]>> {
+async function readDataDisks(
+  talos: Session['talos'],
+  state: KubernetesState,
+  linstor: Snapshot['linstor'],
+): Promise<Record<string, string[]>> {
+  const systems = withLinstor(state.storage, linstor);
   const found = state.nodes.map(async ({ metadata: { name }, status }): Promise<[string, string[]][]> => {
-    const places = state.storage.systems
+    const places = systems
       .flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])])
       .map(({ place }) => place);
     const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;

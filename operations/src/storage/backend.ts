@@ -43,7 +43,7 @@ export interface LastCopy {
   dispensable?: string;
   /** What the user must do after an accepted loss. */
   afterLoss?: string;
-  /** It stands for many volumes: no pattern accepts its loss, and no message proposes that. */
+  /** It holds many volumes: no pattern accepts its loss, and no message proposes that. */
   wholeSystem?: true;
 }
 

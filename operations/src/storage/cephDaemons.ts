@@ -9,7 +9,7 @@ export const MONITOR = 'rook-ceph-mon';
 /** The node that is asked about, the cluster, and other nodes that are out of service. */
 export type Asked = [node: string, cluster: Pick<ClusterObjects, 'nodes' | 'pods'>, away: readonly string[]];
 
-/** One pod for each daemon of a kind. A terminating one stands for its daemon until it has a successor. */
+/** One pod for each daemon of a kind. A terminating one counts until it has a successor. */
 export function daemonsOf(app: string, ceph: Conditioned, pods: readonly Pod[]): Pod[] {
   const all = pods.filter(
     (pod) =>

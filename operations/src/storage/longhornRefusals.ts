@@ -62,7 +62,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
     return [{ object: 'Longhorn', found: `${REBUILD_LIMIT} is 0: ${stay}`, remedy: 'raise this setting of Longhorn' }];
   return failing.flatMap((replica): Obstacle[] => {
     const { volumeName = '', diskPath } = replica.spec ?? {};
-    // Longhorn is told to wait for a replica on a kept disk, and creates no other one.
+    // Longhorn is set to wait for a replica on a kept disk, and creates no other one.
     const isKept = keepsDataDisk && !deletes(placeOfDisk(diskPath));
     if (replicas.isReusable(replica) || (!isKept && replicas.hasSpareNode(volumeName))) return [];
     return [

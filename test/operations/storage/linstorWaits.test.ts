@@ -4,6 +4,18 @@ import { claiming, LivedIn, ownedBy } from './livedIn';
 const KEPT = { keepsDataDisk: true } as const;
 
 describe('LINSTOR: the plan and the first step agree', () => {
+  it('need no room on other nodes for a pool in a directory of the data disk', async () => {
+    const home = new LivedIn();
+    const { linstor } = home.world;
+    home.world.machine('w1').userVolumes = ['data'];
+    for (const node of ['w1', 'w2', 'w3']) linstor.replica('pvc-1', node, 1);
+    const props = { 'StorDriver/StorPoolName': '/var/mnt/data/pool' };
+    const pools = (await linstor.pools()).map((pool) => ({ ...pool, provider_kind: 'FILE_THIN', props }));
+    linstor.pools = () => Promise.resolve(pools);
+    assert.match(await home.plan(), /^blocker w1 LINSTOR resource pvc-1/);
+    assert.equal(await home.plan(['w1'], KEPT), '');
+  });
+
   it('refuse a replica that a DaemonSet would still use after the drain', async () => {
     const home = new LivedIn();
     home.world.linstor.replica('pvc-1', 'w1', 1, { state: { in_use: true } });

@@ -99,6 +99,8 @@ function unpack(archive: Buffer): Promise<string> {
     tar.on('finish', () =>
       content === undefined ? reject(new Error('the archive contains no kubeconfig')) : resolve(content),
     );
-    tar.end(gunzipSync(archive));
+    // Talos neither fills the last block, nor adds the two empty ones that end an archive.
+    const unzipped = gunzipSync(archive);
+    tar.end(Buffer.concat([unzipped], (Math.ceil(unzipped.length / 512) + 2) * 512));
   });
 }

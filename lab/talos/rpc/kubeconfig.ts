@@ -1,4 +1,4 @@
-import { createGzip } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
 import type { Methods } from './call.js';
@@ -21,5 +21,6 @@ async function archive(kubeconfig: string): Promise<Buffer> {
   const tar = pack();
   tar.entry({ name: 'kubeconfig', mode: 0o600 }, kubeconfig);
   tar.finalize();
-  return buffer(tar.pipe(createGzip()));
+  // As in Talos, the archive ends with the file's last byte, after a header of one block.
+  return gzipSync((await buffer(tar)).subarray(0, 512 + Buffer.byteLength(kubeconfig)));
 }

@@ -5,6 +5,8 @@ import { run } from './process';
 import type { GoRecipe, ToolSpec } from './spec';
 import { isAtLeast } from './version';
 
+type GoProgram = Pick<ToolSpec, 'name' | 'recipe'>;
+
 /** The installed Go. */
 export interface GoInstallation {
   /** For example 'go1.26.8'. */
@@ -41,7 +43,7 @@ export function canBuild(go: GoInstallation | undefined, recipe: GoRecipe): bool
 }
 
 /** Everything that affects the built program. */
-export function buildInputs(spec: ToolSpec, go: GoInstallation): string[] {
+export function buildInputs(spec: GoProgram, go: GoInstallation): string[] {
   const { moduleDir, packagePath } = spec.recipe;
   const files = ['go.mod', 'go.sum'].map((name) => readIfExists(join(moduleDir, name)));
   return ['go', ...files, packagePath, ...buildFlags(spec.recipe), go.version, go.platform];
@@ -51,10 +53,11 @@ export function buildInputs(spec: ToolSpec, go: GoInstallation): string[] {
  * Builds a program into the file `output`.
  * @throws ToolsError with the last lines of the compiler's output, or saying that the disk is full.
  */
-export async function goBuild(spec: ToolSpec, output: string, signal?: AbortSignal): Promise<void> {
+export async function goBuild(spec: GoProgram, output: string, signal?: AbortSignal): Promise<void> {
   const { moduleDir, packagePath } = spec.recipe;
   const args = ['build', ...buildFlags(spec.recipe), '-o', output, packagePath];
-  const { code, stderr } = await run('go', args, { cwd: moduleDir, env: goEnv(), signal }).catch((error: unknown) => {
+  const env = { ...goEnv(), ...(spec.recipe.cgo && { CGO_ENABLED: '1' }) };
+  const { code, stderr } = await run('go', args, { cwd: moduleDir, env, signal }).catch((error: unknown) => {
     throw signal?.aborted ? error : new ToolsError(`${spec.name}: starting go failed: ${reason(error)}`);
   });
   if (code === 0) return;

@@ -15,6 +15,8 @@ export interface GoRecipe {
   readonly packagePath: string;
   /** Linker flags, which set the program's version. */
   readonly ldflags: string;
+  /** The program has parts in C, so it needs gcc. */
+  readonly cgo?: boolean;
 }
 
 /** An official download. Projects without checksums have none, because every download is verified. */

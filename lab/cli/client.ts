@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
+import { type IncomingMessage, request } from 'node:http';
+import { json } from 'node:stream/consumers';
 import type { LabDirectory } from '../daemon/directory.js';
 import { EXIT, LabError } from '../daemon/errors.js';
 import { commandFor, labState, type LabRecord } from '../daemon/record.js';
+import { controlSocket } from '../real/sandbox.js';
 import { LabNetwork } from '../world/network.js';
 
 /** Client of a running lab's control API. */
@@ -33,19 +36,27 @@ export class LabClient {
   /** @throws LabError with the lab's error message, or when the lab does not answer. */
   async ask<T>(method: 'GET' | 'POST' | 'DELETE', path: string, body?: object): Promise<T> {
     const response = await this.send(method, path, body);
-    const answer = (await response.json()) as T & { error?: string; exitCode?: number };
-    if (!response.ok) throw new LabError(answer.error ?? `HTTP status ${response.status}`, answer.exitCode);
+    const answer = (await json(response)) as T & { error?: string; exitCode?: number };
+    if (response.statusCode !== 200)
+      throw new LabError(answer.error ?? `HTTP status ${response.statusCode}`, answer.exitCode);
     return answer;
   }
 
-  private async send(method: string, path: string, body: object | undefined): Promise<Response> {
-    const headers = { authorization: `Bearer ${this.token}`, 'content-type': 'application/json' };
+  private async send(method: string, path: string, body: object | undefined): Promise<IncomingMessage> {
+    const text = body ? JSON.stringify(body) : '';
+    const headers = { authorization: `Bearer ${this.token}`, 'content-length': Buffer.byteLength(text) };
+    // A lab with real machines has its own loopback.
+    const socketPath = this.record.machines && controlSocket(this.record.pid);
     try {
-      return await fetch(this.url + path, { method, headers, ...(body ? { body: JSON.stringify(body) } : {}) });
+      return await new Promise((resolve, reject) => {
+        request(this.url + path, { method, headers, socketPath }, resolve)
+          .on('error', reject)
+          .end(text);
+      });
     } catch (error) {
       const { pid, name, dir } = this.record;
       throw new LabError(
-        `lab '${name}': process ${pid} does not answer on ${this.url}. ` +
+        `lab '${name}': process ${pid} does not answer on ${socketPath ?? this.url}. ` +
           `See ${dir}/lab.log, or stop the lab with: ${commandFor('down', name)}`,
         EXIT.failed,
         { cause: error },

@@ -31,6 +31,18 @@ export function clientOf({ name, directory }: Target): LabClient {
   return LabClient.of(name, directory);
 }
 
+/** @throws LabError when the lab has the other kind of machines. */
+export function clientWith(machines: 'emulated' | 'real', target: Target): LabClient {
+  const client = clientOf(target);
+  const found = client.record.machines ?? 'emulated';
+  if (found === machines) return client;
+  throw new LabError(
+    `lab '${target.name}': expected ${machines} machines for this command, found ${found} ones. ` +
+      `Stop the lab, and start it with --machines ${machines}`,
+    EXIT.usage,
+  );
+}
+
 /** The repository checkout that this lab belongs to. */
 export function projectDirectory(): string {
   return dirname(labRoot());

@@ -1,12 +1,12 @@
 import { EXIT } from '../daemon/errors.js';
 import { type ActiveFault, FAULTS } from '../world/faults.js';
-import { clientOf, type Output, type Target } from './context.js';
+import { clientWith, type Output, type Target } from './context.js';
 import { faultText } from './status-view.js';
 import { table } from './table.js';
 
 /** Lists all faults, and those that are active in the lab. */
 export async function listFaults(target: Target, json: boolean, { out }: Output): Promise<number> {
-  const active = await clientOf(target).ask<ActiveFault[]>('GET', '/faults');
+  const active = await clientWith('emulated', target).ask<ActiveFault[]>('GET', '/faults');
   if (json) {
     out(JSON.stringify({ known: FAULTS, active }, undefined, 2));
     return EXIT.done;
@@ -23,7 +23,7 @@ export async function setFault(
   fault: { name: string; subject?: string; count?: number },
   { out }: Output,
 ): Promise<number> {
-  await clientOf(target).ask('POST', '/faults', fault);
+  await clientWith('emulated', target).ask('POST', '/faults', fault);
   out(
     `fault ${faultText({ name: fault.name as ActiveFault['name'], subject: fault.subject ?? '', left: fault.count ?? Infinity })} is active`,
   );
@@ -35,7 +35,7 @@ export async function clearFaults(
   which: { name?: string; subject?: string },
   { out }: Output,
 ): Promise<number> {
-  const cleared = await clientOf(target).ask<ActiveFault[]>('DELETE', '/faults', which);
+  const cleared = await clientWith('emulated', target).ask<ActiveFault[]>('DELETE', '/faults', which);
   out(cleared.length === 0 ? 'no fault was active' : `cleared: ${cleared.map(faultText).join(', ')}`);
   return EXIT.done;
 }

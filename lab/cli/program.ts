@@ -1,15 +1,18 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { exportLines, type LabEnvironment } from '../daemon/environment.js';
-import { EXIT } from '../daemon/errors.js';
-import { DEFAULT_NAME } from '../daemon/record.js';
+import { EXIT, LabError } from '../daemon/errors.js';
+import { commandFor, DEFAULT_NAME } from '../daemon/record.js';
 import { ANNOUNCEMENTS } from '../daemon/routes.js';
 import type { LabStatus } from '../daemon/status.js';
+import type { RealStatus } from '../real/routes.js';
 import { clientOf, targetOf, type Output, type Target } from './context.js';
 import { demo, type DemoOptions } from './demo.js';
 import { down } from './down.js';
 import { clearFaults, listFaults, setFault } from './fault.js';
 import { installPlugins } from './plugins.js';
 import { monitor, type MonitorCommandOptions } from './monitor.js';
+import { initReal, powerCut, runReal, upReal } from './real.js';
+import { realStatusText } from './real-view.js';
 import { statusText } from './status-view.js';
 import { up, type UpOptions } from './up.js';
 
@@ -30,10 +33,13 @@ export function buildProgram(output: Output, finish: (exitCode: number) => void)
     .addHelpText('after', EXIT_CODES)
     .configureOutput({ writeOut: output.out, writeErr: output.err })
     .showHelpAfterError('(see --help)')
+    .enablePositionalOptions()
     .exitOverride();
   withName(startOptions(program.command('up').description('start the lab')))
     .option('--foreground', 'stay in this terminal until Ctrl-C')
-    .action((options: UpOptions & Named) => run(up(targetOf(options.name), options, output)));
+    .action((options: UpOptions & Named) =>
+      run((options.machines === 'real' ? upReal : up)(targetOf(options.name), options, output)),
+    );
   withName(program.command('down').description('stop the lab, or clean up after one that was killed')).action(
     (options: Named) => run(down(targetOf(options.name), output)),
   );
@@ -46,7 +52,12 @@ export function buildProgram(output: Output, finish: (exitCode: number) => void)
     (options: Named) => run(env(targetOf(options.name), output)),
   );
   faultCommands(program, output, run);
-  withName(program.command('monitor').description('show whether the safety invariants hold'))
+  realCommands(program, output, run);
+  withName(
+    program
+      .command('monitor')
+      .description('show whether the safety invariants hold; real machines: the failed requests'),
+  )
     .option('--json', 'machine-readable')
     .option('--wait', 'first wait until the cluster is complete and monitored')
     .option('--scan <path...>', 'also check these files and folders for leaked secrets')
@@ -84,6 +95,11 @@ function startOptions(command: Command): Command {
         .choices(['emulated', 'installed'])
         .default('emulated'),
     )
+    .addOption(
+      new Option('--machines <which>', 'Talos machines: emulated, or real ones in namespaces (needs root)')
+        .choices(['emulated', 'real'])
+        .default('emulated'),
+    )
     .option('--stack-file <file>', "stack file that lists the nodes (default: the project's Pulumi.lab.yaml)");
 }
 
@@ -111,14 +127,38 @@ function faultCommands(program: Command, output: Output, run: (work: Promise<num
   );
 }
 
+function realCommands(program: Command, output: Output, run: (work: Promise<number>) => Promise<void>): void {
+  withName(
+    program.command('init [arguments...]').description("real machines: run prox-ops init, and add the lab's settings"),
+  )
+    .allowUnknownOption()
+    .action((args: string[], options: Named) => run(initReal(targetOf(options.name), args, output)));
+  withName(
+    program.command('run [command...]').description("real machines: run a command or a shell in the lab's network"),
+  )
+    .passThroughOptions()
+    .action((words: string[], options: Named) => run(runReal(targetOf(options.name), words)));
+  withName(program.command('power-cut <node>').description('real machines: cut the power of a VM')).action(
+    (node: string, options: Named) => run(powerCut(targetOf(options.name), node, output)),
+  );
+}
+
 async function status(target: Target, json: boolean, { out }: Output): Promise<number> {
-  const found = await clientOf(target).ask<LabStatus>('GET', '/status');
-  out(json ? JSON.stringify(found, undefined, 2) : statusText(found));
+  const found = await clientOf(target).ask<LabStatus | RealStatus>('GET', '/status');
+  if (json) out(JSON.stringify(found, undefined, 2));
+  else out('etcd' in found ? statusText(found) : realStatusText(found));
   return EXIT.done;
 }
 
 async function env(target: Target, { out }: Output): Promise<number> {
-  const environment = await clientOf(target).ask<LabEnvironment>('GET', '/environment');
+  const client = clientOf(target);
+  // Outside of the lab's network, its addresses could be those of other machines.
+  if (client.record.machines)
+    throw new LabError(
+      `real machines have a separate network. Open a shell in it with: ${commandFor('run', target.name)}`,
+      EXIT.usage,
+    );
+  const environment = await client.ask<LabEnvironment>('GET', '/environment');
   out(exportLines(environment).join('\n'));
   return EXIT.done;
 }

@@ -3,20 +3,31 @@ import { closeSync, openSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import type { LabDirectory } from '../daemon/directory.js';
 import { EXIT, LabError } from '../daemon/errors.js';
-import type { LabOptions } from '../daemon/lab.js';
-import type { DaemonMessage } from '../daemon/main.js';
+import type { DaemonMessage, DaemonOrder } from '../daemon/main.js';
+import { NAMESPACES } from '../real/sandbox.js';
 
 /**
  * Starts the lab in a background process and returns when the lab is ready. Until then, the lab stops when this process
  * ends, for example by Ctrl-C.
+ * @param attached the lab also stops when this process ends later, in whatever way.
  * @throws LabError with the lab's error message when it does not start.
  */
-export async function startDaemon(options: LabOptions, directory: LabDirectory): Promise<void> {
+export async function startDaemon(
+  options: DaemonOrder['options'],
+  directory: LabDirectory,
+  attached: boolean = false,
+): Promise<void> {
   directory.create();
   const log = openSync(directory.log, 'a', 0o600);
   // The extension of this file: .ts under tsx, .js when compiled.
   const program = join(__dirname, '..', 'daemon', `main${extname(__filename)}`);
-  const child = fork(program, [], { detached: true, stdio: ['ignore', log, log, 'ipc'], cwd: directory.path });
+  const unshared = { execPath: 'unshare', execArgv: [...NAMESPACES, process.execPath, ...process.execArgv] };
+  const child = fork(program, [], {
+    ...('real' in options && unshared),
+    detached: true,
+    stdio: ['ignore', log, log, 'ipc'],
+    cwd: directory.path,
+  });
   closeSync(log);
   try {
     await new Promise<void>((resolve, reject) => {
@@ -31,10 +42,11 @@ export async function startDaemon(options: LabOptions, directory: LabDirectory):
           new LabError(`the lab process ended before the lab was ready (${how}). See ${directory.log}`, EXIT.failed),
         );
       });
-      child.send(options, (error) => error && reject(error));
+      child.send({ options, attached } satisfies DaemonOrder, (error) => error && reject(error));
     });
   } finally {
-    if (child.connected) child.disconnect();
+    if (attached) child.channel?.unref();
+    else if (child.connected) child.disconnect();
     child.unref();
   }
 }

@@ -14,6 +14,7 @@ export interface UpOptions {
   base?: number;
   durations: 'fastest' | 'realistic';
   plugins: 'emulated' | 'installed';
+  machines?: 'emulated' | 'real';
   stackFile?: string;
   foreground?: boolean;
 }

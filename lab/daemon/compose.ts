@@ -140,7 +140,21 @@ function watchMachineSecrets(
 }
 
 async function listen(world: World, parts: Parts, credentials: Credentials, closers: Closers): Promise<void> {
-  const { network, inventory } = world;
+  const { network } = world;
+  await listenAsSite(world, parts, credentials, closers);
+  const listenOn = { address: network.control, port: network.ports.linstor };
+  const linstor = await startLinstor(world, parts.linstor, listenOn);
+  closers.add(() => linstor.close());
+}
+
+/** Serves the image factory and the API of Proxmox. */
+export async function listenAsSite(
+  world: World,
+  parts: Pick<Parts, 'images' | 'proxmox'>,
+  credentials: Credentials,
+  closers: Closers,
+): Promise<void> {
+  const { inventory } = world;
   await parts.images.start();
   closers.add(() => parts.images.close());
   const tls = await issue(credentials.authority, {
@@ -155,7 +169,4 @@ async function listen(world: World, parts: Parts, credentials: Credentials, clos
     tokens: [credentials.proxmoxToken],
   });
   closers.add(() => proxmox.close());
-  const listenOn = { address: network.control, port: network.ports.linstor };
-  const linstor = await startLinstor(world, parts.linstor, listenOn);
-  closers.add(() => linstor.close());
 }

@@ -8,7 +8,7 @@ export type Route = (body: Record<string, unknown>) => unknown;
 
 const LARGEST_BODY = 64 * 1024;
 
-/** The lab's control API, used by `prox-ops lab`: JSON over HTTP on a loopback address, with a bearer token. */
+/** The lab's control API, used by `prox-ops lab`: JSON over HTTP on loopback or a socket, with a bearer token. */
 export class ControlServer {
   private readonly server: Server;
 
@@ -24,6 +24,10 @@ export class ControlServer {
   async listen(host: string, port: number): Promise<void> {
     this.server.listen({ host, port });
     await once(this.server, 'listening');
+  }
+
+  async listenOnSocket(path: string): Promise<void> {
+    await once(this.server.listen({ path }), 'listening');
   }
 
   async close(): Promise<void> {

@@ -47,6 +47,11 @@ export class LabDirectory {
   readonly kubernetes: string;
   /** Output of the lab's clients. The monitor scans it for secrets. */
   readonly logs: string;
+  /** The Pulumi project of the demo, and of a lab with real machines. */
+  readonly project: string;
+  /** With real machines: the path of their control group, and the lab's access to their cluster. */
+  readonly cgroup: string;
+  readonly kubeconfig: string;
   /** Marks the folder as a lab's. */
   private readonly marker: string;
 
@@ -65,6 +70,9 @@ export class LabDirectory {
     this.plugins = join(path, 'plugins');
     this.kubernetes = join(path, 'kubernetes');
     this.logs = join(path, 'logs');
+    this.project = join(path, 'project');
+    this.cgroup = join(path, 'cgroup');
+    this.kubeconfig = join(path, 'kubeconfig');
     this.marker = join(path, 'README');
   }
 
@@ -93,7 +101,8 @@ export class LabDirectory {
 
   /** Deletes the credentials, which are useless once the lab has stopped. */
   forgetSecrets(): void {
-    for (const file of [this.proxmoxToken, this.controlToken, this.passphrase]) rmSync(file, { force: true });
+    for (const file of [this.proxmoxToken, this.controlToken, this.passphrase, this.kubeconfig])
+      rmSync(file, { force: true });
   }
 
   write(path: string, text: string): void {

@@ -3,7 +3,7 @@ import { Closers } from './closers.js';
 import { endLeftovers } from './leftovers.js';
 import { checkPorts } from './ports.js';
 import { claim, labState, release, alreadyRunning, type LabRecord } from './record.js';
-import { makeCredentials } from './credentials.js';
+import { type Credentials, makeCredentials } from './credentials.js';
 import { compose, type Composition } from './compose.js';
 import { ControlServer } from './control-server.js';
 import { labEnvironment, resolveEnvironment, type LabEnvironment } from './environment.js';
@@ -16,32 +16,41 @@ import { LAB_STACK } from '../inventory/project.js';
 import type { Judgement, SafetyMonitor } from '../monitor/index.js';
 import type { ToolName } from '../../tools/index.js';
 import { launchersDirectory } from '../locations.js';
+import type { Parts } from '../real/parts/index.js';
 import type { Durations } from '../world/durations.js';
 import type { Inventory } from '../world/inventory.js';
 import { LabNetwork } from '../world/network.js';
 import type { World } from '../world/world.js';
 
-export interface LabOptions {
-  /** Used in messages and in the commands that they suggest. */
-  name: string;
-  directory: string;
-  /** The lab uses the network 127.BASE.0.0/16. */
-  base: number;
-  durations: 'fastest' | 'realistic' | Durations;
+export interface LabOptions extends CommonOptions {
   /** Names of the nodes that make the cluster complete. */
   nodes: readonly string[];
   /** Users whose requests are all written to the API server's audit log. */
   auditedUsers?: readonly string[] | undefined;
   /** The stack installs a GitOps tool (prox-ops:gitops). */
   ownGitOps?: boolean | undefined;
-  /** Absolute paths of the programs. */
   tools: Record<ToolName, string>;
+  /** The hypervisors; those of the production cluster by default. */
+  inventory?: Inventory;
+}
+
+export interface RealLabOptions extends CommonOptions {
+  real: Parts;
+}
+
+interface CommonOptions {
+  /** Used in messages and in the commands that they suggest. */
+  name: string;
+  directory: string;
+  /** The lab uses the network 127.BASE.0.0/16. */
+  base: number;
+  durations: 'fastest' | 'realistic' | Durations;
+  /** Absolute paths of the programs. */
+  tools: Record<'pulumi' | 'talosctl' | 'kubectl', string>;
   /** Provider plugins; emulated ones by default. */
   plugins?: InstalledPlugins;
   /** Value of PULUMI_STACK in the lab's environment; 'lab' by default. */
   stack?: string;
-  /** The hypervisors; those of the production cluster by default. */
-  inventory?: Inventory;
 }
 
 /** A running lab. */
@@ -67,7 +76,15 @@ export interface Lab {
  * @param signal aborts the start. To stop a running lab, call `close`.
  * @throws LabError when the lab is already running, or its addresses are in use. Nothing is left running then.
  */
-export async function startLab(options: LabOptions, signal?: AbortSignal): Promise<Lab> {
+export function startLab(options: LabOptions, signal?: AbortSignal): Promise<Lab> {
+  return inLabDirectory(options, (directory, closers, record) => start(options, directory, closers, record, signal));
+}
+
+/** Claims the lab's directory and runs `start`. If that fails, everything that it added to `closers` is stopped. */
+export async function inLabDirectory<T>(
+  options: LabOptions | RealLabOptions,
+  start: (directory: LabDirectory, closers: Closers, record: LabRecord) => Promise<T>,
+): Promise<T> {
   const directory = new LabDirectory(options.directory);
   const found = labState(directory);
   if (found.state === 'running') throw alreadyRunning(found.record);
@@ -75,28 +92,38 @@ export async function startLab(options: LabOptions, signal?: AbortSignal): Promi
   await endLeftovers(directory);
   const closers = new Closers();
   try {
-    return await start(options, directory, closers, signal);
+    const record = claim(directory, options.name, options.base, 'real' in options ? 'real' : undefined);
+    closers.add(() => release(directory));
+    return await start(directory, closers, record);
   } catch (error) {
     await closers.close();
     throw error;
   }
 }
 
+/** Deletes the files of the previous run. @returns new credentials. */
+export function resetDirectory(
+  options: CommonOptions,
+  directory: LabDirectory,
+  closers: Closers,
+): Promise<Credentials> {
+  directory.clear();
+  if (options.plugins) linkPlugins(directory.plugins, options.plugins);
+  closers.add(() => directory.forgetSecrets());
+  return makeCredentials(directory);
+}
+
 async function start(
   options: LabOptions,
   directory: LabDirectory,
   closers: Closers,
+  record: LabRecord,
   signal: AbortSignal | undefined,
 ): Promise<Lab> {
   const network = new LabNetwork(options.base);
   const inventory = options.inventory ?? productionInventory(network);
-  const record = claim(directory, options.name, options.base);
-  closers.add(() => release(directory));
   await checkPorts(network, inventory);
-  directory.clear();
-  if (options.plugins) linkPlugins(directory.plugins, options.plugins);
-  const credentials = await makeCredentials(directory);
-  closers.add(() => directory.forgetSecrets());
+  const credentials = await resetDirectory(options, directory, closers);
   const parts = await compose({ ...options, directory, network, inventory, credentials }, closers);
   const lab = new RunningLab(
     directory,
@@ -154,8 +181,8 @@ class RunningLab implements Lab {
   }
 }
 
-function environmentOf(
-  { tools, plugins, stack = LAB_STACK }: LabOptions,
+export function environmentOf(
+  { tools, plugins, stack = LAB_STACK }: CommonOptions,
   directory: LabDirectory,
   world: World,
 ): LabEnvironment {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LabDirectory } from './directory.js';
 import { LabError } from './errors.js';
+import { sweepLeftovers } from '../real/sandbox.js';
 import { isAlive, processStart } from '../../tools/index.js';
 
 /** A process that a killed lab left running. */
@@ -23,6 +24,7 @@ export async function endLeftovers(directory: LabDirectory): Promise<Leftover[]>
   const found = leftovers(directory);
   for (const leftover of found) await kill(leftover);
   for (const file of processIdFiles(directory)) rmSync(file, { force: true });
+  await sweepLeftovers(directory);
   return found;
 }
 

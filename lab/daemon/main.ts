@@ -1,5 +1,16 @@
 import { LabError } from './errors.js';
-import { startLab, type Lab, type LabOptions } from './lab.js';
+import { startLab, type LabOptions, type RealLabOptions } from './lab.js';
+import { startRealLab } from '../real/lab.js';
+
+/** Message from the command to the lab process. An attached lab ends with the command. */
+export interface DaemonOrder {
+  options: LabOptions | RealLabOptions;
+  attached: boolean;
+}
+
+interface Lab {
+  close(): Promise<unknown>;
+}
 
 /** Message from the lab process to the command that started it. */
 export type DaemonMessage = { kind: 'ready' } | { kind: 'failed'; message: string; exitCode: number };
@@ -25,11 +36,11 @@ function main(): void {
     });
   const abandoned = (): void => stop(1);
   process.once('disconnect', abandoned);
-  process.once('message', (options: LabOptions) => {
-    lab = startLab(options, stopping.signal);
+  process.once('message', ({ options, attached }: DaemonOrder) => {
+    lab = 'real' in options ? startRealLab(options) : startLab(options, stopping.signal);
     lab.then(
       () => {
-        process.off('disconnect', abandoned);
+        if (!attached) process.off('disconnect', abandoned);
         send({ kind: 'ready' });
       },
       (error: unknown) => {

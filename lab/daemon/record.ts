@@ -13,6 +13,8 @@ export interface LabRecord {
   dir: string;
   /** ISO 8601. */
   started: string;
+  /** Absent if they are emulated. */
+  machines?: 'real';
 }
 
 /** The state of a lab according to its record. */
@@ -32,13 +34,21 @@ export function labState(directory: LabDirectory): LabState {
  * Claims the directory for this process. When two processes try at the same time, only one succeeds.
  * @throws LabError naming the process that holds it.
  */
-export function claim(directory: LabDirectory, name: string, base: number): LabRecord {
+export function claim(directory: LabDirectory, name: string, base: number, machines?: 'real'): LabRecord {
   const found = labState(directory);
   if (found.state === 'running') throw alreadyRunning(found.record);
   if (found.state === 'dead') release(directory);
   const { pid } = process;
   const started = new Date().toISOString();
-  const record = { name, pid, processStart: processStart(pid) ?? '', base, dir: directory.path, started };
+  const record = {
+    name,
+    pid,
+    processStart: processStart(pid) ?? '',
+    base,
+    dir: directory.path,
+    started,
+    ...(machines && { machines }),
+  };
   try {
     writeFileSync(directory.record, `${JSON.stringify(record, undefined, 2)}\n`, { flag: 'wx', mode: 0o600 });
   } catch (error) {
@@ -54,9 +64,9 @@ export function release(directory: LabDirectory): void {
   rmSync(directory.record, { force: true });
 }
 
-export function alreadyRunning({ name, pid, base, started }: LabRecord): LabError {
+export function alreadyRunning({ name, pid, base, started, machines }: LabRecord): LabError {
   return new LabError(
-    `lab '${name}' is already running: process ${pid} on 127.${base}.0.0/16, started ${started}. ` +
+    `lab '${name}' is already running: process ${pid} ${machines ? 'with real machines' : `on 127.${base}.0.0/16`}, started ${started}. ` +
       `Stop it with: ${commandFor('down', name)}`,
     EXIT.occupied,
   );

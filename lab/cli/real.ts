@@ -1,0 +1,86 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ensureTools, printProgress } from '../../tools/index.js';
+import { EXIT, LabError } from '../daemon/errors.js';
+import { installedPlugins } from '../daemon/installed-plugins.js';
+import type { RealLabOptions } from '../daemon/lab.js';
+import { alreadyRunning, commandFor, labState } from '../daemon/record.js';
+import { LAB_STACK } from '../inventory/project.js';
+import { checkHost } from '../real/host.js';
+import { ensureParts } from '../real/parts/index.js';
+import { RELEASES } from '../real/site.js';
+import { addLabSettings } from '../real/stack-patches.js';
+import { LabNetwork } from '../world/network.js';
+import { clientWith, type Output, projectDirectory, type Target } from './context.js';
+import { down } from './down.js';
+import { interruptions, proxOps, runInLab } from './in-lab.js';
+import { startDaemon } from './start-daemon.js';
+import type { UpOptions } from './up.js';
+
+/** Always free: a lab with real machines has its own loopback. */
+const NETWORK = new LabNetwork(20);
+
+/** Checks the options and the host before anything is started, and gets what the cache lacks. */
+export async function prepareReal({ name, directory }: Target, options: UpOptions): Promise<RealLabOptions> {
+  if (options.base !== undefined || options.stackFile !== undefined)
+    throw new LabError(
+      '--base and --stack-file are for emulated machines. Leave them out: real ones get their own network and project',
+      EXIT.usage,
+    );
+  const found = labState(directory);
+  if (found.state === 'running') throw alreadyRunning(found.record);
+  checkHost();
+  return {
+    name,
+    directory: directory.path,
+    base: NETWORK.base,
+    durations: options.durations,
+    ...(options.plugins === 'installed' && { plugins: installedPlugins(projectDirectory(), process.env) }),
+    tools: await ensureTools(['pulumi', 'talosctl', 'kubectl'], { progress: printProgress() }),
+    real: await ensureParts((line) => process.stderr.write(`${line}\n`)),
+  };
+}
+
+export async function upReal(target: Target, options: UpOptions, output: Output): Promise<number> {
+  const { name, directory } = target;
+  await startDaemon(await prepareReal(target, options), directory, options.foreground);
+  output.out(
+    [
+      `lab '${name}' is running with real Talos machines (files: ${directory.path})`,
+      `Releases:              ${RELEASES.map(({ talos, kubernetes }) => `Talos ${talos}, Kubernetes ${kubernetes}`).join('; ')}`,
+      `Describe a cluster:    ${commandFor('init', name)}`,
+      `Build it:              ${commandFor('run', name)} prox-ops up`,
+      `Shell in its network:  ${commandFor('run', name)}`,
+      `Stop the lab:          ${options.foreground ? 'Ctrl-C' : commandFor('down', name)}`,
+    ].join('\n'),
+  );
+  if (!options.foreground) return EXIT.done;
+  const { signal } = interruptions();
+  while (!signal.aborted && labState(directory).state === 'running') await sleep(200);
+  return signal.aborted ? down(target, output) : EXIT.done;
+}
+
+/** @param args further options of `prox-ops init`, which override the lab's. */
+export async function initReal(target: Target, args: string[], { out }: Output): Promise<number> {
+  const [{ talos, kubernetes }] = RELEASES;
+  const answers = ['--talos', talos, '--kubernetes', kubernetes, '--image-factory', NETWORK.imageFactoryUrl];
+  const exitCode = await runReal(target, proxOps('init', '--yes', ...answers, ...args, '--stack', LAB_STACK));
+  if (exitCode !== EXIT.done) return exitCode;
+  const file = join(target.directory.project, `Pulumi.${LAB_STACK}.yaml`);
+  addLabSettings(file);
+  out(`Added the lab's settings to ${file}.\nIn the lab, build it with: ${commandFor('run', target.name)} prox-ops up`);
+  return EXIT.done;
+}
+
+export function runReal(target: Target, command: string[]): Promise<number> {
+  clientWith('real', target);
+  // The command gets Ctrl-C from the terminal, and may need time to end.
+  process.on('SIGINT', () => undefined);
+  return runInLab(target, command.length > 0 ? command : [process.env['SHELL'] ?? 'sh']);
+}
+
+export async function powerCut(target: Target, node: string, { out }: Output): Promise<number> {
+  await clientWith('real', target).ask('POST', '/power-cut', { node });
+  out(`${node} has lost its power`);
+  return EXIT.done;
+}

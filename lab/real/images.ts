@@ -1,0 +1,48 @@
+import { join } from 'node:path';
+import { type Layout, script } from './layout.js';
+import { KUBERNETES_PODS, type Parts } from './parts/index.js';
+
+/** A container image. */
+export interface Image {
+  /** Folders of the host, or what to put into an empty one. */
+  layers: (string | Layout)[];
+  entrypoint?: string;
+  user?: string;
+}
+
+/**
+ * The lab's build of a public image. The programs of Kubernetes have the version of the tag, and etcd has its minor
+ * version. The others are built once, for all tags.
+ * @param name the last part of the image's name, for example kubelet.
+ */
+export function imageOf(parts: Parts, name: string, tag: string): Image | undefined {
+  const single = (path: string, source: string, ...below: string[]): Image => ({
+    layers: [...below, { programs: { [path]: source } }],
+    entrypoint: `/${path}`,
+  });
+  const kubernetes = parts.kubernetes[tag];
+  if (kubernetes && KUBERNETES_PODS.includes(name))
+    return single(`usr/local/bin/${name}`, join(kubernetes, name), parts.base);
+  if (kubernetes && name === 'kubelet') {
+    const programs = { 'usr/local/bin/kubelet': script('kubelet'), 'usr/libexec/kubelet': join(kubernetes, name) };
+    return { layers: [parts.base, { programs }] };
+  }
+  switch (name) {
+    case 'etcd':
+      return /^v?3\.6\./.test(tag) ? single('usr/local/bin/etcd', join(parts.services, name)) : undefined;
+    case 'flannel':
+      return single('opt/bin/flanneld', join(parts.flannel, 'flanneld'), parts.base);
+    case 'coredns':
+      return single(name, join(parts.pods, name));
+    case 'agnhost':
+      return single(name, join(parts.agnhost, name));
+    case 'pause':
+    case 'web':
+    case 'client':
+      return single(name, join(parts.pods, 'labtool'));
+    case 'busybox':
+      return { layers: [parts.base] };
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,95 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createReadStream, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { command } from './command.js';
+import type { Image } from './images.js';
+import { type Layout, layOut } from './layout.js';
+
+interface Blob {
+  mediaType: string;
+  digest: string;
+  size: number;
+}
+
+/** A read-only OCI registry. It packs an image when it is first pulled, without compression. */
+export class Registry {
+  private readonly server: Server = createServer((request, response) => {
+    this.serve(request, response).catch((error: unknown) => {
+      // After the headers, the usual cause is a machine that was powered off.
+      if (!response.headersSent) response.writeHead(500).end(String(error));
+    });
+  });
+  private readonly blobs = new Map<string, Blob>();
+  private readonly layers = new Map<string, Promise<Blob>>();
+
+  constructor(
+    private readonly folder: string,
+    private readonly find: (name: string, tag: string) => Image | undefined,
+  ) {}
+
+  async listen(host: string, port: number): Promise<void> {
+    await once(this.server.listen({ host, port }), 'listening');
+  }
+
+  close(): void {
+    this.server.close().closeAllConnections();
+  }
+
+  private async serve({ url = '', method }: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [, name = '', reference = ''] = /([^/]+)\/(?:manifests|blobs)\/([^/?]+)/.exec(url) ?? [];
+    const image = reference.startsWith('sha256:') ? undefined : this.find(name, reference);
+    const blob = image ? await this.manifest(image) : this.blobs.get(reference);
+    if (!blob) return void response.writeHead(404).end();
+    const { mediaType, size, digest } = blob;
+    response.writeHead(200, { 'content-type': mediaType, 'content-length': size, 'docker-content-digest': digest });
+    if (method === 'HEAD') response.end();
+    else await pipeline(createReadStream(join(this.folder, digest), { highWaterMark: 1 << 20 }), response);
+  }
+
+  private async manifest(image: Image): Promise<Blob> {
+    const layers = await Promise.all(image.layers.map((layer) => this.layer(layer)));
+    const config = await this.json('config', {
+      os: 'linux',
+      architecture: 'amd64',
+      config: {
+        Env: ['PATH=/usr/local/bin:/usr/bin'],
+        Entrypoint: image.entrypoint && [image.entrypoint],
+        User: image.user,
+      },
+      rootfs: { type: 'layers', diff_ids: layers.map(({ digest }) => digest) },
+    });
+    return this.json('manifest', { schemaVersion: 2, config, layers });
+  }
+
+  private layer(content: string | Layout): Promise<Blob> {
+    const key = JSON.stringify(content);
+    const pack = async (file: string): Promise<void> => {
+      const root = typeof content === 'string' ? content : `${file}.d`;
+      if (typeof content !== 'string') layOut(root, content);
+      await command('tar', ['--create', '--file', file, '--owner=0', '--group=0', '--mode=a+rX', '-C', root, '.']);
+    };
+    if (!this.layers.has(key)) this.layers.set(key, this.store('layer.v1.tar', pack));
+    return this.layers.get(key)!;
+  }
+
+  private json(kind: string, value: object): Promise<Blob> {
+    return this.store(`${kind}.v1+json`, (file) => writeFileSync(file, JSON.stringify(value)));
+  }
+
+  private async store(type: string, write: (file: string) => unknown): Promise<Blob> {
+    const scratch = mkdtempSync(join(this.folder, 'new-'));
+    const file = join(scratch, 'blob');
+    await write(file);
+    const hash = createHash('sha256');
+    await pipeline(createReadStream(file), hash);
+    const digest = `sha256:${hash.digest('hex')}`;
+    const blob = { mediaType: `application/vnd.oci.image.${type}`, digest, size: statSync(file).size };
+    renameSync(file, join(this.folder, digest));
+    rmSync(scratch, { recursive: true });
+    this.blobs.set(digest, blob);
+    return blob;
+  }
+}

@@ -1,0 +1,55 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { command } from './command.js';
+import { layOut, script } from './layout.js';
+import { TALOS_FILES } from './parts/go-programs.js';
+import { CNI_PLUGINS, type Parts } from './parts/index.js';
+import { giveToNodes, MEMORY } from './sandbox.js';
+import { GATEWAY } from './site.js';
+
+const FOLDERS = [
+  ...['dev', 'mnt', 'proc', 'sys', 'system', 'var', 'opt/containerd/bin', 'opt/containerd/lib'],
+  ...['etc/cni/net.d', 'etc/cri/conf.d/hosts', 'etc/kubernetes/manifests'],
+  ...['usr/lib/modules', 'usr/libexec/kubernetes', 'usr/local/lib/kubelet/credentialproviders', 'usr/share/spdx'],
+];
+
+/** Talos mounts the files that it generates over these, because its root file system is read-only. */
+const GENERATED = [
+  ...['extensions.yaml', 'hostname', 'hosts', 'machine-id', 'ssl/certs/ca-certificates.crt'],
+  ...['cri.toml', '01-registries.part', '20-customization.part', 'base-spec.json'].map((name) => `cri/conf.d/${name}`),
+  ...['iscsi/initiatorname.iscsi', 'nvme/hostid', 'nvme/hostnqn', 'selinux/targeted/contexts/files/file_contexts'],
+];
+
+/** Creates the root file system that all machines of a Talos release share. @returns its folder. */
+export async function createRootfs(parts: Parts, version: string): Promise<string> {
+  const talos = parts.talos[version]!;
+  const root = join(MEMORY, `talos-${version}`);
+  await command('cp', ['-a', parts.base, root]);
+  // Talos creates its own.
+  await command('rm', ['-r', join(root, 'var')]);
+  layOut(root, {
+    folders: FOLDERS,
+    texts: {
+      ...Object.fromEntries(GENERATED.map((name) => [`etc/${name}`, ''])),
+      ...Object.fromEntries(
+        Object.entries(TALOS_FILES).map(([file, to]) => [to, readFileSync(join(talos, file), 'utf8')]),
+      ),
+      'etc/os-release': `NAME="Talos"\nID=talos\nVERSION_ID=${version}\nPRETTY_NAME="Talos (${version})"\n`,
+      'etc/resolv.conf': `nameserver ${GATEWAY}\n`,
+      'usr/etc/in-container': 'true',
+    },
+    programs: {
+      'usr/bin/init': join(talos, 'machined'),
+      'usr/bin/containerd': join(parts.services, 'containerd'),
+      'usr/bin/containerd-shim-runc-v2': join(parts.services, 'containerd-shim-runc-v2'),
+      'usr/bin/runc': join(parts.pods, 'labtool'),
+      'usr/libexec/runc': join(parts.runc, 'runc'),
+      'usr/lib/libseccomp.so.2': join(parts.runc, 'libseccomp.so.2'),
+      'opt/cni/bin/flannel': script('flannel'),
+      ...Object.fromEntries(CNI_PLUGINS.map((name) => [`opt/cni/bin/${name}`, join(parts.runc, name)])),
+    },
+    links: { 'etc/ssl/certs/ca-certificates': 'ca-certificates.crt', 'etc/pki': 'ssl', 'etc/ca-certificates': 'ssl' },
+  });
+  await giveToNodes(root);
+  return root;
+}

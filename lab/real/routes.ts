@@ -1,0 +1,62 @@
+import type { Board } from '../daemon/board.js';
+import type { Route } from '../daemon/control-server.js';
+import type { LabEnvironment } from '../daemon/environment.js';
+import { LabError } from '../daemon/errors.js';
+import type { LabStatus } from '../daemon/status.js';
+import type { Hypervisors } from '../world/world.js';
+import { adminOf } from './admin.js';
+import { dataDiskResources } from './disks.js';
+import type { RealFleet } from './fleet.js';
+import type { Image } from './images.js';
+import type { RealMachine } from './machine.js';
+import type { Traffic } from './traffic.js';
+
+export interface RealStatus extends Pick<LabStatus, 'failures'> {
+  /** The running ones. A new VM with the same id has a higher generation. */
+  machines: { node: string; vmid: number; generation: number; host: string; address: string; talos: string }[];
+}
+
+export interface RealComposition {
+  environment: LabEnvironment;
+  board: Board;
+  proxmox: Hypervisors;
+  fleet: RealFleet;
+  traffic: Traffic;
+  /** Further images of the registry, by name. */
+  addedImages: Map<string, Image>;
+}
+
+/** The control API of a lab with real machines. /machine/VERB stands in for `talosctl VERB`. */
+export function realRoutes(lab: RealComposition): Record<string, Route> {
+  const { fleet, traffic } = lab;
+  const machine = (node: unknown): RealMachine => fleet.find(String(node));
+  return {
+    'GET /environment': () => lab.environment,
+    'GET /status': () => status(lab),
+    'GET /requests': () => traffic.requests,
+    'POST /monitor/wait': async () => {
+      const admin = await adminOf(fleet.running().flatMap((one) => one.configuration() ?? []));
+      if (!admin) throw new LabError('expected a running control plane, found none. Build the cluster first');
+      await traffic.start(admin);
+    },
+    'POST /images': ({ name, image }) => void lab.addedImages.set(String(name), image as Image),
+    'POST /power-cut': ({ node }) => lab.proxmox.guestPowerOff(machine(node).hardware.vmid),
+    'POST /machine/get': ({ address, kind }) => ({
+      resources: dataDiskResources(machine(address).hardware, String(kind)),
+    }),
+    'POST /machine/reboot': ({ address }) => machine(address).reboot(),
+    'POST /machine/shutdown': ({ address }) => machine(address).shutDown(),
+    'POST /machine/image': ({ image }) => fleet.installer(String(image)),
+    'POST /machine/upgrade': ({ address, image }) => {
+      machine(address).disk.content.image = fleet.installer(String(image));
+      machine(address).reboot();
+    },
+  };
+}
+
+function status({ fleet, board }: RealComposition): RealStatus {
+  const machines = fleet.running().map(({ hardware: { name, vmid, generation, host }, address, disk }) => {
+    return { node: name, vmid, generation, host, address, talos: disk.content.image?.version ?? '' };
+  });
+  return { machines: machines.sort((a, b) => a.vmid - b.vmid), failures: board.failures() };
+}

@@ -1,0 +1,37 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { parseDocument } from 'yaml';
+import { LAB_REGISTRY } from './application.js';
+import { GATEWAY, PORTS } from './site.js';
+
+const REGISTRIES = ['registry.k8s.io', 'ghcr.io', 'gcr.io', LAB_REGISTRY];
+
+/** No internet, and no control groups with limits. */
+const CLUSTER = {
+  machine: {
+    time: { disabled: true },
+    kubelet: {
+      extraConfig: {
+        cgroupsPerQOS: false,
+        enforceNodeAllocatable: ['none'],
+        featureGates: { KubeletInUserNamespace: true },
+      },
+    },
+  },
+  cluster: { discovery: { enabled: false } },
+};
+/** The kernel has one size of the connection table for all namespaces. */
+const CONTROL_PLANE = { cluster: { proxy: { extraArgs: { 'conntrack-max-per-core': '0' } } } };
+
+/** Adds the settings to a stack file that Talos needs in the lab's namespaces. */
+export function addLabSettings(stackFile: string): void {
+  const document = parseDocument(readFileSync(stackFile, 'utf8'));
+  const talos = ['config', 'prox-ops:talos'];
+  for (const registry of REGISTRIES)
+    document.setIn([...talos, 'registryMirrors', registry], [`http://${GATEWAY}:${PORTS.registry}`]);
+  for (const [kind, patch] of Object.entries({ cluster: CLUSTER, controlplane: CONTROL_PLANE })) {
+    const path = [...talos, 'patches', kind];
+    if (document.hasIn(path)) document.addIn(path, patch);
+    else document.setIn(path, [patch]);
+  }
+  writeFileSync(stackFile, document.toString({ lineWidth: 0 }));
+}

@@ -17,7 +17,7 @@ runs:
     - if: inputs.lab == 'true'
       uses: actions/setup-go@41dfa10bad2bb2ae585af6ee5bb4d7d973ad74ed # v5.1.0
       with:
-        go-version-file: tools/talosctl/go.mod
+        go-version-file: tools/pulumi/go.mod
         cache: false
     - if: inputs.lab == 'true'
       uses: actions/cache@6849a6489940f00c2f30c0fb92c6274307ccb58a # v4.1.2

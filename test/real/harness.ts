@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseDocument } from 'yaml';
+import { clientOf, type Target, targetOf } from '../../lab/cli/context';
+import { requestsText } from '../../lab/cli/real-view';
+import type { RealStatus } from '../../lab/real/routes';
+import type { Requests } from '../../lab/real/tally';
+import { run } from '../../tools/process';
+import { REPOSITORY } from '../support/stack-files';
+
+export const MINUTE = 60_000;
+const LAB = join(REPOSITORY, 'lab/bin/prox-ops-lab.js');
+
+/** A lab with real Talos machines, used through the commands that its users have. */
+export class RealLab {
+  private constructor(
+    readonly target: Target,
+    private readonly foreground: ChildProcess,
+  ) {}
+
+  /** Starts the lab and runs `init`. The lab ends with this process. */
+  static async start(name: string, controlPlanes: number, workers: number): Promise<RealLab> {
+    const plugins = process.env['PROX_OPS_TEST_PLUGINS'] ?? 'emulated';
+    const up = [LAB, 'up', '--name', name, '--machines', 'real', '--plugins', plugins, '--foreground'];
+    const child = spawn('setpriv', ['--pdeathsig=TERM', process.execPath, ...up], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const [first] = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
+    assert.match(String(first), /is running with real Talos machines/);
+    const lab = new RealLab(targetOf(name), child);
+    await lab.succeeds('init', '--control-planes', `${controlPlanes}`, '--workers', `${workers}`);
+    return lab;
+  }
+
+  async close(): Promise<void> {
+    if (this.foreground.kill('SIGTERM')) await once(this.foreground, 'exit');
+  }
+
+  /** `prox-ops lab VERB ...`. Its output is also kept in the lab's logs. */
+  async command(verb: string, ...args: string[]) {
+    const { code, stdout, stderr } = await run(process.execPath, [LAB, verb, '--name', this.target.name, ...args]);
+    const output = `${stdout}${stderr}`;
+    const title = `${new Date().toISOString()} ${verb} ${args.join(' ')}: exit code ${code}`;
+    appendFileSync(
+      join(this.target.directory.logs, 'commands.log'),
+      `${title}\n${args[0] === 'kubectl' ? stderr : output}`,
+    );
+    return { code, stdout, output };
+  }
+
+  async succeeds(verb: string, ...args: string[]): Promise<string> {
+    const { code, stdout, output } = await this.command(verb, ...args);
+    assert.equal(code, 0, `${verb} ${args.join(' ')}\n${output}`);
+    return stdout;
+  }
+
+  proxOps(...args: string[]): Promise<string> {
+    return this.succeeds('run', 'prox-ops', ...args);
+  }
+
+  kubectl(...args: string[]): Promise<string> {
+    return this.succeeds('run', 'kubectl', ...args);
+  }
+
+  async get<T>(...args: string[]): Promise<T> {
+    return JSON.parse(await this.kubectl('get', ...args, '-o', 'json')) as T;
+  }
+
+  async apply(...items: object[]): Promise<void> {
+    const file = join(this.target.directory.kubernetes, 'objects.json');
+    writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+    await this.kubectl('apply', '--server-side', '--validate=false', '-f', file);
+  }
+
+  /** Sets a value of the stack file, or deletes it. @param path for example nodes.lab-work-1.labels */
+  set(path: string, value: unknown): void {
+    const file = join(this.target.directory.project, 'Pulumi.lab.yaml');
+    const document = parseDocument(readFileSync(file, 'utf8'));
+    const keys = ['config', ...`prox-ops:${path}`.split('.')];
+    if (value === undefined) document.deleteIn(keys);
+    else document.setIn(keys, value);
+    writeFileSync(file, document.toString());
+  }
+
+  async machines(): Promise<RealStatus['machines']> {
+    const { machines, failures } = await clientOf(this.target).ask<RealStatus>('GET', '/status');
+    assert.deepEqual(failures, []);
+    return machines;
+  }
+
+  /** What the API server on each control plane answers to /readyz. */
+  async apiServers(): Promise<string[]> {
+    const planes = (await this.machines()).filter(({ node }) => node.includes('ctrl'));
+    const ask = (address: string) =>
+      this.command(
+        'run',
+        'kubectl',
+        'get',
+        '--raw=/readyz',
+        '--request-timeout=10s',
+        `--server=https://${address}:6443`,
+      );
+    return Promise.all(planes.map(async ({ address }) => (await ask(address)).stdout));
+  }
+
+  /** @returns the nodes that got a new VM during `work`, and the requests of that time. */
+  async watching(work: () => Promise<unknown>) {
+    await this.succeeds('monitor', '--wait');
+    const before = (await this.machines()).map(({ generation }) => generation);
+    await work();
+    const requests = await clientOf(this.target).ask<Requests>('GET', '/requests');
+    console.log(requestsText({ ...requests, failures: requests.failures.slice(0, 8) }).replaceAll(/^/gm, '      '));
+    const replaced = (await this.machines()).filter(({ generation }) => !before.includes(generation));
+    return { replaced: replaced.map(({ node }) => node), requests };
+  }
+}
+
+/** Repeats an assertion until it holds. */
+export async function eventually(assertion: () => unknown, tries = 60): Promise<void> {
+  for (let left = tries; ; left--) {
+    try {
+      return void (await assertion());
+    } catch (error) {
+      if (left === 0) throw error;
+      await sleep(2_000);
+    }
+  }
+}
+
+/** A Deployment of one shell on one node. */
+export function shellOn(node: string, name: string, script: string, pod: object = {}, container: object = {}) {
+  const labels = { app: name };
+  const containers = [{ name, image: 'lab.test/busybox:1', command: ['sh', '-c', script], ...container }];
+  const spec = {
+    nodeSelector: { 'kubernetes.io/hostname': node },
+    terminationGracePeriodSeconds: 1,
+    containers,
+    ...pod,
+  };
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  };
+}
+
+/** A PersistentVolume of the class `data`: the data disk of a node. */
+export function dataDiskVolume(node: string) {
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }];
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: node },
+    spec: {
+      capacity: { storage: '1Gi' },
+      accessModes: ['ReadWriteOnce'],
+      storageClassName: 'data',
+      local: { path: '/var/mnt/data' },
+      nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+    },
+  };
+}

@@ -74,7 +74,9 @@ async function reviewEarlier(step: Step, node: Node): Promise<Missing[]> {
 /** The end of a message that names the way out for these problems; empty if none can be accepted. */
 export function orAccept(problems: readonly { subject?: string }[]): string {
   const subjects = problems.flatMap(({ subject }) => subject ?? []);
-  return subjects.length === 0 ? '' : `. To continue without what is missing, add ${howToAccept(subjects)}`;
+  return subjects.length === 0
+    ? ''
+    : `. To continue without what is missing: npx prox-ops roll ${howToAccept(subjects)}`;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
 import { listed } from '../runtime/errors.js';
-import { ownerOf } from '../storage/objects.js';
+import { ownerOf, workloadOf } from '../storage/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
 import { findingsAbout, type Finding } from './finding.js';
 import type { Drain } from './pods.js';
@@ -19,16 +20,36 @@ export function podWarnings(drains: Drain[]): Finding[] {
   const withData = each((pod) => emptyDirsOf(pod).includes('data'));
   const unclear = each((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
   const unmanaged = evicted.filter((pod) => !ownerOf(pod));
-  return [
+  const down = new Set(drains.flatMap(downDuring));
+  return merged([
     ...withData.map(lostData),
     ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
     ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
-    ...each((pod) => fits.get(pod)?.nodes.length === 0).map((pods) =>
-      pending(pods, pods.map((pod) => fits.get(pod)?.why)[0] ?? ''),
-    ),
+    ...each((pod) => down.has(pod)).map((pods) => pending(pods, pods.map((pod) => fits.get(pod)?.why)[0] ?? '')),
     ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map(returning),
     ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
-  ];
+  ]);
+}
+
+/** Pods that wait for their node, and whose workload is down meanwhile. It is routine if others keep serving. */
+function downDuring({ recreated, fits, emptied }: Drain): Pod[] {
+  const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
+  return recreated.filter((pod) => fits.get(pod)?.nodes.length === 0 && !available.has(workloadOf(pod)));
+}
+
+function merged(warnings: Finding[]): Finding[] {
+  const byObject = new Map<string, Finding>();
+  for (const next of warnings) {
+    const first = byObject.get(next.object);
+    const both = first && {
+      ...first,
+      expected: `${first.expected}, and ${next.expected}`,
+      found: `${first.found}; ${next.found}`,
+      remedy: `${first.remedy}; ${next.remedy}`,
+    };
+    byObject.set(next.object, both ?? next);
+  }
+  return [...byObject.values()];
 }
 
 /** Rook and Longhorn bind these to their node, and recreate them when it is back. */
@@ -102,15 +123,11 @@ function notRecreated(pods: Pod[]): Finding {
 }
 
 function pending(pods: Pod[], why: string): Finding {
-  const { node } = about(pods);
   return warning({
     ...about(pods),
     expected: 'another node that can run it',
     found: why,
-    remedy:
-      node === undefined
-        ? `each pod stays Pending until its node is back: ${nodesOf(pods).join(', ')}`
-        : `it stays Pending until ${node} is back`,
+    remedy: `it stays Pending until ${about(pods).node ?? 'its node'} is back`,
   });
 }
 

@@ -42,6 +42,8 @@ describe('the plan of an untidy cluster', () => {
     world.pod(`web-${n}`, `w${n + 1}`, { metadata: of('StatefulSet', 'web'), status });
 
   const silent: Record<string, () => void> = {
+    'a replica that waits for its node while another one serves': () =>
+      deploy(world, 'Deployment', 'a', ['w1', 'w2'], ON_W1),
     'a healthy CloudNativePG database': () => database(3),
     'a pod that never started, whatever its budget allows': () => {
       web(0, STARTING);
@@ -178,6 +180,11 @@ describe('the plan of an untidy cluster', () => {
       arrange();
       assert.match(await plan(), expected);
     });
+
+  it('has one warning for a workload that loses data and waits for its node', async () => {
+    deploy(world, 'StatefulSet', 'a', ['w1'], { ...ON_W1, volumes: [{ name: 'db', emptyDir: {} }] });
+    assert.match(await plan(), /^warning .*emptyDir.*stays Pending.*$/);
+  });
 
   it('leaves only the named budget to its operator', async () => {
     web(0, {});

@@ -8,9 +8,9 @@ describe('LINSTOR: the plan and the first step agree', () => {
     const home = new LivedIn();
     const { linstor } = home.world;
     home.world.machine('w1').userVolumes = ['data'];
-    for (const node of ['w1', 'w2', 'w3']) linstor.replica('pvc-1', node, 1);
+    for (const node of ['w1', 'w2']) linstor.replica('pvc-1', node, 1);
     const props = { 'StorDriver/StorPoolName': '/var/mnt/data/pool' };
-    const pools = (await linstor.pools()).map((pool) => ({ ...pool, provider_kind: 'FILE_THIN', props }));
+    const pools = (await linstor.pools()).map((pool) => ({ ...pool, provider_kind: 'FILE', free_capacity: 0, props }));
     linstor.pools = () => Promise.resolve(pools);
     assert.match(await home.plan(), /^blocker w1 LINSTOR resource pvc-1/);
     assert.equal(await home.plan(['w1'], KEPT), '');

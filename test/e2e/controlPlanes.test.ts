@@ -15,8 +15,12 @@ describe('API servers, taints and the manifests of Talos', function () {
   let api: Connection;
 
   before(async () => {
-    const rollout = { healthPasses: 1, strategy: 'replace', nodeReadyTimeout: 40, maxRemediations: 0 };
-    engine = await EngineLab.start({ base: 174, nodes: [...CONTROL_PLANES, WORKER], rollout });
+    const rollout = { healthPasses: 1, strategy: 'replace', nodeReadyTimeout: 60, maxRemediations: 0 };
+    engine = await EngineLab.start({
+      base: 174,
+      nodes: [...CONTROL_PLANES, WORKER, 'k8s-work-2', 'k8s-work-3'],
+      rollout,
+    });
     set(['prox-ops:cluster', 'cni'], 'flannel');
     set(['prox-ops:nodes', WORKER, 'taints'], { first: 'PreferNoSchedule' });
     await release(engine, 'v1.12.4');

@@ -82,7 +82,7 @@ describe('a cluster with one control plane on the real engine', () => {
     const objects = await objectIds(engine);
     setMemory(13_312);
     engine.lab.faults.set('api-server-crashes', ONLY, 1);
-    const failed = await engine.proxOps('roll', '--yes', '--nodes', ONLY, '--set', 'nodeReadyTimeout=10');
+    const failed = await engine.proxOps('roll', '--yes', '--nodes', ONLY, '--set', 'rollout.nodeReadyTimeout=20');
     assert.equal(failed.code, 4, failed.output);
     const { name } = rawStack(engine.stackFile).cluster as { name: string };
     await succeeds('snapshot', `.prox-ops/snapshots/etcd-${name}-${ONLY}-for-next-vm.db`);

@@ -1,10 +1,11 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import { EtcdVersions, isOlderEtcd, type EtcdView, type Finding } from '@prox-ops/operations';
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
 
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
-const RUNBOOK = 'docs/runbooks/rollback.md#a-newer-etcd';
+const RUNBOOK = `${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`;
 
 /** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
 export function etcdPathFindings(

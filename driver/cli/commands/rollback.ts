@@ -1,3 +1,4 @@
+import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { confirmed } from '../ask';
@@ -47,7 +48,7 @@ export async function rollbackCommand(
     const problem = await noWayBack(stack, node, release.talos, 'roll back');
     if (problem !== undefined)
       throw new Blocked(
-        `${node} cannot be rolled back: ${problem}. Nothing was changed. See docs/runbooks/rollback.md#a-newer-etcd`,
+        `${node} cannot be rolled back: ${problem}. Nothing was changed. See ${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`,
       );
     await refuseUncreatable(await proxmoxToken(stack), config, planned);
     const outcome = await rollBack(run, planned, slot, 'requested with prox-ops rollback');

@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 /** The most versions that an S3 lifecycle rule can keep. */
 const MOST_VERSIONS = 100;
-/** R004-FR4: at least 30 old states can be restored. */
+/** At least 30 old states can be restored. */
 const FEWEST_VERSIONS = 30;
 
 const shape = z.object({

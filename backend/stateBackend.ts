@@ -18,7 +18,7 @@ export interface StateBackendArgs {
 }
 
 /**
- * The private S3 bucket for the state of stacks (R004-FR4): versioned, encrypted, TLS only. Protected and retained,
+ * The private S3 bucket for the state of stacks: versioned, encrypted, TLS only. Protected and retained,
  * because Pulumi cannot manage a cluster without its state.
  */
 export class StateBackend extends pulumi.ComponentResource {

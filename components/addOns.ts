@@ -83,7 +83,7 @@ export class AddOns extends Component<AddOnsArgs> {
   }
 
   /**
-   * Lets Piraeus create a satellite's storage pool on these devices (R000-9). A rebuilt node has empty devices, without a
+   * Lets Piraeus create a satellite's storage pool on these devices. A rebuilt node has empty devices, without a
    * volume group for the pool. Requires the CRDs of Piraeus, so set it after Flux has installed them.
    */
   private createHostDevices(name: string, hostDevices: string[]): void {

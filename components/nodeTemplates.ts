@@ -19,7 +19,7 @@ export interface NodeTemplatesArgs {
 /** Seconds. All hosts download at once over one line, and a cancelled download starts again at zero. */
 const DOWNLOAD_TIMEOUT = 6 * 3600;
 
-/** Schematics, their images on each host that needs them, and template VMs (R003-1), for both release slots. */
+/** Schematics, their images on each host that needs them, and template VMs, for both release slots. */
 export class NodeTemplates extends Component<NodeTemplatesArgs> {
   private readonly schematics = new Map<Variant, talos.imageFactory.Schematic>();
   private readonly images = new Map<string, proxmox.download.File>();

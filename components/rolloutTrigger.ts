@@ -22,7 +22,7 @@ export interface RolloutTriggerArgs extends OwnedArgs {
 }
 
 /**
- * Starts a rollout in the cluster when the desired control planes change (R000-8), or by hand with
+ * Starts a rollout in the cluster when the desired control planes change, or by hand with
  * `argo submit --from workflowtemplate/prox-ops-rollout`. Requires the namespace, Argo's controllers and an EventBus.
  */
 export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {

@@ -13,7 +13,7 @@ interface Parameter {
 }
 
 /**
- * Parameters of a submission, with the names of R000-5 and of the orchestrator that prox-ops replaced. Defaults come from
+ * Parameters of a submission, with the names of the orchestrator that prox-ops replaced. Defaults come from
  * the stack file, so that this rollout does the same as one from elsewhere.
  */
 export function rolloutParameters({ cluster, linstor, rollout }: StackConfig): Parameter[] {

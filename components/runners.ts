@@ -5,7 +5,7 @@ import { ownedBy, type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { RunnerController } from './runnerController';
 import { runnerSet } from './runnerSet';
 
-/** Namespace of the runners (R004-FR3). */
+/** Namespace of the runners. */
 export const RUNNER_NAMESPACE = 'github-actions';
 /** Service account of the runners, with only the driver's roles. */
 export const RUNNER_ACCOUNT = 'prox-ops-runner';

@@ -12,7 +12,7 @@ export interface TalosSecretsArgs {
   provider: talos.Provider;
 }
 
-/** The cluster's identity (R002-1). Protected and retained: without it the cluster must be rebuilt, even if all disks are intact. */
+/** The cluster's identity. Protected and retained: without it the cluster must be rebuilt, even if all disks are intact. */
 export class TalosSecrets extends pulumi.ComponentResource {
   readonly machineSecrets: pulumi.Output<talos.types.MachineSecrets>;
   readonly clientConfiguration: pulumi.Output<talos.types.ClientConfiguration>;

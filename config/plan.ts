@@ -136,7 +136,7 @@ export function planCluster(config: StackConfig): ClusterPlan {
   return { templates: planTemplates(config), nodes, controlPlanes, first, endpoint, addons: planAddons(config) };
 }
 
-/** Control planes first (R000-1), then by VM id, so that a new node does not change the order of the others. */
+/** Control planes first, then by VM id, so that a new node does not change the order of the others. */
 export function replacementOrder(left: NodePlan, right: NodePlan): number {
   if (left.role !== right.role) return left.role === 'controlplane' ? -1 : 1;
   return left.vmId - right.vmId;

@@ -22,7 +22,7 @@ export interface ReleaseTemplate {
 
 /**
  * The desired machines as ConfigMaps for a GitOps tool: templates first, then workers, then control planes, whose change
- * starts a rollout (R000-8). Each role has its own object, so a change of workers does not change that of control planes.
+ * starts a rollout. Each role has its own object, so a change of workers does not change that of control planes.
  */
 export function releaseTemplates(config: StackConfig, plan: ClusterPlan, namespace: string): ReleaseTemplate[] {
   const object = (kind: string, wave: number, data: Record<string, string>): ReleaseTemplate => ({

@@ -1,7 +1,7 @@
 import { resourcePolicy } from './support/define';
 import { TALOS_SECRETS } from './support/types';
 
-/** Without the Talos secrets the cluster must be rebuilt, even if every disk is intact (R002-1). */
+/** Without the Talos secrets the cluster must be rebuilt, even if every disk is intact. */
 export const talosSecretsProtected = resourcePolicy(
   'talos-secrets-protected',
   'The Talos secrets are the identity of the cluster. Without protect, a destroy deletes them.',

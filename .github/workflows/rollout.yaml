@@ -1,4 +1,4 @@
-# Replaces nodes. Starts automatically after a merge that changes the control planes (R000-8), but not if only workers
+# Replaces nodes. Starts automatically after a merge that changes the control planes, but not if only workers
 # change, or by hand. docs/automation.md explains how to stop and resume it.
 name: rollout
 on:

@@ -10,7 +10,7 @@ import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
 import type { HeldSecrets } from '../secrets/held';
 
-/** Deleting the Talos secrets needs this variable and the name of the cluster (R002-1). */
+/** Deleting the Talos secrets needs this variable and the name of the cluster. */
 export const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
 
 /**

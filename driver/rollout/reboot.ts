@@ -21,7 +21,7 @@ const EXIT_CODES: Partial<Record<Outcome, ExitCode>> = {
   restored: ExitCode.restored,
 };
 
-/** Drains a node, reboots it through Talos and returns it to service (R000-6). */
+/** Drains a node, reboots it through Talos and returns it to service. */
 export async function rebootNode(
   run: ReplacementOptions,
   { planned, inputs }: RunningNode,

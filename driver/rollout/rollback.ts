@@ -32,7 +32,7 @@ export function previousSlot(config: StackConfig, node: string, ran: string | un
 }
 
 /**
- * Replaces a node by one of its previous release after its replacement failed (R004-FR8). The stack file keeps the node
+ * Replaces a node by one of its previous release after its replacement failed. The stack file keeps the node
  * on that release, so that the next `up` does not undo the rollback.
  * @returns `unfinished` when the node stays as it is: a rollback is switched off, not possible, or would not help.
  */

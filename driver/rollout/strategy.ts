@@ -15,7 +15,7 @@ export interface StrategyOptions {
 }
 
 /**
- * Decides how each node gets its release (R004-FR2): a patch release in place, a minor or major release by a
+ * Decides how each node gets its release: a patch release in place, a minor or major release by a
  * replacement, a major release only when the user approved it. The only control plane keeps its VM when it can: a
  * replacement interrupts the Kubernetes API for longer.
  * @throws CommandError with every node for which the strategy is not possible.

@@ -1,7 +1,7 @@
 import { AUTHORITIES, certificateOf } from './bundle';
 import type { HeldSecrets } from './held';
 
-/** Days after which a secret should be rotated (R004-NFR). */
+/** Days after which a secret should be rotated. */
 export const ROTATION_DAYS = 90;
 /** A certificate is also due if it expires within this many days. */
 const EXPIRY_DAYS = 30;

@@ -47,7 +47,7 @@ function stageProblems(stage: string): string[] {
   return found;
 }
 
-describe('Containerfile (R004-FR3)', () => {
+describe('Containerfile', () => {
   it('passes the linter and our rules', () => {
     assert.deepEqual(problems(text('Containerfile')), []);
   });

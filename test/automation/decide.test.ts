@@ -8,7 +8,7 @@ function released(talos: string, kubernetes = 'v1.34.1'): StackConfig {
   return { ...config, releases: { ...config.releases, active: 'b', b: { talos, kubernetes } } };
 }
 
-describe('R000-8 a change that starts a rollout automatically', () => {
+describe('a change that starts a rollout automatically', () => {
   const decided = (after: StackConfig, before = production()) => decide(before, after);
 
   it('is a new release of the control planes', () => {

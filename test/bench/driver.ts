@@ -76,5 +76,5 @@ function report(fast: Replacement[], realistic: Replacement[]): string {
     0,
   );
   const engine = `${(idle / fast.length / 1000).toFixed(1)} s`;
-  return `${table.toString()}\nTime per node outside of its steps: ${engine} (engine, program, state). Limit per node: 360 s (R004-NFR).`;
+  return `${table.toString()}\nTime per node outside of its steps: ${engine} (engine, program, state). Limit per node: 360 s.`;
 }

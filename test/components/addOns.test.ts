@@ -141,7 +141,7 @@ describe('AddOns', () => {
     assert.equal(storage(withUrl), undefined);
   });
 
-  it('R000-9 sets the satellites’ host devices only on nodes with a data disk', async () => {
+  it('sets the satellites’ host devices only on nodes with a data disk', async () => {
     const [custom] = named(await build({ linstorHostDevices: ['/dev/sdb'] }), ':LinstorSatelliteConfiguration');
     const spec = custom?.inputs.spec as {
       nodeAffinity: { nodeSelectorTerms: { matchExpressions: { values: string[] }[] }[] };

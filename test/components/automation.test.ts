@@ -110,7 +110,7 @@ describe('Automation', () => {
       );
   });
 
-  describe('R004-FR3 runners', () => {
+  describe('runners', () => {
     const set = () =>
       spec<{
         minRunners: number;
@@ -198,7 +198,7 @@ describe('Automation', () => {
     });
   });
 
-  describe('R000-8 the trigger in the cluster', () => {
+  describe('the trigger in the cluster', () => {
     interface Workflow {
       arguments: { parameters: { name: string; value: string }[] };
       synchronization: { mutexes: { name: string }[] };
@@ -206,7 +206,7 @@ describe('Automation', () => {
     }
     const workflow = () => spec<Workflow>(only(found, 'WorkflowTemplate', 'prox-ops-rollout'));
 
-    it('R000-5 has the parameters and defaults of the previous orchestrator', () => {
+    it('has the parameters and defaults of the previous orchestrator', () => {
       const parameters = workflow().arguments.parameters.map(({ name, value }) => [name, value]);
       assert.deepEqual(Object.fromEntries(parameters), {
         clusterName: 'prox-ops',

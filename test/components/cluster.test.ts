@@ -55,7 +55,7 @@ describe('the resources of the production cluster', () => {
     });
   });
 
-  describe('templates (R003-1)', () => {
+  describe('templates', () => {
     it('have images and templates only on hosts that need the variant', () => {
       const names = recording.ofType('proxmoxve:download/file:File').map(({ name }) => name);
       assert.deepEqual(names.sort(), [
@@ -354,7 +354,7 @@ describe('the resources of the production cluster', () => {
   });
 
   describe('Talos', () => {
-    it('R002-1 protects and retains the secrets, and keeps the version of the first build', () => {
+    it('protects and retains the secrets, and keeps the version of the first build', () => {
       const { opts } = recording.get('prox-ops-secrets');
       assert.equal(opts.protect, true);
       assert.equal(opts.retainOnDelete, true);
@@ -395,7 +395,7 @@ describe('the resources of the production cluster', () => {
       }
     });
 
-    it('R002-3 creates only machines in an update that ends before the bootstrap', async () => {
+    it('creates only machines in an update that ends before the bootstrap', async () => {
       const machines = await Recording.of(configuration(), undefined, { beforeKubernetes: true });
       const made = new Set(machines.all.map(({ type }) => type));
       assert.ok(made.has('prox-ops:cluster:ControlPlane'));
@@ -417,7 +417,7 @@ describe('the resources of the production cluster', () => {
     });
   });
 
-  it('R004-FR10 mark every secret input as a secret', () => {
+  it('mark every secret input as a secret', () => {
     for (const { name, inputs, secrets } of recording.all)
       for (const [key, value] of Object.entries(inputs))
         if (JSON.stringify(value ?? null).includes(TOKEN)) assert.ok(secrets.includes(key), `${name}.${key}`);

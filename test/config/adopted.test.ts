@@ -26,7 +26,7 @@ function planned(config: StackConfig): NodePlan | undefined {
   return planCluster(config).nodes.find(({ name }) => name === NODE);
 }
 
-describe('R004-CR config: an adopted node', () => {
+describe('config: an adopted node', () => {
   it('stays unchanged, with its template id, and does not affect other nodes', () => {
     const plan = planCluster(adopted());
     assert.deepEqual(planned(adopted())?.found?.keep, ['bios']);

@@ -140,7 +140,7 @@ describe('config/plan, for any cluster', () => {
     });
   });
 
-  it('R000-1 replaces control planes first, then by VM id; the first control plane is the one that bootstraps', () => {
+  it('replaces control planes first, then by VM id; the first control plane is the one that bootstraps', () => {
     forAnyPlan(({ nodes, controlPlanes, first }) => {
       assert.deepEqual(nodes.slice(0, controlPlanes.length), controlPlanes);
       assert.ok(nodes.slice(controlPlanes.length).every(({ role }) => role === 'worker'));

@@ -4,7 +4,7 @@ import { validate } from '../../config/validate';
 import { production } from '../support/stack-files';
 
 describe('config/plan', () => {
-  describe('R004-0 production', () => {
+  describe('production', () => {
     const plan = planCluster(production());
 
     it('has 3 control planes and 12 workers with VM ids 8001-8015', () => {
@@ -30,12 +30,12 @@ describe('config/plan', () => {
       );
     });
 
-    it('R000-1 replaces control planes first', () => {
+    it('replaces control planes first', () => {
       const roles = plan.nodes.map((node) => node.role);
       assert.deepEqual(roles, [...Array<string>(3).fill('controlplane'), ...Array<string>(12).fill('worker')]);
     });
 
-    it('R004-CR gives workers three NICs, the second and third tagged 62 and 81', () => {
+    it('gives workers three NICs, the second and third tagged 62 and 81', () => {
       const worker = plan.nodes.find((node) => node.name === 'k8s-work-1');
       assert.deepEqual(
         worker?.nics.map((nic) => [nic.bridge, nic.vlan, nic.address]),
@@ -126,7 +126,7 @@ describe('config/plan', () => {
       );
     });
 
-    it('R002-5 has a trunk as its last NIC, without an address and with sorted VLANs', () => {
+    it('has a trunk as its last NIC, without an address and with sorted VLANs', () => {
       assert.deepEqual(
         node?.nics.map(({ bridge, vlan, trunks, address }) => ({ bridge, vlan, trunks, address })).at(-1),
         { bridge: 'vmbr0', vlan: undefined, trunks: [62, 81], address: undefined },

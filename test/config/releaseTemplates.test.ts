@@ -18,7 +18,7 @@ function changedBy(change: (config: StackConfig) => void): string[] {
     .map(({ metadata }) => metadata.name);
 }
 
-describe('R000-8 templates of a release', () => {
+describe('templates of a release', () => {
   it('are applied in waves: templates, workers, control planes', () => {
     assert.deepEqual(
       templates().map(({ metadata }) => [metadata.name, metadata.annotations['argocd.argoproj.io/sync-wave']]),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { differenceBetween, nextKubernetes, nextTalos, pathProblem, type NextStep } from '../../config/upgradePath';
 
-describe('R004-FR2 the upgrade path', () => {
+describe('the upgrade path', () => {
   const words = (steps: NextStep[]) =>
     steps.map(({ releases, after }) => (after ? `${releases} after ${after}` : releases));
 

@@ -108,7 +108,7 @@ describe('add-ons on the real engine and API server', () => {
     assert.equal(preview.code, 0, preview.output);
   });
 
-  it('R000-9 sets the host devices of the satellites once Piraeus has defined their kind', async () => {
+  it('sets the host devices of the satellites once Piraeus has defined their kind', async () => {
     await definePiraeus();
     setConfig(['prox-ops:addons'], { linstorHostDevices: ['/dev/sdb'] });
     const up = await engine.proxOps('up');
@@ -128,7 +128,7 @@ describe('add-ons on the real engine and API server', () => {
     assert.equal(again.code, 0, again.output);
   });
 
-  it('R001-4 replaces a control plane and a worker with only the permissions of the driver’s role', async () => {
+  it('replaces a control plane and a worker with only the permissions of the driver’s role', async () => {
     await pinnedVolume('k8s-work-1');
     await writeDriverKubeconfig(engine, driverKubeconfig);
     const released = await engine.proxOps('release', 'v1.12.4');

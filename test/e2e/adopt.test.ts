@@ -7,7 +7,7 @@ import { assertInvariants } from '../support/invariants';
 
 const ODD_NAME = 'k8s-work-1';
 
-describe('R004-CR adopting a cluster that was built by hand', () => {
+describe('adopting a cluster that was built by hand', () => {
   let handmade: HandmadeLab;
   let found: { writes: string[]; machines: Record<string, number> };
 

@@ -34,7 +34,7 @@ interface Kube {
   status?: { conditions?: { type: string; status: string; reason: string }[]; disruptionsAllowed?: number };
 }
 
-/** R004-FR3, R000-8: what runs rollouts in the cluster. */
+/** What runs rollouts in the cluster. */
 describe('automation in the cluster', () => {
   let engine: EngineLab;
   let api: Connection;
@@ -199,7 +199,7 @@ describe('automation in the cluster', () => {
     });
   });
 
-  it('R000-8 replaces the control planes with the workflow’s command and service account', async () => {
+  it('replaces the control planes with the workflow’s command and service account', async () => {
     const released = await engine.proxOps('release', 'v1.12.4');
     assert.equal(released.code, 0, released.output);
     const { command, args } = await workflowCommand({ role: 'controlplane' }, join(folder, 'first'));

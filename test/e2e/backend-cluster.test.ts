@@ -31,7 +31,7 @@ const NEEDED = {
 };
 
 /** The state is in a real S3 server with TLS, used with only the documented permissions. */
-describe('R004-FR4 a cluster with its state in an S3 bucket', () => {
+describe('a cluster with its state in an S3 bucket', () => {
   let engine: EngineLab;
   let secure: S3Server;
   let plain: S3Server;

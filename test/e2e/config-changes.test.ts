@@ -143,7 +143,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     change();
   });
 
-  it('R003-2 applies every change without a replacement while all machines run', async () => {
+  it('applies every change without a replacement while all machines run', async () => {
     const page = readFileSync(PAGE, 'utf8');
     const all = configChanges(address).flatMap(([, changes]) => changes);
     const quiet = all.filter((one) => one.previewOnly === undefined && needsNoReplacement(page, one));
@@ -162,7 +162,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     }
   });
 
-  it('R003-2 applies a changed configuration in a roll without replacing a node', async () => {
+  it('applies a changed configuration in a roll without replacing a node', async () => {
     change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'labels'], { rack: 'three' }]] });
     await undisturbed(async () => {
       const roll = await engine.proxOps('roll', '--yes');

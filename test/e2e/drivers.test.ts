@@ -4,7 +4,7 @@ import { cordoned, generations, release, waitForOutput, talosVersions } from '..
 import { RolloutCluster } from '../support/rollout-cluster';
 import { assertInvariants } from '../support/invariants';
 
-describe('R000-2 concurrent runs, Ctrl-C and a closed terminal', () => {
+describe('concurrent runs, Ctrl-C and a closed terminal', () => {
   let cluster: RolloutCluster;
 
   before(async () => {

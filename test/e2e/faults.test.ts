@@ -88,7 +88,7 @@ const CASES: Case[] = [
     code: 4,
     says: /every volume to be available without this node\. Found: no change for 20 s/,
   },
-  // R000-7: storage must settle after the node is back.
+  // Storage must settle after the node is back.
   {
     fault: 'resource-faulty',
     subject: OTHER,
@@ -106,7 +106,7 @@ const CASES: Case[] = [
     says: /no replica left on the node within 20 s/,
   },
   { fault: 'proxmox-timeout', at: 'drain', code: 3, says: /an answer from Proxmox/ },
-  // R001-2: the node is rebooted up to the configured number of times.
+  // The node is rebooted up to the configured number of times.
   {
     fault: 'never-ready',
     subject: NODE,
@@ -160,7 +160,7 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
     return resources.filter(({ flags = [] }) => flags.length === 0).map(({ node_name }) => node_name);
   }
 
-  it('R001-3 stays-in-maintenance: exits with 4 without a reboot, and a rollback restores the node', async () => {
+  it('stays-in-maintenance: exits with 4 without a reboot, and a rollback restores the node', async () => {
     const { engine } = cluster;
     const target = await cluster.releaseFor(NODE);
     const first = await rollWithFault('stays-in-maintenance');
@@ -196,7 +196,7 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
     return output;
   }
 
-  it('R000-7 resource-faulty before the start: exits with 2 and changes nothing', async () => {
+  it('resource-faulty before the start: exits with 2 and changes nothing', async () => {
     const { engine } = cluster;
     await cluster.releaseFor(NODE);
     const before = generations(engine);
@@ -212,7 +212,7 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
     await assertInvariants(engine);
   });
 
-  it('R000-7 satellite-never-back: does not start the next node, and a second run replaces both', async () => {
+  it('satellite-never-back: does not start the next node, and a second run replaces both', async () => {
     const { engine } = cluster;
     const [first, next] = cluster.workersOnSameRelease();
     const target = await cluster.releaseFor(first, next);

@@ -12,7 +12,7 @@ const OLD = 'v1.12.4';
 const NEW = 'v1.12.5';
 
 /** Reboots and upgrades keep the VM and use the same guards as a replacement. */
-describe('R000-6 R003-5 R004-FR6 changes in place on the real engine', () => {
+describe('changes in place on the real engine', () => {
   let engine: EngineLab;
   let built: Record<string, number>;
 

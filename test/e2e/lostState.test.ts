@@ -7,7 +7,7 @@ import { someSecrets } from '../support/secrets-bundle';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 
-describe('R002 importing the Talos secrets after the state was lost', () => {
+describe('importing the Talos secrets after the state was lost', () => {
   let engine: EngineLab;
   let bundle: SecretsBundle;
   let copy: string;

@@ -25,7 +25,7 @@ interface Resource {
   propertyDependencies?: Record<string, string[]>;
 }
 
-describe('R002 orphans are found, and deleted only after confirmation', () => {
+describe('orphans are found, and deleted only after confirmation', () => {
   let engine: EngineLab;
   let folder: string;
   /** VM id of the standard template of slot b on odin, which does not exist. */

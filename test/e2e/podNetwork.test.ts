@@ -14,7 +14,7 @@ const NEW = 'v1.12.4';
 const ROLLOUT = { healthPasses: 1, healthTimeout: 45, healthCheckTimeout: 15 };
 const ADMIN = 'admin';
 
-describe('R004-FR7 the network probe, a Job on the replaced node', () => {
+describe('the network probe, a Job on the replaced node', () => {
   let engine: EngineLab;
 
   before(async () => {
@@ -65,7 +65,7 @@ describe('R004-FR7 the network probe, a Job on the replaced node', () => {
     await nothingLeft();
   });
 
-  it('R004-FR8 causes a rollback after three failures, and a roll without the fault succeeds', async () => {
+  it('causes a rollback after three failures, and a roll without the fault succeeds', async () => {
     const before = generations(engine);
     engine.lab.faults.set('pod-network-down', NODE);
     const driver = engine.begin('roll', '--yes', '--json', '--nodes', NODE);

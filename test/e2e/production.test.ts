@@ -14,7 +14,7 @@ const GOLDEN = join(REPOSITORY, 'test/fixtures/golden/production.txt');
 /** Resources without which the cluster could not be rebuilt with the same identity. */
 const PROTECTED = ['talos:machine/secrets:Secrets'];
 
-describe('R004-0 the production cluster of Pulumi.prod.yaml', () => {
+describe('the production cluster of Pulumi.prod.yaml', () => {
   let engine: EngineLab;
 
   before(async () => {
@@ -57,7 +57,7 @@ describe('R004-0 the production cluster of Pulumi.prod.yaml', () => {
     assert.equal(again.code, 0, again.output);
   });
 
-  it('R002-1 has only the Talos secrets protected', async () => {
+  it('has only the Talos secrets protected', async () => {
     const resources = resourcesOf((await engine.pulumi(['stack', 'export'])).stdout);
     const kept = resources.filter(({ protect }) => protect === true);
     assert.deepEqual(
@@ -66,7 +66,7 @@ describe('R004-0 the production cluster of Pulumi.prod.yaml', () => {
     );
   });
 
-  it('R004-FR10 has no secret in its exported state, neither in plain text nor in base64', async () => {
+  it('has no secret in its exported state, neither in plain text nor in base64', async () => {
     const shown = await engine.pulumi(['stack', 'export', '--show-secrets']);
     const secrets = privateValues(shown.stdout);
     // Five CA and service account keys, the tokens and secrets of Talos and Kubernetes, the administrators' two client

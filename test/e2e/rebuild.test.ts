@@ -9,7 +9,7 @@ import { someSecrets } from '../support/secrets-bundle';
 import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
-describe('R002 a cluster is destroyed and rebuilt as the same cluster', () => {
+describe('a cluster is destroyed and rebuilt as the same cluster', () => {
   let engine: EngineLab;
   let old: Credentials;
 

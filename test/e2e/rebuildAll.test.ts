@@ -54,7 +54,7 @@ interface Row {
  * Destroys and rebuilds the whole production inventory twice: with an empty etcd and from a snapshot. Prints how long
  * each step took; PROX_OPS_WRITE_DOCS=1 writes that into the runbook.
  */
-describe('R002 destroying and rebuilding the production cluster of 15 nodes', () => {
+describe('destroying and rebuilding the production cluster of 15 nodes', () => {
   let engine: EngineLab;
   let old: Credentials;
   let snapshot: string;

@@ -25,7 +25,7 @@ const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work
 /** Short timeouts: lost volumes never become healthy. */
 const SHORT_TIMEOUTS = { healthTimeout: 60, healthTries: 1, healthPasses: 2, healthCheckTimeout: 15 };
 
-describe('R002 rebuilding a cluster from an etcd snapshot', () => {
+describe('rebuilding a cluster from an etcd snapshot', () => {
   let engine: EngineLab;
   let old: Credentials;
   let snapshot: string;

@@ -10,7 +10,7 @@ const OLD = 'v1.11.3';
 const NEW = 'v1.12.4';
 
 /** The fault is cleared when the rollback starts, as if only the new release had it. */
-describe('R004-FR8 rolling back a node that does not start with a new release', () => {
+describe('rolling back a node that does not start with a new release', () => {
   let engine: EngineLab;
 
   before(async () => {

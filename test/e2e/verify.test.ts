@@ -5,7 +5,7 @@ import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 
-describe('R002-6 prox-ops verify', () => {
+describe('prox-ops verify', () => {
   let engine: EngineLab;
 
   before(async () => {

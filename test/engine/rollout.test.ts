@@ -68,7 +68,7 @@ describe('a rollout on the real engine', () => {
     assert.deepEqual(generations(engine), before);
   });
 
-  it('I8 R000-1 replaces both nodes in a second run after it was killed while it created a VM', async () => {
+  it('I8 replaces both nodes in a second run after it was killed while it created a VM', async () => {
     const before = generations(engine);
     const driver = engine.begin('roll', '--yes', '--json');
     const finished = engine.finished(driver);

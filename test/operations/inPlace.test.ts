@@ -19,7 +19,7 @@ const UPGRADE: InPlaceChange = {
   previous: { image: 'factory/installer:v1.13.0', release: RELEASE },
 };
 
-describe('R000-6 R004-FR6 a node is rebooted or upgraded with every guard of a replacement', () => {
+describe('a node is rebooted or upgraded with every guard of a replacement', () => {
   let world: World;
   let phases: string[];
   let boots: number;
@@ -99,7 +99,7 @@ describe('R000-6 R004-FR6 a node is rebooted or upgraded with every guard of a r
     assert.ok(!world.talos.writes.some((write) => write.startsWith('reboot')));
   });
 
-  it('R000-7 restores the node without a reboot if its replicas cannot move', async () => {
+  it('restores the node without a reboot if its replicas cannot move', async () => {
     for (const name of world.linstor.free.keys()) world.linstor.free.set(name, 0);
     world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name !== 'w2');
     const { outcome, why } = await change('w1', REBOOT);
@@ -135,7 +135,7 @@ describe('R000-6 R004-FR6 a node is rebooted or upgraded with every guard of a r
     assertInService();
   });
 
-  it('R003-5 rolls back to the previous image if the wrong version runs after the upgrade', async () => {
+  it('rolls back to the previous image if the wrong version runs after the upgrade', async () => {
     world.talos.onUpgrade = (machine, image) => {
       machine.version = image.endsWith('v1.13.1') ? 'v1.13.9' : RELEASE.talos;
       reboot(machine);

@@ -12,7 +12,7 @@ import { expectStepError } from './support/expectStepError';
 import { VirtualClock } from './support/virtualClock';
 import { World } from './support/world';
 
-describe('the Kubernetes identity from the environment (R001-4)', () => {
+describe('the Kubernetes identity from the environment', () => {
   let root: string;
 
   beforeEach(() => {

@@ -8,7 +8,7 @@ import { addressOf, World } from './support/world';
 
 const CONTROL_PLANES = ['c1', 'c2', 'c3'].map((name) => ({ name, address: addressOf(name) }));
 
-describe('R003-4 saving an etcd snapshot', () => {
+describe('saving an etcd snapshot', () => {
   let world: World;
   let folder: string;
   let path: string;

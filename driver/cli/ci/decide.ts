@@ -16,7 +16,7 @@ const SEVERITY: Difference[] = ['none', 'patch', 'minor', 'older', 'major'];
 
 /**
  * A merged change starts a rollout if it changes the Talos release, the Kubernetes version or the image schematic of a
- * control plane (R000-8). Changes that only affect workers wait for the next rollout, or for a person to start one.
+ * control plane. Changes that only affect workers wait for the next rollout, or for a person to start one.
  */
 export function decide(before: StackConfig, after: StackConfig): Decision {
   const known = new Map(planCluster(before).controlPlanes.map((node) => [node.name, node]));

@@ -12,7 +12,7 @@ import { nodesCheck } from './nodes.js';
 import { podsCheck } from './pods.js';
 import { storageCheck } from './storage.js';
 
-/** The health checks of a cluster, in the order in which they are shown (R004-FR7). */
+/** The health checks of a cluster, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
   nodesCheck,
   podsCheck,

@@ -21,7 +21,7 @@ export interface VerifyReaders {
 /** Time limit of one check in seconds. It includes timeouts of machines that do not answer, four at a time. */
 const TIMEOUT = 180;
 
-/** All checks for a rebuilt cluster (R002-6), including the health checks that only read. */
+/** All checks for a rebuilt cluster, including the health checks that only read. */
 export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders): Check[] {
   const machines = new Machines(readers.talos, expected.nodes);
   const health = (id: string): Check[] => CHECKS.filter((check) => check.id === id);

@@ -102,7 +102,7 @@ function rawNode({ raw }: Composed, name: string): Record<string, unknown> {
   return raw['nodes']?.[name] as Record<string, unknown>;
 }
 
-describe('R004-CR adopt: the stack file for an existing cluster', () => {
+describe('adopt: the stack file for an existing cluster', () => {
   it('is valid, and keeps ids, IP addresses and MAC addresses', () => {
     const { result, findings } = composed(live());
     const config = validate(result.raw);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { configurationDifferences, vmDifferences } from '../../../driver/adopt/differences';
 import { differencesTable, grouped } from '../../../driver/adopt/findings';
 
-describe('R004-CR adopt: differences between the cluster and the stack file', () => {
+describe('adopt: differences between the cluster and the stack file', () => {
   it('shows only the properties of a VM that would change, and whether that restarts the VM', () => {
     const live = { memory: { dedicated: 65_536, floating: 0, shared: 0 } };
     const wanted = { memory: { __defaults: [], dedicated: 32_768, floating: 0 } };

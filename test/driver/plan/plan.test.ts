@@ -63,7 +63,7 @@ describe('driver/plan', () => {
     }
   });
 
-  it('R000-1 puts control planes first', () => {
+  it('puts control planes first', () => {
     const plan = planOf(
       vm('replace', 'w1', 'worker', 8004),
       vm('replace', 'c2', 'controlplane', 8002),

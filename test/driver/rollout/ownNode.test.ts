@@ -34,7 +34,7 @@ describe('driver/rollout/ownNode: the order of a rollout', () => {
     assert.deepEqual(ownNodeLast(nodes, 'w1'), nodes);
   });
 
-  it('R000-1 keeps control planes first and all other nodes in order, for any own node', () => {
+  it('keeps control planes first and all other nodes in order, for any own node', () => {
     const plans = fc.record({ controlPlanes: fc.nat(4), workers: fc.nat(6), own: fc.nat(12) });
     fc.assert(
       fc.property(plans, ({ controlPlanes, workers, own }) => {

@@ -3,7 +3,7 @@ import type { PlannedNode } from '../../../driver/plan/plan';
 import { withStrategy, type StrategyOptions } from '../../../driver/rollout/strategy';
 import { production } from '../../support/stack-files';
 
-describe('R004-FR2 how a node gets its release', () => {
+describe('how a node gets its release', () => {
   const config = production();
 
   function node(change: Partial<PlannedNode> = {}): PlannedNode {

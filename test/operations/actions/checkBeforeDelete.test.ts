@@ -218,7 +218,7 @@ describe('gate', () => {
       assert.ok(world.clock.now() - start < 5_000);
     });
 
-    it('R001-3: fails soon if the machine stays in maintenance mode, and names where to look', async () => {
+    it('fails soon if the machine stays in maintenance mode, and names where to look', async () => {
       machine().stage = 'maintenance';
       const start = world.clock.now();
       await expectStepError(joinNode(), /in maintenance mode.*The console of its VM shows why/);
@@ -231,7 +231,7 @@ describe('gate', () => {
       await joinNode();
     });
 
-    it('R001-2: reboots a stalled machine through Talos', async () => {
+    it('reboots a stalled machine through Talos', async () => {
       await left();
       machine().stage = 'booting';
       world.talos.onReboot = () => world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
@@ -240,7 +240,7 @@ describe('gate', () => {
       assert.match(world.log, /stalled \(Talos is booting\): reboot 1 of 2 through Talos, mode powercycle/);
     });
 
-    it('R001-2: fails after maxRemediations reboots, within nodeReadyTimeout', async () => {
+    it('fails after maxRemediations reboots, within nodeReadyTimeout', async () => {
       await left();
       machine().stage = 'booting';
       const start = world.clock.now();
@@ -265,7 +265,7 @@ describe('gate', () => {
       assert.match(world.log, /cannot reboot it through Talos/);
     });
 
-    it('R004-CR: never reboots a node that prox-ops has not drained', async () => {
+    it('never reboots a node that prox-ops has not drained', async () => {
       machine().stage = 'booting';
       await expectStepError(joinNode(), /after 0 reboots/);
       assert.deepEqual(world.talos.writes, []);

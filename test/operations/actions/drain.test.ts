@@ -5,7 +5,7 @@ import { World, type Run } from '../support/world';
 
 const PDB = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web';
 
-describe('drain (R004-FR5)', () => {
+describe('drain', () => {
   let world: World;
   let run: Run;
 

@@ -6,7 +6,7 @@ import { expectStepError } from '../support/expectStepError';
 import { snapshotBytes } from '../support/fakeMachines';
 import { addressOf, World, type Run } from '../support/world';
 
-describe('etcd membership (I2, R003-4)', () => {
+describe('etcd membership (I2)', () => {
   let world: World;
   let run: Run;
 

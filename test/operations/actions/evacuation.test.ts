@@ -4,7 +4,7 @@ import { expectStepError } from '../support/expectStepError';
 import { entry } from '../support/fakeLinstor';
 import { LEASE, World, type Run } from '../support/world';
 
-describe('evacuation of LINSTOR replicas (R000-4, R000-7)', () => {
+describe('evacuation of LINSTOR replicas', () => {
   let world: World;
   let run: Run;
 

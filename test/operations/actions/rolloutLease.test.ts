@@ -5,7 +5,7 @@ import { expectStepError } from '../support/expectStepError';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { LEASE, World, type Run } from '../support/world';
 
-describe('the rollout lease, which allows only one rollout at a time (R000-2)', () => {
+describe('the rollout lease, which allows only one rollout at a time', () => {
   let world: World;
   let run: Run;
 
@@ -142,7 +142,7 @@ describe('the rollout lease, which allows only one rollout at a time (R000-2)', 
     assert.equal(world.lease()?.metadata.annotations['team'], 'storage');
   });
 
-  describe('preflight (R000-3, R000-7)', () => {
+  describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
       await expectStepError(leaveTurn('w1'), /node c2 is not Ready/, /lease released, nothing was changed/);

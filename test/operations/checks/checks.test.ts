@@ -10,7 +10,7 @@ import {
 import { fail, pass, skipped } from '../../../operations/src/checks/check';
 import { World } from '../support/world';
 
-describe('health checks (R004-FR7)', () => {
+describe('health checks', () => {
   let world: World;
 
   beforeEach(() => void (world = new World()));

@@ -15,7 +15,7 @@ type Any = any;
 const IMAGE = 'registry.test/agnhost:1';
 const SLICE = '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices/kube-dns-x';
 
-describe('network check: a Job on one node (R004-FR7)', () => {
+describe('network check: a Job on one node', () => {
   let world: World;
   let jobs: FakeJobs;
   let stop: AbortController;

@@ -9,7 +9,7 @@ import { World } from '../support/world';
 const HOST = '127.0.0.1';
 
 /** Checks that connect to servers. */
-describe('R002-6 verification over the network', () => {
+describe('verification over the network', () => {
   const servers: { close: () => unknown }[] = [];
   let world: World;
   let expected: ExpectedCluster;

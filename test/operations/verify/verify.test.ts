@@ -23,7 +23,7 @@ interface Answers {
   off: number;
 }
 
-describe('R002-6 verification', () => {
+describe('verification', () => {
   let world: World;
   let answers: Map<string, Answers>;
   let vms: Map<number, Record<string, unknown>>;

@@ -63,7 +63,7 @@ describe('driver/show/notify', () => {
 
   const notices = (log: RunLog) => log.events.flatMap((event) => (event.type === 'notice' ? [event.message] : []));
 
-  it('R004-FR9 notifies Discord of the start, the rollback, the node and the end, without mentions', async () => {
+  it('notifies Discord of the start, the rollback, the node and the end, without mentions', async () => {
     const { log } = await run('discord');
     const bodies = received.map(
       ({ body }) => JSON.parse(body) as { allowed_mentions: object; embeds: { title: string }[] },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { cpuType } from './cpuType';
-import { form, httpsOrigin, vmId, whole } from './scalars';
+import { form, proxmoxUrl, vmId, whole } from './scalars';
 
 /** The names that Proxmox accepts. */
 const hostName = form(/^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$/, 'a host name of Proxmox (letters, digits, hyphens)');
@@ -19,7 +19,7 @@ const host = z.strictObject({
 
 export const proxmox = z
   .strictObject({
-    endpoint: httpsOrigin.describe('Any Proxmox host, as https://host:8006.'),
+    endpoint: proxmoxUrl.describe('Any Proxmox host, as https://host:8006.'),
     certificate: form(/^\s*-----BEGIN CERTIFICATE-----/, 'a certificate in PEM')
       .optional()
       .describe(

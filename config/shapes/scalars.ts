@@ -71,12 +71,8 @@ export function url(...protocols: string[]): z.ZodURL {
   return z.url({ protocol: new RegExp(`^(${protocols.join('|')})$`), error }).meta({ pattern });
 }
 
-/** The URL of an API without a path, which each client adds. */
-export const httpsOrigin = url('https')
-  .refine((value) => !URL.canParse(value) || /^[^:]+:\/\/[^/?#]+\/?$/.test(value), {
-    error: 'expected host and port only, like https://10.0.0.250:8006',
-  })
-  .meta({ pattern: '^https:\\/\\/[^/?#]+\\/?$' });
+/** The address of Proxmox. A proxy may serve it below a path. Each client adds /api2/json, and a browser adds a fragment. */
+export const proxmoxUrl = url('https').overwrite((value) => value.replace(/(\/api2\/json\/?)?([?#].*)?$/, ''));
 
 export const slot = oneOf('a', 'b');
 export const role = oneOf('controlplane', 'worker');

@@ -55,7 +55,6 @@ const EDITS: Record<string, Record<string, string>> = {
   },
   'dhcp-without-mac': { 'gateway: 10.0.0.254': 'dhcp: true, $&', 'address: 10.0.0.1': "$&, mac: 'BC:24:11:00:00:01'" },
   'duplicate-key': { 'address: 10.0.0.2}': '$&\n    work-1: {role: worker, vmId: 103, host: odin, address: 10.0.0.3}' },
-  'endpoint-with-path': { 'endpoint: https://10.0.0.250:8006': '$&/api2/json' },
   'endpoint-without-tls': { 'endpoint: https://10.0.0.250:8006': 'endpoint: http://10.0.0.250:8006' },
   'expendable-volume-without-namespace': {
     'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {expendableVolumes: [db-0]}',

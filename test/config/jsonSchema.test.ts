@@ -46,7 +46,6 @@ const WRONG_SHAPE = [
   'wrong-type-mapping',
   'wrong-type-number',
   'wrong-word',
-  'endpoint-with-path',
 ];
 
 /** These are refused before a schema can check their values. */

@@ -54,8 +54,6 @@ export const REFUSALS: Record<string, string> = {
   'dhcp-without-mac':
     'line 22, prox-ops:nodes.work-1.mac: expected the MAC address for which your DHCP server reserves 10.0.0.2, because cluster.dhcp is true, found none',
   'duplicate-key': "line 23: expected each key once, found 'work-1' again",
-  'endpoint-with-path':
-    'line 6, prox-ops:proxmox.endpoint: expected host and port only, like https://10.0.0.250:8006, found "https://10.0.0.250:8006/api2/json"',
   'endpoint-without-tls':
     'line 6, prox-ops:proxmox.endpoint: expected a URL with https, found "http://10.0.0.250:8006"',
   'expendable-volume-without-namespace':

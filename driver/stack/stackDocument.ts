@@ -2,6 +2,7 @@ import {
   isCollection,
   isMap,
   isScalar,
+  isSeq,
   LineCounter,
   parseDocument,
   visit,
@@ -53,7 +54,9 @@ export function checkStackText(text: string, directory?: string): CheckedStack {
   if ('problem' in content) return { document, problems: [...syntax, content.problem] };
   const { config, problems } = contentProblems(content.value, directory);
   const located = problems.map((problem) => inFile(problem, document, lines));
-  const inOrder = [...syntax, ...located].sort((left, right) => (left.line ?? 0) - (right.line ?? 0));
+  const inOrder = [...syntax, ...lostNegations(document, lines), ...located].sort(
+    (left, right) => (left.line ?? 0) - (right.line ?? 0),
+  );
   return { document, ...(config && { config }), problems: inOrder };
 }
 
@@ -69,6 +72,20 @@ function resolved(document: Document, lines: LineCounter): { value: unknown } | 
     const expected = 'aliases that can be resolved';
     return { problem: { line: lines.linePos(offset).line, path: '', expected, found } };
   }
+}
+
+/** YAML reads a leading `!` as a tag and drops it. The check would then pass exactly when it should fail. */
+function lostNegations(document: Document, lines: LineCounter): FileProblem[] {
+  const checks = document.getIn(['config', 'prox-ops:rollout', 'checks']);
+  return (isSeq(checks) ? checks.items : []).flatMap((check, index) =>
+    ['expr', 'command'].flatMap((key) => {
+      const value = isMap(check) ? check.get(key, true) : undefined;
+      if (value?.tag?.startsWith('!') !== true) return [];
+      const { line } = lines.linePos(value.range?.[0] ?? 0);
+      const path = `prox-ops:rollout.checks.${index}.${key}`;
+      return [{ line, path, expected: 'quotes around text that starts with !', found: 'none, so YAML drops the !' }];
+    }),
+  );
 }
 
 function aliasesOf(document: Document): Alias[] {

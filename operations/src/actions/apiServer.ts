@@ -1,6 +1,7 @@
 import { apiServerProblems } from '../checks/apiServers.js';
 import { textOf } from '../checks/check.js';
 import { readEtcd, type EtcdView } from '../checks/etcdView.js';
+import { awaitsNewerApi } from '../checks/staticPods.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
@@ -95,7 +96,7 @@ async function missingPods(step: Step, holdsLease: boolean): Promise<string> {
       const pod = mirrorOf(step, pods, name);
       if (!pod || !isCurrent(pod, wanted)) return [`${name} (not started)`];
       const reason = pod.status?.containerStatuses?.[0]?.state?.waiting?.reason ?? 'not ready';
-      return isServing(pod) ? [] : [`${name} (${reason})`];
+      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} (${reason})`];
     })
     .join(', ');
 }
@@ -119,9 +120,8 @@ async function isOwnFault(step: Step): Promise<boolean> {
   }
 }
 
-async function systemPods({ session, node }: Step): Promise<Pod[]> {
-  const query = { fieldSelector: `spec.nodeName=${node.name}` };
-  return (await session.kubernetes.list<Pod>('/api/v1/namespaces/kube-system/pods', query)) ?? [];
+export async function systemPods({ session }: Step): Promise<Pod[]> {
+  return (await session.kubernetes.list<Pod>('/api/v1/namespaces/kube-system/pods')) ?? [];
 }
 
 function mirrorOf({ node }: Step, pods: Pod[], component: string): Pod | undefined {

@@ -1,28 +1,23 @@
+import { awaitsNewerApi, componentOf } from '../checks/staticPods.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
-import { holds, type Pod } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { expectWithin, watching, type Step } from '../step.js';
+import { systemPods } from './apiServer.js';
 import { readNode } from './cordon.js';
 
 const PODS = '/api/v1/pods';
-const MIRROR = 'kubernetes.io/config.mirror';
-/** Images of a control plane's static pods. On Talos etcd is a service, not a pod. */
-const COMPONENT = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):(v[^@/:]+)/;
-
-/** A component of the control plane, from its mirror pod. */
-interface Component {
-  name: string;
-  version: string;
-  ready: boolean;
-}
 
 /** Waits until the node's static pods run this Kubernetes version. @throws PreconditionFailed with those that do not. */
 export async function staticPodsRun(step: Step, version: string): Promise<void> {
   const query = { fieldSelector: `spec.nodeName=${step.node.name}` };
   await run(step, `the control plane of ${step.node.name} to run Kubernetes ${version}`, PODS, query, async () => {
-    const pods = (await step.session.kubernetes.list<Pod>(PODS, query)) ?? [];
-    const components = pods.flatMap(componentOf);
+    const pods = await systemPods(step);
+    const components = pods.flatMap((pod) => {
+      const component = pod.spec?.nodeName === step.node.name ? componentOf(pod) : undefined;
+      return component ? [{ ...component, ready: holds(pod, 'Ready') || awaitsNewerApi(pod, pods) }] : [];
+    });
     if (!components.some(({ name }) => name === 'kube-apiserver')) return { waiting: 'its API server pod to appear' };
     const behind = components.filter((component) => component.version !== version || !component.ready);
     if (behind.length === 0) return { done: undefined };
@@ -30,12 +25,6 @@ export async function staticPodsRun(step: Step, version: string): Promise<void> 
     return { waiting: states.sort().join('; ') };
   });
   step.report(`API server, controller manager and scheduler run ${version}`);
-}
-
-function componentOf({ metadata, spec, status }: Pod): Component[] {
-  const [, name, version] = COMPONENT.exec(spec?.containers?.[0]?.image ?? '') ?? [];
-  if (metadata.annotations?.[MIRROR] === undefined || name === undefined || version === undefined) return [];
-  return [{ name, version, ready: holds({ ...(status && { status }) }, 'Ready') }];
 }
 
 /** Waits until the node is Ready with this kubelet version. @throws PreconditionFailed with the last state. */

@@ -5,6 +5,7 @@ import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
 import { isChecked, verdict, type Check, type Problem } from './check.js';
 import { isProbe } from './probe/manifest.js';
+import { awaitsNewerApi } from './staticPods.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];
@@ -27,7 +28,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
     excusable: true,
     run: async (ctx) => {
       const all = (await ctx.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
-      const pods = all.filter(({ spec }) => isChecked(ctx, spec?.nodeName));
+      const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
         problemsOf(pod, now).map((text): Problem => ({ key: ownerOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { V1DaemonSet, V1Node, V1NodeList } from '@kubernetes/client-node';
 import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
-import { dataDiskVolume, MINUTE, RealLab, shellOn } from './harness';
+import { dataDiskVolume, eventually, MINUTE, RealLab, shellOn } from './harness';
 
 const [OLD, NEW] = RELEASES;
 const PLANES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
@@ -91,47 +91,38 @@ describe('three control planes and two workers on real Talos', function () {
     assert.equal(spec?.template.spec?.containers[0]?.image, `registry.k8s.io/kube-proxy:${NEW.kubernetes}`);
   });
 
-  it('stops after one control plane whose API server cannot start, and keeps the API', async () => {
-    lab.set('talos.patches.controlplane.0.cluster.apiServer', { extraArgs: { 'no-such-flag': 'true' } });
-    lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 90, maxRemediations: 0 });
+  it('stops after one worker if an application does not come back, also when it is run again', async () => {
+    // Its first pod is made ready by hand, so no later one is.
+    const readinessProbe = { exec: { command: ['test', '-e', '/tmp/paired'] }, periodSeconds: 2, timeoutSeconds: 10 };
+    await lab.apply(shellOn('lab-work-1', 'zigbee', 'sleep 7200', {}, { readinessProbe }));
+    await eventually(() => lab.kubectl('exec', 'deployment/zigbee', '--', 'touch', '/tmp/paired'));
+    await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/zigbee');
+    lab.set('talos.extensions.standard', ['siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
+    lab.set('rollout', { rollback: 'manual', healthTimeout: 30, healthTries: 1, maxRemediations: 0 });
 
-    const { replaced, requests } = await lab.watching(async () => {
-      const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--replace', ...PLANES);
-      assert.equal(code, 4, output);
-      assert.match(output, /expected .*API server/);
+    const { replaced } = await lab.watching(async () => {
+      for (const attempt of ['first', 'second']) {
+        const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--role', 'worker');
+        assert.equal(code, 4, `${attempt} run\n${output}`);
+        assert.match(output, /found .*default\/zigbee/);
+      }
     });
 
-    assert.equal(replaced.length, 1);
-    assert.deepEqual(
-      await lab.apiServers(),
-      PLANES.map((name) => (name === replaced[0] ? '' : 'ok')),
-    );
-    assert.ok(keptServing(requests), JSON.stringify(requests));
+    assert.deepEqual(replaced, ['lab-work-1']);
   });
 
-  it('finishes that control plane once its configuration is fixed', async () => {
-    lab.set('talos.patches.controlplane.0.cluster.apiServer', undefined);
+  it('continues once that application is deleted, here with an upgrade in place', async () => {
+    const bootId = () => lab.kubectl('get', 'node', 'lab-work-2', '-o', 'jsonpath={..bootID}');
+    const before = await bootId();
+    await lab.kubectl('delete', 'deployment/zigbee');
     lab.set('rollout', undefined);
-    await lab.proxOps('roll', '--yes');
-    await assertReadyWith(NEW);
-  });
 
-  it('replaces the control plane that had the VIP when its power was cut', async () => {
-    await lab.proxOps('talosconfig', 'talosconfig');
-    let holder = '';
-    for (const { node, address } of (await lab.machines()).slice(0, 3)) {
-      const target = ['--talosconfig', 'talosconfig', '-e', address, '-n', address];
-      if (/eth0\/[\d.]+\/32/.test(await lab.succeeds('run', 'talosctl', 'get', 'addresses', ...target))) holder = node;
-    }
+    const { replaced, requests } = await lab.watching(() =>
+      lab.proxOps('roll', '--yes', '--role', 'worker', '--strategy', 'in-place'),
+    );
 
-    const { replaced, requests } = await lab.watching(async () => {
-      await lab.succeeds('power-cut', holder);
-      await lab.proxOps('roll', '--yes', '--replace', holder);
-    });
-
-    assert.deepEqual(replaced, [holder]);
-    await assertReadyWith(NEW);
-    // Talos moves the VIP of a dead machine only when its lease has run out. So the loops can see an outage.
-    assert.ok(requests.counts.vip.failed > 0 && !keptServing(requests));
+    assert.deepEqual(replaced, []);
+    assert.notEqual(await bootId(), before);
+    assert.ok(keptServing(requests), JSON.stringify(requests));
   });
 });

@@ -8,6 +8,8 @@ import { isAlive, processStart } from '../../tools/index';
 import { eventually, MINUTE, RealLab, shellOn } from './harness';
 
 const [, NEW] = RELEASES;
+const PLANES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
+const ALL_SERVE = ['ok', 'ok', 'ok'];
 /** What Talos sets at its start. */
 const SETTINGS = [
   'kernel/panic',
@@ -26,7 +28,7 @@ function hostState() {
 }
 
 /** Each test continues with the cluster of the one before it. */
-describe('one control plane and two workers on real Talos', function () {
+describe('control planes on real Talos', function () {
   this.timeout(15 * MINUTE);
   this.bail(true);
   const host = hostState();
@@ -35,10 +37,9 @@ describe('one control plane and two workers on real Talos', function () {
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-small', 1, 2);
+    lab = await RealLab.start('test-planes', 1, 2, '--talos', NEW.talos, '--kubernetes', NEW.kubernetes);
     await lab.proxOps('up');
     await lab.succeeds('monitor', '--wait');
-    await lab.proxOps('release', NEW.talos);
   });
   after(() => lab?.close());
 
@@ -97,41 +98,62 @@ describe('one control plane and two workers on real Talos', function () {
     );
   });
 
-  it('stops after one worker if an application does not come back, also when it is run again', async () => {
-    // Its first pod is made ready by hand, so no later one is.
-    const readinessProbe = { exec: { command: ['test', '-e', '/tmp/paired'] }, periodSeconds: 2, timeoutSeconds: 10 };
-    await lab.apply(shellOn('lab-work-1', 'zigbee', 'sleep 7200', {}, { readinessProbe }));
-    await eventually(() => lab.kubectl('exec', 'deployment/zigbee', '--', 'touch', '/tmp/paired'));
-    await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/zigbee');
-    lab.set('rollout', { rollback: 'manual', healthTimeout: 30, healthTries: 1, maxRemediations: 0 });
-
-    const { replaced } = await lab.watching(async () => {
-      for (const attempt of ['first', 'second']) {
-        const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes');
-        assert.equal(code, 4, `${attempt} run\n${output}`);
-        assert.match(output, /found .*default\/zigbee/);
-      }
-    });
-
-    assert.deepEqual(replaced, ['lab-work-1']);
+  it('grows to three control planes', async () => {
+    lab.set('nodes.lab-ctrl-2', { role: 'controlplane', vmId: 1011, host: 'heimdall', address: '192.168.77.102' });
+    lab.set('nodes.lab-ctrl-3', { role: 'controlplane', vmId: 1012, host: 'odin', address: '192.168.77.103' });
+    await lab.proxOps('up', '--yes');
+    assert.deepEqual(await lab.apiServers(), ALL_SERVE);
   });
 
-  it('continues once that application is deleted, here with an upgrade in place', async () => {
-    await lab.kubectl('delete', 'deployment/zigbee');
-    lab.set('rollout', undefined);
+  it('stops after one control plane whose API server cannot start, and keeps the API', async () => {
+    lab.set('talos.patches.controlplane.0.cluster.apiServer', { extraArgs: { 'no-such-flag': 'true' } });
+    lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 90, maxRemediations: 0 });
 
-    const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes', '--strategy', 'in-place'));
+    const { replaced, requests } = await lab.watching(async () => {
+      const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--replace', ...PLANES);
+      assert.equal(code, 4, output);
+      assert.match(output, /expected .*API server/);
+    });
 
-    assert.deepEqual(replaced, []);
-    assert.equal(await lab.kubectl('get', 'node', 'lab-work-2', '-o', 'jsonpath={..osImage}'), `Talos (${NEW.talos})`);
+    assert.equal(replaced.length, 1);
+    assert.deepEqual(
+      await lab.apiServers(),
+      PLANES.map((name) => (name === replaced[0] ? '' : 'ok')),
+    );
     assert.ok(keptServing(requests), JSON.stringify(requests));
+  });
+
+  it('finishes that control plane once its configuration is fixed', async () => {
+    lab.set('talos.patches.controlplane.0.cluster.apiServer', undefined);
+    lab.set('rollout', undefined);
+    await lab.proxOps('roll', '--yes');
+    assert.deepEqual(await lab.apiServers(), ALL_SERVE);
+  });
+
+  it('replaces the control plane that had the VIP when its power was cut', async () => {
+    await lab.proxOps('talosconfig', 'talosconfig');
+    let holder = '';
+    for (const { node, address } of (await lab.machines()).filter((one) => PLANES.includes(one.node))) {
+      const target = ['--talosconfig', 'talosconfig', '-e', address, '-n', address];
+      if (/eth0\/[\d.]+\/32/.test(await lab.succeeds('run', 'talosctl', 'get', 'addresses', ...target))) holder = node;
+    }
+
+    const { replaced, requests } = await lab.watching(async () => {
+      await lab.succeeds('power-cut', holder);
+      await lab.proxOps('roll', '--yes', '--replace', holder);
+    });
+
+    assert.deepEqual(replaced, [holder]);
+    assert.deepEqual(await lab.apiServers(), ALL_SERVE);
+    // Talos moves the VIP of a dead machine only when its lease has run out. So the loops can see an outage.
+    assert.ok(requests.counts.vip.failed > 0 && !keptServing(requests));
   });
 
   it('runs no machine as the root of the host, and changes nothing there', () => {
     const machines = processes().filter(({ command }) => command.startsWith('/sbin/init'));
     assert.deepEqual(
       machines.map(({ uid }) => uid === 0),
-      [false, false, false],
+      [false, false, false, false, false],
     );
     assert.deepEqual(hostState(), host);
   });

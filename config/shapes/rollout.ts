@@ -46,7 +46,7 @@ export const rollout = z
       .array(
         form(
           /^[a-z0-9][a-z0-9.-]*(\/[a-z0-9][a-z0-9.-]*|:\w[\w./-]*)$/,
-          'a workload, as NAMESPACE/NAME, or a device or CSI driver, as NODE:NAME',
+          'a workload, as NAMESPACE/NAME; a device or CSI driver, as NODE:NAME; or a broken node, as node/NAME',
         ),
       )
       .default([])

@@ -7,6 +7,7 @@ import { afterChange } from './checks/workloads.js';
 import { awaitHealthy, CHECKS, type HealthReport, ownFaults } from './checks/runner.js';
 import { rejoinLinstor, undoEvacuation } from './actions/linstorJoin.js';
 import { cordonedByUs } from './checks/nodes.js';
+import { excusedNodes, otherBrokenNodes } from './actions/brokenNodes.js';
 import { readNode, uncordon } from './actions/cordon.js';
 import { drainNode } from './actions/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from './actions/etcd.js';
@@ -33,7 +34,6 @@ import {
   acquireLease,
   assertNotRestored,
   type HeldLease,
-  otherMembersOut,
   readRolloutLease,
   recordProgress,
   releaseLease,
@@ -56,6 +56,7 @@ import {
   withStepSettings,
 } from './step.js';
 import { isTornDown } from './teardown.js';
+import { nodeSubject } from './workloads/accepted.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -367,7 +368,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const { session, settings, ctx } = step;
   const { access } = step.inputs;
   const probe = probeDuringJoin(step);
-  const context = { session, settings, access, clock: ctx.clock, probe, excused: await otherMembersOut(step) };
+  const context = { session, settings, access, clock: ctx.clock, probe, excused: await excusedNodes(step) };
   const baseline = (await ownRecord(step))?.before;
   const checks = afterChange(CHECKS, await expectedBack(step));
   const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });
@@ -391,10 +392,11 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
   const next = mayBeRelease ? finishOrRollBack(step) : `${FINISH}. ${node.name} itself is healthy: do not roll it back`;
+  const broken = (await otherBrokenNodes(step)).map((name) => ({ subject: nodeSubject(name) }));
   throw new PreconditionFailed(
     `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
     health.summary,
-    next + orAccept(failed.flatMap(({ problems = [] }) => problems)),
+    next + orAccept([...broken, ...failed.flatMap(({ problems = [] }) => problems)]),
   );
 }
 

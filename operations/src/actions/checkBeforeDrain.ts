@@ -4,8 +4,9 @@ import { refuseLostDevices } from '../preflight/vmDevices.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step.js';
 import { apiServerProblems } from '../checks/apiServers.js';
-import { cordonedByUs, pressuresOn } from '../checks/nodes.js';
+import { cordonedByUs, isBroken, pressuresOn } from '../checks/nodes.js';
 import { type EtcdView, memberAt, memberOf, readEtcd, unhealthyMembers } from '../checks/etcdView.js';
+import { acceptedBrokenNodes } from './brokenNodes.js';
 import { blockingFailures, healthBeforeDrain, inWords, keepBaseline } from './healthBeforeDrain.js';
 import { guardForLeaving } from './linstorLeave.js';
 import { checkDataDisk } from './dataDisk.js';
@@ -31,17 +32,19 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
-  if (hasVm && lease.wasInService) await refuseLostDevices(step);
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  if (hasVm && lease.wasInService) await refuseLostDevices(step);
   const away = [step.node.name, ...(await otherMembersOut(step))];
+  const isRepair = isBroken(nodes.find(({ metadata }) => metadata.name === step.node.name));
+  const accepted = isRepair ? await acceptedBrokenNodes(step) : [];
   const [health, ...asked] = await Promise.all([
     healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }),
     etcdProblems(step, nodes),
-    linstorProblems(step, lease, away),
+    linstorProblems(step, lease, [...away, ...accepted]),
   ]);
   // If the node is already out of service, it may cause these failures itself, and must be finished.
   const others = lease.wasInService ? inWords(blockingFailures(health, step.node.name)) : [];
-  const wrong = [...nodeProblems(nodes, away), ...asked.flat(), ...others];
+  const wrong = [...nodeProblems(nodes, away, accepted), ...asked.flat(), ...others];
   if (wrong.length > 0)
     throw new PreconditionFailed(
       'all other nodes and the storage to be healthy before a node is drained',
@@ -58,13 +61,12 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   step.report('all checks passed');
 }
 
-function nodeProblems(nodes: Node[], away: string[]): string[] {
+function nodeProblems(nodes: Node[], away: string[], accepted: string[]): string[] {
   const others = nodes.filter(({ metadata }) => !away.includes(metadata.name));
   return others.flatMap((node) => {
     const { name } = node.metadata;
-    if (!holds(node, 'Ready')) return [`node ${name} is not Ready`];
-    const pressures = pressuresOn(node);
-    if (pressures.length > 0) return [`node ${name} has ${pressures.join(', ')}`];
+    if (isBroken(node) && !accepted.includes(name))
+      return [`node ${name} ${holds(node, 'Ready') ? `has ${pressuresOn(node).join(', ')}` : 'is not Ready'}`];
     if (cordonedByUs(node)) return [`node ${name} is still cordoned by prox-ops`];
     // It may be failing, and it cannot take the pods of this node. Only the operator knows why it is cordoned.
     return node.spec?.unschedulable === true ? [`node ${name} is cordoned, not by prox-ops`] : [];

@@ -15,7 +15,8 @@ import { waitForLinstor, LINSTOR_POLL, reach, reachTimeout, refuseEvicted } from
 import { closeToReplicas } from './linstorTarget.js';
 import { waitUntilSettled } from './linstorJoin.js';
 import { batchOf } from '../batch.js';
-import { requireLease, otherMembersOut, recordProgress } from './rolloutLease.js';
+import { excusedNodes } from './brokenNodes.js';
+import { requireLease, recordProgress } from './rolloutLease.js';
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -71,10 +72,7 @@ function foreignEvacuation(node: LinstorNode): PreconditionFailed {
 }
 
 async function startEvacuation(step: Step, { linstor, view }: LeavingGuard): Promise<void> {
-  const wrong = [
-    ...faults(view.resources),
-    ...nodeFaults(view.nodes, [step.node.name, ...(await otherMembersOut(step))]),
-  ];
+  const wrong = [...faults(view.resources), ...nodeFaults(view.nodes, [step.node.name, ...(await excusedNodes(step))])];
   if (wrong.length > 0) throw new PreconditionFailed('no faults in LINSTOR before an evacuation', listed(wrong));
   // Do not place replicas on batch members: those are evacuated next.
   const problems = placementProblems(view, step.node.name, guardedPools(step.settings), batchOf(step));

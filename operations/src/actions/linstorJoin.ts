@@ -8,7 +8,8 @@ import { waitForLinstor, guardedLinstor, reach, reachTimeout, refuseEvicted } fr
 import { LINSTOR } from '../storage/linstor.js';
 import { waitForPools } from './linstorPools.js';
 import { openToReplicas } from './linstorTarget.js';
-import { fenced, requireLease, otherMembersOut, recordProgress } from './rolloutLease.js';
+import { excusedNodes } from './brokenNodes.js';
+import { fenced, requireLease, recordProgress } from './rolloutLease.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
@@ -16,7 +17,7 @@ const FAULTY_AT_REST = 60_000;
 /** Waits until LINSTOR moves no data and reports no fault. @throws PreconditionFailed with what is left. */
 export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
   const { clock } = step.ctx;
-  const away = [step.node.name, ...(await otherMembersOut(step))];
+  const away = [step.node.name, ...(await excusedNodes(step))];
   let restedAt: number | undefined;
   const look = async (): Promise<Look<void>> => {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);

@@ -1,27 +1,24 @@
+import { isBroken } from '../checks/nodes.js';
 import { timeoutOf } from '../checks/own/definition.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
-import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step.js';
+import { excusedNodes } from './brokenNodes.js';
 import { readNode } from './cordon.js';
-import { otherMembersOut, recordProgress } from './rolloutLease.js';
+import { recordProgress } from './rolloutLease.js';
 
 /** Milliseconds between two rounds. */
 const POLL = 10_000;
 
 export const FIX_OWN_CHECK = 'wait until it passes, fix what it has found, or correct it in rollout.checks';
 
-/** A broken node may be why the user's checks fail. Then they must pass only after its replacement. */
-export function mayFailOwnChecks(node: Node | undefined): boolean {
-  return !node || !holds(node, 'Ready');
-}
-
 /** Call while the node is in service. @throws PreconditionFailed after the timeout of a check. */
 export async function ownChecksBefore(step: Step): Promise<void> {
   if (!(await areDue(step))) return;
-  if (mayFailOwnChecks(await readNode(step))) step.report('it is not Ready: rollout.checks must pass only afterwards');
+  // A broken node may be why they fail.
+  if (isBroken(await readNode(step))) step.report('it is not healthy: rollout.checks must pass only afterwards');
   else await waitForOwnChecks(step);
 }
 
@@ -33,9 +30,9 @@ export async function ownChecksAfter(step: Step): Promise<void> {
   await waitForOwnChecks(step);
 }
 
-/** In a batch, they run before its first node and after its last one. */
+/** In a batch, they run before its first node and after its last one. Of several broken nodes, after the last one. */
 async function areDue(step: Step): Promise<boolean> {
-  return step.settings.checks !== undefined && (await otherMembersOut(step)).length === 0;
+  return step.settings.checks !== undefined && (await excusedNodes(step)).length === 0;
 }
 
 /** All must pass in the same round. A timeout counts the time in which its check has failed. */

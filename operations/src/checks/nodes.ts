@@ -9,6 +9,11 @@ export function pressuresOn(node: Node): string[] {
   return PRESSURES.filter((type) => holds(node, type));
 }
 
+/** Its change may be a repair. @param node undefined if Kubernetes does not list it. */
+export function isBroken(node: Node | undefined): boolean {
+  return !node || !holds(node, 'Ready') || pressuresOn(node).length > 0;
+}
+
 export const kubernetesNodesCheck: Check = {
   id: 'nodes',
   describe: 'every node is Ready, without pressure, and not cordoned by prox-ops',

@@ -11,7 +11,7 @@ import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { healthFindings } from './health.js';
 import { isHeld, leaseFindings } from './lease.js';
-import { etcdFindings, nodeFindings } from './nodes.js';
+import { acceptedNodes, etcdFindings, nodeFindings } from './nodes.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
 import { podWarnings } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
@@ -62,7 +62,10 @@ export function findProblems(
   const storage = linstor && valueOf(linstor);
   const linstorSystem = systemsOf(snapshot).find(({ evacuates }) => evacuates);
   const evacuated = changes.filter((change) => !linstorSystem || !stays(linstorSystem, change, snapshot));
-  const nodeProblems = ask(kubernetes, (state) => nodeFindings(state.nodes, changes, valueOf(proxmox)?.guests));
+  const nodeProblems = ask(kubernetes, (state) =>
+    nodeFindings(state.nodes, request, valueOf(proxmox)?.guests, valueOf(etcd)),
+  );
+  const accepted = acceptedNodes(state?.nodes ?? [], request);
   // If no node changes, the cluster does not need to be healthy.
   const clusterProblems =
     changes.length === 0
@@ -72,7 +75,7 @@ export function findProblems(
           'value' in kubernetes ? apiServerFindings(snapshot.apiServers ?? [], changes) : [],
           ask(kubernetes, (state) => earlierNodeFindings(state, request, at)),
           ask(etcd, (view) => etcdFindings(view, controlPlanes, changes)),
-          linstor ? ask(linstor, (view) => storageFindings(view, changes, settings, evidence, evacuated)) : [],
+          linstor ? ask(linstor, (view) => storageFindings(view, request, evidence, evacuated, accepted)) : [],
           !linstor && settings.linstorGuardEnabled && evidence ? unguardedFindings(evidence) : [],
           // If the Kubernetes API does not answer, that is already reported.
           health && 'value' in kubernetes ? healthFindings(health, changes[0]?.name) : [],
@@ -125,7 +128,7 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
   ];
 }
 
-function leaving(changes: NodeChange[]): NodeChange[] {
+export function leaving(changes: NodeChange[]): NodeChange[] {
   return moving(changes).filter(({ action }) => action !== 'add');
 }
 
@@ -138,7 +141,7 @@ function moving(changes: NodeChange[]): NodeChange[] {
  * While prox-ops has a node out of service, the cluster has problems because of that. They must not prevent the node
  * from returning. The checks run again before each replacement.
  */
-function asWarning(finding: Finding): Finding {
+export function asWarning(finding: Finding): Finding {
   if (finding.severity === 'warning') return finding;
   const remedy = `${finding.remedy}; the replacement in progress may cause it, and each replacement checks it again`;
   return { ...finding, severity: 'warning', remedy };

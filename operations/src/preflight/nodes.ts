@@ -1,8 +1,9 @@
-import { cordonedByUs, pressuresOn } from '../checks/nodes.js';
+import { cordonedByUs, isBroken, pressuresOn } from '../checks/nodes.js';
 import {
   assertMayReboot,
   assertQuorumWithout,
   type EtcdView,
+  isHealthy,
   isOnlyMember,
   memberOf,
   unhealthyMembers,
@@ -10,8 +11,9 @@ import {
 import { type Node, holds } from '../clients/kubernetesObjects.js';
 import type { SiteGuest } from '../clients/proxmoxSite.js';
 import { messageOf } from '../runtime/errors.js';
+import { howToAccept, isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { type Finding, findingsAbout, type Found } from './finding.js';
-import type { NodeChange } from './request.js';
+import type { NodeChange, PreflightRequest } from './request.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -23,33 +25,65 @@ export function blocksRollout(name: string, changes: NodeChange[]): boolean {
   return changes[0] !== undefined && changes[0].name !== name;
 }
 
-export function nodeFindings(nodes: Node[], changes: NodeChange[], guests: SiteGuest[] = []): Finding[] {
-  const broken = nodes.filter(isBroken).length;
-  return nodes.flatMap((node) => [notReady(node, changes, guests, broken > 1), cordons(node, changes)].flat());
+/** Broken nodes that do not block: `rollout.acceptMissing` names them, and only broken nodes leave before them. */
+export function acceptedNodes(nodes: Node[], { changes, settings }: PreflightRequest): string[] {
+  const healthy = changes.findIndex(({ name }) => !isBroken(nodes.find(({ metadata }) => metadata.name === name)));
+  const isInTime = (node: string): boolean =>
+    healthy < 0 || changes.slice(0, healthy).some(({ name }) => name === node);
+  return brokenNames(nodes).filter((name) => isAccepted(nodeSubject(name), settings) && isInTime(name));
 }
 
-function isBroken(node: Node): boolean {
-  return !holds(node, 'Ready') || pressuresOn(node).length > 0;
+export function nodeFindings(
+  nodes: Node[],
+  request: PreflightRequest,
+  guests: SiteGuest[] = [],
+  etcd?: EtcdView,
+): Finding[] {
+  const { changes } = request;
+  const accepted = acceptedNodes(nodes, request);
+  const repair = howToRepair(brokenNames(nodes), changes, etcd);
+  return nodes.flatMap((node) =>
+    [notReady(node, changes, guests, { accepted, repair }), cordons(node, changes)].flat(),
+  );
 }
 
-function notReady(node: Node, changes: NodeChange[], guests: SiteGuest[], isOneOfMany: boolean): Found {
+function brokenNames(nodes: Node[]): string[] {
+  return nodes.filter(isBroken).map(({ metadata }) => metadata.name);
+}
+
+/** A node with a broken etcd member goes first: no other can leave before it. */
+function howToRepair(broken: string[], changes: NodeChange[], etcd: EtcdView | undefined): string {
+  const members = etcd?.members.filter((member) => !isHealthy(etcd, member)).map(({ hostname }) => hostname) ?? [];
+  if (members.length > 1)
+    return 'fix it, or restart its VM in Proxmox: no node is replaced while two etcd members are down';
+  const first = [...members, ...changes.map(({ name }) => name), ...broken].find((name) => broken.includes(name));
+  const planned = changes.find(({ name }) => name === first);
+  const roll = `prox-ops roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${first}`;
+  const others = broken.filter((name) => name !== first);
+  if (others.length === 0) return `fix it, or replace it first: ${roll}`;
+  return `fix it, or replace the broken nodes one by one: ${roll} ${howToAccept(others.map(nodeSubject))}`;
+}
+
+function notReady(
+  node: Node,
+  changes: NodeChange[],
+  guests: SiteGuest[],
+  { accepted, repair }: { accepted: string[]; repair: string },
+): Found {
   const pressures = pressuresOn(node);
   if (!isBroken(node)) return [];
   const type = holds(node, 'Ready') ? pressures[0] : 'Ready';
   const message = node.status?.conditions?.find((condition) => condition.type === type)?.message ?? '';
   const { name } = node.metadata;
-  const finding = blocksRollout(name, changes) ? blocker : warning;
+  const finding = blocksRollout(name, changes) && !accepted.includes(name) ? blocker : warning;
   const off = guests.find((guest) => guest.name === name && !guest.running);
   const planned = changes.find((change) => change.name === name);
-  const repair = isOneOfMany
-    ? 'fix it, or restart its VM in Proxmox: a broken node is replaced only while all others are healthy'
-    : `fix it, or replace it first: prox-ops roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${name}`;
   return finding({
     object: `node ${name}`,
     expected: 'all other nodes Ready and without pressure before a node is drained',
     found: `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`,
     // prox-ops itself stops the VM of a node that it replaces.
-    remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox` : repair,
+    remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox; if that does not help, ${repair}` : repair,
   });
 }
 

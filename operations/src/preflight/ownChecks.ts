@@ -1,4 +1,5 @@
-import { FIX_OWN_CHECK, mayFailOwnChecks } from '../actions/ownChecks.js';
+import { FIX_OWN_CHECK } from '../actions/ownChecks.js';
+import { isBroken } from '../checks/nodes.js';
 import { findingsAbout, type Finding } from './finding.js';
 import type { NodeChange } from './request.js';
 import type { Snapshot } from './snapshot.js';
@@ -9,17 +10,17 @@ const { blocker, warning } = findingsAbout('health');
 export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: readonly NodeChange[]): Finding[] {
   const first = changes.find(({ action }) => action !== 'add')?.name;
   if (first === undefined || !ownChecks || !('value' in kubernetes)) return [];
-  const isBroken = mayFailOwnChecks(kubernetes.value.nodes.find(({ metadata }) => metadata.name === first));
+  const isRepair = isBroken(kubernetes.value.nodes.find(({ metadata }) => metadata.name === first));
   return ownChecks.checks.flatMap(({ id, describe: expected, result }) => {
     const about = { object: `rollout.${id}`, expected };
     if (result.outcome === 'pass') return [];
     if (result.outcome === 'skipped') return warning({ ...about, found: result.why, remedy: 'the rollout runs it' });
     const { found } = result;
-    if (!isBroken) return blocker({ ...about, found, remedy: FIX_OWN_CHECK });
+    if (!isRepair) return blocker({ ...about, found, remedy: FIX_OWN_CHECK });
     return warning({
       ...about,
       found,
-      remedy: `${first} is not Ready, which may be the cause. It must pass when ${first} is back`,
+      remedy: `${first} is not healthy, which may be the cause. It must pass when ${first} is back`,
     });
   });
 }

@@ -6,7 +6,7 @@ import { copiesSnapshots, lastSnapshots } from '../checks/linstorSnapshots.js';
 import { guardedPools } from '../settings.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import { blocksRollout } from './nodes.js';
-import type { NodeChange } from './request.js';
+import type { NodeChange, PreflightRequest } from './request.js';
 import { listed } from '../runtime/errors.js';
 import { DEAD_MACHINE } from '../runbooks.js';
 
@@ -25,20 +25,20 @@ export function replicasOf(change: NodeChange, view: LinstorView, settings: Sett
 
 /**
  * Problems at which the LINSTOR guard would stop the rollout, and warnings. @param evacuated nodes whose replicas are
- * moved away, because their disks are deleted with their VMs.
+ * moved away, because their disks are deleted with their VMs. @param accepted see `acceptedNodes`.
  */
 export function storageFindings(
   view: LinstorView,
-  changes: NodeChange[],
-  settings: Settings,
+  { changes, settings }: PreflightRequest,
   evidence: LinstorEvidence | undefined,
   evacuated: NodeChange[],
+  accepted: string[],
 ): Finding[] {
   const leaving = changes.filter(({ action }) => action !== 'add' && action !== 'kubernetes');
   return [
     evidence && leaving.length > 0 ? wrongStorage(view, evidence, settings) : [],
     faulty(view, deadNodes(view, changes, evacuated)),
-    satellites(view, changes),
+    satellites(view, changes, accepted),
     leaving.flatMap((change) => ownFlags(view, change)),
     leaving.some((change) => !evacuated.includes(change)) ? autoDiskful(view) : [],
     leaving
@@ -96,11 +96,11 @@ function faulty(view: LinstorView, away: string[]): Found {
   });
 }
 
-function satellites(view: LinstorView, changes: NodeChange[]): Finding[] {
+function satellites(view: LinstorView, changes: NodeChange[], accepted: string[]): Finding[] {
   return view.nodes
     .filter(({ name }) => blocksRollout(name, changes))
     .flatMap((node) =>
-      nodeFaults([node], '').map((found) =>
+      nodeFaults([node], accepted).map((found) =>
         blocker({
           object: 'LINSTOR',
           expected: 'all other satellites ONLINE and without flags',

@@ -10,6 +10,11 @@ export function subjectOn(node: string, name: string): string {
   return `${node}:${name}`;
 }
 
+/** The same for a broken node. */
+export function nodeSubject(node: string): string {
+  return `node/${node}`;
+}
+
 export function isAccepted(subject: string | undefined, { acceptMissing = [] }: Settings): boolean {
   return subject !== undefined && acceptMissing.includes(subject);
 }

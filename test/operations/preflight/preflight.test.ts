@@ -198,7 +198,9 @@ describe('preflight of a rollout', () => {
     const advice = async () => (await preflight(world, [])).map(({ severity, remedy }) => `${severity}: ${remedy}`);
     assert.deepEqual(await advice(), ['warning: fix it, or replace it first: prox-ops roll --replace w2']);
     world.proxmox.off.add(8012);
-    assert.deepEqual(await advice(), ['warning: start its VM 8012 in Proxmox']);
+    assert.deepEqual(await advice(), [
+      'warning: start its VM 8012 in Proxmox; if that does not help, fix it, or replace it first: prox-ops roll --replace w2',
+    ]);
   });
 
   it('blocks the other nodes if a node is under pressure', async () => {

@@ -118,7 +118,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private createIdentity(): NodeIdentity {
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
-    const args = { node: this.target(), macs, access, settings: stepSettings(config) };
+    const args = { node: this.target(), macs, pci: node.pci, access, settings: stepSettings(config) };
     return new NodeIdentity(`${node.name}-identity`, args, { parent: this });
   }
 

@@ -6,6 +6,8 @@ export interface NodeIdentityArgs {
   node: pulumi.Input<NodeTarget>;
   /** In the order of the NICs. */
   macs: string[];
+  /** PCI mappings. A replacement checks that the next VM loses no device. */
+  pci?: string[];
   access: pulumi.Output<LifecycleInputs['access']>;
   settings: LifecycleInputs['settings'];
 }

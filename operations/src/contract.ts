@@ -90,7 +90,7 @@ export interface Settings {
   checks?: OwnCheck[];
   /** Where their commands run. Absent: in the current directory. */
   checkDirectory?: string;
-  /** What may be missing after a change: NAMESPACE/WORKLOAD, or NODE:NAME of a device or CSI driver. Absent: nothing. */
+  /** What may be missing after a change: NAMESPACE/WORKLOAD, NODE:NAME of a device or CSI driver, or node/NAME. */
   acceptMissing?: string[];
   /** PodDisruptionBudgets, as NAMESPACE/NAME, whose operator moves the pods of a cordoned node. Absent: none. */
   operatorBudgets?: string[];
@@ -166,6 +166,8 @@ export interface StepContext {
   keepsRunning?: true;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
+  /** The PCI mappings of the next VM. Absent: not known. */
+  nextPci?: string[];
 }
 
 /** Time. Tests replace it with a virtual clock. */

@@ -24,7 +24,11 @@ export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
 const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself', 'taints'] as const;
 
 /** Inputs of a node's identity resource, which is never replaced. */
-export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings'> & { macs: string[] };
+export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings'> & {
+  macs: string[];
+  /** Only for the next VM, so it is not compared. */
+  pci?: string[];
+};
 
 const COMPARED_OF_IDENTITY = ['node', 'access', 'settings', 'macs'] as const;
 

@@ -60,7 +60,7 @@ export function identityProvider(): Provider<IdentityInputs> {
     create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
-        noteSuccessor(news.node);
+        noteSuccessor(news.node, news.pci);
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

@@ -6,9 +6,11 @@ import type { NodeTarget, StepContext } from './contract.js';
  */
 
 const nodes = new Map<string, NodeTarget>();
+const mappings = new Map<string, string[] | undefined>();
 const dataDiskHosts = new Map<string, string>();
 
-export function noteSuccessor(node: NodeTarget): void {
+export function noteSuccessor(node: NodeTarget, pci?: string[]): void {
+  mappings.set(node.name, pci);
   nodes.set(node.name, node);
 }
 
@@ -17,6 +19,11 @@ export function noteDataDisk({ node, host }: { node: string; host: string }): vo
 }
 
 /** What the program describes for the next VM of a node that leaves. */
-export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk'> {
-  return { successor: nodes.get(name) ?? null, wantsDataDisk: dataDiskHosts.get(name) === host };
+export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'nextPci'> {
+  const nextPci = mappings.get(name);
+  return {
+    successor: nodes.get(name) ?? null,
+    wantsDataDisk: dataDiskHosts.get(name) === host,
+    ...(nextPci && { nextPci }),
+  };
 }

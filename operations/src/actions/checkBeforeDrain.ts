@@ -33,7 +33,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
-  if (hasVm && lease.wasInService) await refuseLostDevices(step);
+  if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const away = [step.node.name, ...(await otherMembersOut(step))];
   const isRepair = isBroken(nodes.find(({ metadata }) => metadata.name === step.node.name));
   const accepted = isRepair ? await acceptedBrokenNodes(step) : [];

@@ -23,28 +23,39 @@ export async function vmDeviceFindings(
   const replaced = changes.filter(({ action, keepsVm }) => action === 'replace' && !keepsVm);
   const found = replaced.map(async ({ name, vmId, pci }) => {
     const devices = Object.entries((await proxmox.vm(vmId).catch(unreadable))?.devices ?? {});
-    const offered = nodes
-      .filter(({ metadata }) => metadata.name === name)
-      .flatMap((node) => Object.keys(devicesOf(node)));
-    // A card that is given by its address may be the one of a mapping, so only their numbers can be compared.
-    const cards = devices.filter(isPci);
-    const lost = cards.length > pci.length ? cards.filter((card) => !pci.includes(mappingOf(card) ?? '')) : [];
-    return [
-      ...devices.filter((device) => !isPci(device)).map((device) => lostDevice(name, device, settings)),
-      ...lost.map((card) => lostCard(name, card, offered, settings)),
-    ];
+    return lostDevices(name, devices, pci, nodes, settings);
   });
   return (await Promise.all(found)).flat();
 }
 
-/** For the first step of a replacement, which does not know the PCI devices of the next VM. @throws PreconditionFailed. */
-export async function refuseLostDevices({ session, node, settings, ctx }: Step): Promise<void> {
+/** The same for the first step of a replacement. @throws PreconditionFailed. */
+export async function refuseLostDevices({ session, node, settings, ctx, report }: Step, nodes: Node[]): Promise<void> {
   if (ctx.keepsVm || ctx.successor === null) return;
-  const lost = Object.entries((await session.proxmox.vm(node.vmId))?.devices ?? {})
-    .filter((device) => !isPci(device))
-    .map((device) => lostDevice(node.name, device, settings))
-    .find(({ severity }) => severity === 'blocker');
-  if (lost) throw new PreconditionFailed(lost.expected, lost.found, lost.remedy);
+  const devices = Object.entries((await session.proxmox.vm(node.vmId))?.devices ?? {});
+  for (const { severity, expected, found, remedy } of lostDevices(node.name, devices, ctx.nextPci, nodes, settings)) {
+    if (severity === 'blocker') throw new PreconditionFailed(expected, found, remedy);
+    report(`the next VM lacks ${found}: ${remedy}`);
+  }
+}
+
+/** @param pci the mappings of the next VM; undefined if they are not known. */
+function lostDevices(
+  name: string,
+  devices: Device[],
+  pci: string[] | undefined,
+  nodes: Node[],
+  settings: Settings,
+): Finding[] {
+  const offered = nodes
+    .filter(({ metadata }) => metadata.name === name)
+    .flatMap((node) => Object.keys(devicesOf(node)));
+  // A card that is given by its address may be the one of a mapping, so only their numbers can be compared.
+  const cards = devices.filter(isPci);
+  const lost = pci && cards.length > pci.length ? cards.filter((card) => !pci.includes(mappingOf(card) ?? '')) : [];
+  return [
+    ...devices.filter((device) => !isPci(device)).map((device) => lostDevice(name, device, settings)),
+    ...lost.map((card) => lostCard(name, card, offered, settings)),
+  ];
 }
 
 function lostDevice(node: string, [key, value]: Device, settings: Settings): Finding {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostDevicesIn } from '../../../operations/src/clients/proxmoxOptions';
 import { DEFAULT_SETTINGS, join, leave, vmDeviceFindings } from '../../../operations/src/index';
+import { noteSuccessor, successorOf } from '../../../operations/src/successors';
 import { onlyOn } from '../storage/world';
 import { claim, deploy, dnsPod, of, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
@@ -233,5 +234,19 @@ describe('the plan of an untidy cluster', () => {
     assert.deepEqual(await found([], { keepsVm: true }), []);
     const { ctx, deps } = world.run('run');
     await expectStepError(world.clock.run(leave('turn', world.inputs('w1'), ctx, deps)), /acceptMissing=w1:usb0/);
+  });
+
+  it('stops a plain update whose next VM lacks a PCI device', async () => {
+    world.addWorker('w7');
+    Object.assign(world.proxmox.vms.get(8017)!, { devices: hostDevicesIn({ hostpci0: 'mapping=gpu' }) });
+    node('w7').status.allocatable = { 'gpu.intel.com/i915': '1' };
+    const { ctx, deps } = world.run('run');
+    const inputs = world.inputs('w7');
+    const update = (pci: string[]) => {
+      noteSuccessor(inputs.node, pci);
+      return world.clock.run(leave('turn', inputs, { ...ctx, ...successorOf(inputs.node) }, deps));
+    };
+    await expectStepError(update([]), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);
+    await update(['gpu']);
   });
 });

@@ -1,4 +1,5 @@
 import {
+  admissionFindings,
   findProblems,
   dataDiskFindings,
   ProxmoxClient,
@@ -12,7 +13,7 @@ import {
   type Replicas,
 } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { proxmoxToken } from '../engine/access';
+import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
@@ -61,6 +62,7 @@ export async function preflightReport(
     ...etcdPath(plan, context),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
+    ...(await admission(stack, request, context)),
     ...(await lostDevices(stack, request, context)),
     ...(await keptDisks(stack, request, context)),
     ...(await usedAddresses(
@@ -98,6 +100,15 @@ function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: Roll
 function assessPlan(request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {
   if ('unbuilt' in snapshot) return { findings: [], replicas: {}, storage: {} };
   return findProblems(snapshot, request, controlPlanes);
+}
+
+async function admission(
+  stack: Stack,
+  request: PreflightRequest,
+  { config, snapshot }: RolloutContext,
+): Promise<Finding[]> {
+  if (request.changes.length === 0 || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
+  return admissionFindings(await connectKubernetes(stack, config), snapshot.kubernetes.value, request);
 }
 
 async function lostDevices(

@@ -99,6 +99,7 @@ export {
 } from './actions/vmGuard.js';
 export { clusterState, type ClusterState, type NodeState } from './status.js';
 export { findProblems, readCluster, type Preflight } from './preflight/findProblems.js';
+export { admissionFindings } from './preflight/admission.js';
 export { vmDeviceFindings } from './preflight/vmDevices.js';
 export { dataDiskFindings } from './preflight/dataDisks.js';
 export { formBatches, nextBatch, type Batch } from './preflight/batches.js';

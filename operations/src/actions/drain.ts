@@ -7,6 +7,7 @@ import { expectWithin, waitFor, watching, type Step } from '../step.js';
 import { podId } from '../workloads/replicas.js';
 import { cordon, readNode } from './cordon.js';
 import { EvictionOrder } from './evictionOrder.js';
+import { evictionOf, mayPass } from './evictionRequest.js';
 import { keepsDataDisk, waitUntilDispensable } from './keptStorage.js';
 import { declareIfOff, isSilent, STOP_ITS_VM } from './outOfService.js';
 import { sortPods } from './podFilters.js';
@@ -108,17 +109,9 @@ class Eviction {
 
   private async evict(pod: Pod): Promise<void> {
     const { kubernetes } = this.step.session;
-    const { name, namespace = 'default', uid } = pod.metadata;
-    const body = {
-      apiVersion: 'policy/v1',
-      kind: 'Eviction',
-      metadata: { name, namespace },
-      // Do not evict a new pod with the same name.
-      deleteOptions: { preconditions: { uid } },
-    };
     this.refusals.delete(podId(pod));
     try {
-      await fenced(this.step, () => kubernetes.create(`/api/v1/namespaces/${namespace}/pods/${name}/eviction`, body));
+      await fenced(this.step, () => kubernetes.create(...evictionOf(pod)));
       this.accepted.add(podId(pod));
     } catch (error) {
       if (!(error instanceof KubernetesError)) throw error;
@@ -126,14 +119,10 @@ class Eviction {
     }
   }
 
-  /**
-   * 404 and 409: the pod is gone or was replaced, which the next check sees. 429: a PodDisruptionBudget refuses for
-   * now. A server error may pass, too: the pod of a webhook moves, or an operator restarts the pod itself.
-   */
+  /** 404 and 409: the pod is gone or was replaced, which the next check sees. */
   private note(pod: Pod, error: KubernetesError): void {
     if (error.status === 404 || error.status === 409) return;
-    const mayPass = error.status >= 500 && !error.explanation.includes('more than one PodDisruptionBudget');
-    if (error.status === 429 || mayPass) return void this.refusals.set(podId(pod), error.explanation);
+    if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
     throw new PreconditionFailed(`${fullName(pod)} to be evicted`, messageOf(error));
   }
 

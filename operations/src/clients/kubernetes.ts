@@ -116,6 +116,11 @@ export class KubernetesClient {
     return this.call('create', path, {}, body);
   }
 
+  /** Fails as `create` would, including admission, but changes nothing. */
+  async dryRun(path: ApiPath<'create'>, body: object): Promise<unknown> {
+    return this.call('create', path, { dryRun: 'All' }, body);
+  }
+
   /** Fails with a conflict (409) if the object has changed since its resourceVersion. */
   async replace(path: ApiPath<'update'>, body: object): Promise<unknown> {
     return this.call('update', path, {}, body);

@@ -87,7 +87,12 @@ export interface Conditioned extends KubeObject {
 }
 
 export interface EndpointSlice extends KubeObject {
-  endpoints?: { addresses: string[]; conditions?: { ready?: boolean }; nodeName?: string }[];
+  endpoints?: {
+    addresses: string[];
+    conditions?: { ready?: boolean };
+    nodeName?: string;
+    targetRef?: { name?: string };
+  }[];
   ports?: { name?: string; protocol?: string; port?: number }[];
 }
 

@@ -59,6 +59,9 @@ const TABLE = [
   ['cluster', '/apis/storage.k8s.io/v1', 'volumeattachments', 'list watch'],
   // Plan: evictions that a budget never allows. Drain: when the next eviction is allowed.
   ['everywhere', '/apis/policy/v1', 'poddisruptionbudgets', 'list watch'],
+  // Plan: webhooks that a drain takes down.
+  ['cluster', '/apis/admissionregistration.k8s.io/v1', 'validatingwebhookconfigurations', 'list'],
+  ['cluster', '/apis/admissionregistration.k8s.io/v1', 'mutatingwebhookconfigurations', 'list'],
   // Health of Flux; which ones a rollout suspended. Rebuild: progress.
   ['everywhere', '/apis/kustomize.toolkit.fluxcd.io/v1', 'kustomizations', 'list watch'],
   // Suspends them during a rollout.
@@ -101,13 +104,14 @@ const TABLE = [
   // Health of CoreDNS; directories of workloads that are scaled to zero, which would be lost with a node.
   ['everywhere', '/apis/apps/v1', 'deployments', 'list'],
   ['everywhere', '/apis/apps/v1', 'statefulsets', 'list'],
+  ['everywhere', '/apis/argoproj.io/v1alpha1', 'rollouts', 'list'],
   // Whether a database of CloudNativePG has its instances again.
   ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
   // Versions of kube-proxy and flannel.
   ['kube-system', '/apis/apps/v1', 'daemonsets', 'list'],
   // Health of CoreDNS.
   ['kube-system', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
-  // `orphans`: names that lead to a machine that no longer exists.
+  // `orphans`: names that lead to a machine that no longer exists. Plan: the pods of webhooks.
   ['everywhere', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
   ['everywhere', '/apis/externaldns.k8s.io/v1alpha1', 'dnsendpoints', 'list'],
   // Only one rollout at a time: the first one creates the lease, and every write checks it.

@@ -126,6 +126,12 @@ describe('Kubernetes client', () => {
     assert.deepEqual(await client.list('/api/v1/pods', { fieldSelector: 'spec.nodeName=w1' }), []);
   });
 
+  it('marks a dry run in the query, which admission sees, too', async () => {
+    handle = ({ url }, response) => answer(response, 201, { url });
+    const path = '/api/v1/namespaces/a/pods/b/eviction';
+    assert.deepEqual(await client.dryRun(path, {}), { url: `${path}?dryRun=All` });
+  });
+
   it('sends a JSON merge patch', async () => {
     handle = (request, response, body) => {
       assert.equal(request.headers['content-type'], 'application/merge-patch+json');

@@ -20,6 +20,8 @@ export class FakeKubernetes implements Kubernetes {
   grace = 1_000;
   /** Called for every eviction. Can throw a KubernetesError to refuse it. */
   onEvict: (pod: Any) => void = () => undefined;
+  /** The same for every dry run. */
+  onDryRun: (path: string) => void = () => undefined;
   /** Called before every write. */
   onWrite: (line: string) => void = () => undefined;
   /** Called after an object was created, e.g. to simulate its controller. */
@@ -73,6 +75,12 @@ export class FakeKubernetes implements Kubernetes {
     const creationTimestamp = new Date(this.clock.now()).toISOString();
     this.put(key, { ...body, metadata: { creationTimestamp, ...body.metadata } });
     this.onCreate(key, this.objects.get(key));
+    return Promise.resolve();
+  }
+
+  async dryRun(path: string): Promise<unknown> {
+    this.answer('create', path);
+    this.onDryRun(path);
     return Promise.resolve();
   }
 

@@ -79,6 +79,11 @@ class KubernetesClient implements Kubernetes {
     );
   }
 
+  /** This cluster has no admission. */
+  dryRun(): Promise<void> {
+    return Promise.resolve();
+  }
+
   replace(path: string, body: Any): Promise<Any> {
     return this.ask(`PUT ${path}`, true, () => this.world.api.write('PUT', path, body));
   }

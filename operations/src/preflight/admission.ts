@@ -1,0 +1,111 @@
+import { evictionOf, mayPass } from '../actions/evictionRequest.js';
+import { isSilent } from '../actions/outOfService.js';
+import { isBroken } from '../checks/nodes.js';
+import { probeJob } from '../checks/probe/manifest.js';
+import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
+import { workloadOf } from '../storage/objects.js';
+import { deleteCommand } from './drainWaits.js';
+import { findingsAbout, type Finding, type Found } from './finding.js';
+import { asWarning, leaving } from './findProblems.js';
+import { drainOf, type Drain } from './pods.js';
+import type { PreflightRequest } from './request.js';
+import { Scene } from './scheduler/scene.js';
+import type { KubernetesState } from './snapshot.js';
+import { readWebhooks, webhookFindings } from './webhooks.js';
+
+const { blocker, warning } = findingsAbout('pod');
+
+/** The API server's words. Other refusals are those of a budget, or of credentials that may only read. */
+const DENIED = /admission webhook .* denied|ValidatingAdmissionPolicy|exceeded quota/;
+const WEBHOOK_DOWN = /failed calling webhook/;
+
+/** What admission would refuse during the rollout. It asks with dry runs, as far as the credentials allow that. */
+export async function admissionFindings(
+  kubernetes: Kubernetes,
+  state: KubernetesState,
+  request: PreflightRequest,
+): Promise<Finding[]> {
+  const { changes, settings } = request;
+  const scene = new Scene(state);
+  // The pods of a dead machine are removed without evictions.
+  const drains = leaving(changes)
+    .filter(({ name }) => state.nodes.some((node) => node.metadata.name === name && !isSilent(node)))
+    .map(({ name }) => drainOf(name, scene, settings, state.controllers));
+  const found: Found[] = [];
+  try {
+    const webhooks = drains.length > 0 ? await readWebhooks(kubernetes) : [];
+    for (const drain of drains)
+      found.push(await refusedEvictions(kubernetes, drain), webhookFindings(drain, webhooks, state));
+    found.push(await refusedProbe(kubernetes, request));
+  } catch (error) {
+    if (!(error instanceof KubernetesUnreachable)) throw error;
+    const about = { object: 'admission', expected: 'answers to dry runs', found: error.message };
+    found.push(warning({ ...about, topic: 'reachability', remedy: 'a webhook may hang, and then stops the drain' }));
+  }
+  const isInterrupted = Boolean(state.lease?.inProgress.length) || changes.some(({ action }) => action === 'finish');
+  const isRepair = state.nodes.some((node) => node.metadata.name === changes[0]?.name && isBroken(node));
+  return found.flat().map((finding) => {
+    if (isInterrupted) return asWarning(finding);
+    // The webhook may return with the broken node.
+    return isRepair && WEBHOOK_DOWN.test(finding.found) ? { ...finding, severity: 'warning' } : finding;
+  });
+}
+
+/** One finding for each workload. */
+async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain): Promise<Finding[]> {
+  const asked = evict.map(async (pod): Promise<Found> => {
+    const error = await refusalOf(kubernetes.dryRun(...evictionOf(pod)));
+    if (!error) return [];
+    const about = {
+      node,
+      object: workloadOf(pod),
+      expected: 'admission to allow its eviction',
+      found: error.explanation,
+    };
+    if (WEBHOOK_DOWN.test(error.explanation))
+      return blocker({
+        ...about,
+        object: 'evictions',
+        expected: 'an answer from each webhook',
+        remedy: 'repair that webhook, or delete its configuration if it is a leftover',
+      });
+    if (mayPass(error))
+      return warning({
+        ...about,
+        remedy: 'the drain waits until its operator has moved the pod (rollout.drainTimeout)',
+      });
+    return blocker({
+      ...about,
+      remedy: `exempt it from that rule; or move it yourself: kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`,
+    });
+  });
+  const all = (await Promise.all(asked)).flat();
+  return [...new Map(all.map((finding) => [`${finding.severity} ${finding.object}`, finding])).values()];
+}
+
+async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: PreflightRequest): Promise<Found> {
+  const { probeImage: image, leaseNamespace: namespace, healthCheckTimeout } = settings;
+  const node = changes.find(({ action }) => action !== 'add' && action !== 'remove')?.name;
+  if (image === undefined || node === undefined) return [];
+  const job = probeJob({ name: 'prox-ops-probe-plan', namespace, node, image, seconds: Math.ceil(healthCheckTimeout) });
+  const error = await refusalOf(kubernetes.dryRun(`/apis/batch/v1/namespaces/${namespace}/jobs`, job));
+  if (!error) return [];
+  return blocker({
+    topic: 'health',
+    object: 'the network probe',
+    expected: `admission to allow its Job in ${namespace}`,
+    found: error.explanation,
+    remedy:
+      'allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: prox-ops roll --set rollout.networkProbe=false',
+  });
+}
+
+async function refusalOf(dryRun: Promise<unknown>): Promise<KubernetesError | undefined> {
+  try {
+    await dryRun;
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof KubernetesError)) throw error;
+    return DENIED.test(error.explanation) || WEBHOOK_DOWN.test(error.explanation) ? error : undefined;
+  }
+}

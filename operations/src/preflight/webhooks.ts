@@ -1,0 +1,104 @@
+import type { V1ValidatingWebhook } from '@kubernetes/client-node';
+import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
+import { fullName, type EndpointSlice, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
+import { listed } from '../runtime/errors.js';
+import { workloadOf } from '../storage/objects.js';
+import { findingsAbout, type Finding, type Found } from './finding.js';
+import { movingPods, type Drain } from './pods.js';
+import { namespaceOf } from './scheduler/scene.js';
+import { selects } from './scheduler/selectors.js';
+import type { KubernetesState } from './snapshot.js';
+
+const { blocker, warning } = findingsAbout('pod');
+
+const API = '/apis/admissionregistration.k8s.io/v1';
+/** How a rule of a webhook can name these requests. */
+const RESOURCES = {
+  creation: ['pods', 'pods/*', '*', '*/*'],
+  eviction: ['pods/eviction', 'pods/*', '*/eviction', '*/*'],
+};
+
+type Configuration = KubeObject & { webhooks?: V1ValidatingWebhook[] };
+/** `servers`: NAMESPACE/NAME of its Ready pods. */
+type Webhook = V1ValidatingWebhook & { servers: string[] };
+
+/** The webhooks whose requests fail while their pods are away. None if the credentials may not list them. */
+export async function readWebhooks(kubernetes: Kubernetes): Promise<Webhook[]> {
+  try {
+    const [validating = [], mutating = [], slices = []] = await Promise.all([
+      kubernetes.list<Configuration>(`${API}/validatingwebhookconfigurations`),
+      kubernetes.list<Configuration>(`${API}/mutatingwebhookconfigurations`),
+      kubernetes.list<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices'),
+    ]);
+    return [...validating, ...mutating]
+      .flatMap(({ webhooks = [] }) => webhooks)
+      .filter(({ failurePolicy }) => failurePolicy !== 'Ignore')
+      .map((webhook) => ({ ...webhook, servers: serversOf(webhook, slices) }));
+  } catch (error) {
+    if (error instanceof KubernetesError) return [];
+    throw error;
+  }
+}
+
+function serversOf({ clientConfig: { service } }: V1ValidatingWebhook, slices: EndpointSlice[]): string[] {
+  if (!service) return [];
+  const pods = slices
+    .filter((slice) => namespaceOf(slice) === service.namespace)
+    .filter(({ metadata }) => metadata.labels?.['kubernetes.io/service-name'] === service.name)
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .filter(({ conditions }) => conditions?.ready !== false)
+    .map(({ targetRef }) => `${service.namespace}/${targetRef?.name ?? ''}`);
+  return [...new Set(pods)];
+}
+
+/** Webhooks that the drain takes down, and that do not start again on another node. */
+export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces }: KubernetesState): Finding[] {
+  const { node, evict } = drain;
+  const moving = movingPods(drain);
+  return webhooks.flatMap((webhook): Found => {
+    const own = evict.filter((pod) => webhook.servers.includes(fullName(pod)));
+    if (own.length === 0 || own.length < webhook.servers.length) return [];
+    const asking = (request: keyof typeof RESOURCES, pods: Pod[]): string =>
+      listed([...new Set(pods.filter((pod) => isAsked(webhook, request, pod, namespaces)).map(workloadOf))]);
+    // Its conditions are not evaluated here, and may exempt these pods.
+    const stop = webhook.matchConditions?.length ? warning : blocker;
+    const about = {
+      node,
+      object: `webhook ${webhook.name}`,
+      expected: 'a pod that answers during the drain',
+      remedy: 'run a replica of it on another node, or set its failurePolicy to Ignore during the rollout',
+    };
+    // Of several pods, the drain keeps one until a successor exists.
+    if (own.length === 1 && asking('creation', own))
+      return stop({ ...about, found: `its only pod is on ${node}, and must admit its own successor` });
+    if (own.some((pod) => moving.includes(pod))) return [];
+    const evicted = asking(
+      'eviction',
+      evict.filter((pod) => !own.includes(pod)),
+    );
+    if (evicted)
+      return stop({ ...about, found: `it can run only on ${node}, and must admit the eviction of ${evicted}` });
+    const down = asking('creation', moving);
+    return down
+      ? warning({ ...about, found: `it can run only on ${node}: until that is back, no pod starts for ${down}` })
+      : [];
+  });
+}
+
+function isAsked(webhook: Webhook, request: keyof typeof RESOURCES, pod: Pod, namespaces: KubeObject[]): boolean {
+  const { rules = [], namespaceSelector = {}, objectSelector = {} } = webhook;
+  const has = (list: string[] | undefined, wanted: string[]): boolean => wanted.some((one) => list?.includes(one));
+  const namespace = namespaces.find(({ metadata }) => metadata.name === namespaceOf(pod));
+  return (
+    rules.some(
+      ({ apiGroups, operations, resources, scope }) =>
+        scope !== 'Cluster' &&
+        has(apiGroups, ['', '*']) &&
+        has(operations, ['CREATE', '*']) &&
+        has(resources, RESOURCES[request]),
+    ) &&
+    selects(namespaceSelector, namespace?.metadata.labels) &&
+    // An Eviction does not have the labels of its pod.
+    selects(objectSelector, request === 'creation' ? pod.metadata.labels : {})
+  );
+}

@@ -117,6 +117,8 @@ describe('rollout.checks', () => {
 
   it('never runs the command of a pull request', async () => {
     assert.equal(await result({ command: 'false' }, { GITHUB_EVENT_NAME: 'pull_request_target' }), 'skipped');
+    for (const env of [{ GITHUB_EVENT_NAME: 'merge_group' }, { CI_MERGE_REQUEST_IID: '7' }])
+      assert.equal(await result({ command: 'false' }, env), 'skipped');
     const side = (...checks: object[]) => ({ config: stackWith(...checks), top: {} });
     assert.deepEqual(foreignDestinations(side({ command: 'a' }), side(ARGO, { command: 'a' })), []);
     assert.match(foreignDestinations(side({ command: 'a' }), side({ command: 'b' })).join(), /checks.0.command/);

@@ -44,8 +44,10 @@ export async function checkCommand(
 
 /** As GitHub, Forgejo, Woodpecker and GitLab show it. The stack file or the script may then be of the pull request. */
 function isOfPullRequest(env: Environment): boolean {
+  // A child pipeline of GitLab has another source.
+  if (env.CI_MERGE_REQUEST_IID) return true;
   return [env.GITHUB_EVENT_NAME, env.CI_PIPELINE_EVENT, env.CI_PIPELINE_SOURCE].some((event = '') =>
-    /(pull|merge)_request/.test(event),
+    /(pull|merge)_request|merge_group/.test(event),
   );
 }
 

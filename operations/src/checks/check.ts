@@ -28,6 +28,8 @@ export interface Probe {
 export interface Problem {
   /** Identifies the problem, even if a pod is recreated with another name or the text changes. */
   key: string;
+  /** Its key in a baseline that an earlier release has stored. */
+  formerKey?: string;
   text: string;
   /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
   node?: string;

@@ -31,7 +31,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
-        problemsOf(pod, now).map((text): Problem => ({ key: ownerOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
+        problemsOf(pod, now).map((text): Problem => ({ ...keysOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
       );
       return verdict(problems, 'all pods running', `${pods.length} pods`);
     },
@@ -63,6 +63,12 @@ function earlySigns(pod: Pod, now: number): string[] {
   if (problems.length > 0 || !isLiving(pod) || isProbe(pod)) return problems;
   if (keepsCrashing(pod, now)) return [`${fullName(pod)}: keeps crashing`];
   return holds(pod, 'Ready') ? [] : [`${fullName(pod)}: not Ready`];
+}
+
+/** A workload that was broken before may get another ReplicaSet meanwhile. */
+function keysOf(pod: Pod): Pick<Problem, 'key' | 'formerKey'> {
+  const workload = workloadOf(pod);
+  return /^(Deployment|Rollout) /.test(workload) ? { key: workload, formerKey: ownerOf(pod) } : { key: ownerOf(pod) };
 }
 
 /** A recreated pod has another name, but the same owner. A DaemonSet has one pod per node. */

@@ -1,6 +1,6 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
-import { isSelected } from '../preflight/scheduler/nodeFilters.js';
+import { isSelected, untolerated } from '../preflight/scheduler/nodeFilters.js';
 import { BACK_UP, type ClusterObjects, type LastCopy, type StorageBackend } from './backend.js';
 import { ownerOf, staysOnNode, withoutEndSlash, workloadOf } from './objects.js';
 import { Writers } from './writers.js';
@@ -82,7 +82,18 @@ function directoriesOf(pods: readonly Pod[], node: string, cluster: ClusterObjec
 }
 
 /** A DaemonSet that selects one of several nodes is an application. Its pods' affinity always names one node. */
-function isBoundToOneNode({ metadata, spec }: Pod, { nodes }: ClusterObjects): boolean {
+function isBoundToOneNode(daemon: Pod, cluster: ClusterObjects): boolean {
+  return selectsOneNode(daemon, cluster) || isBoundByAffinity(daemon, cluster);
+}
+
+/** Only an affinity in its template keeps a DaemonSet away from nodes that it could use. */
+function isBoundByAffinity(daemon: Pod, { nodes, pods }: ClusterObjects): boolean {
+  const { affinity, ...spec } = daemon.spec ?? {};
+  if (!affinity || pods.filter((pod) => workloadOf(pod) === workloadOf(daemon)).length > 1) return false;
+  return nodes.filter((node) => isSelected({ ...daemon, spec }, node) && !untolerated(daemon, node)).length > 1;
+}
+
+function selectsOneNode({ metadata, spec }: Pod, { nodes }: ClusterObjects): boolean {
   const labels = Object.entries(spec?.nodeSelector ?? {}).filter(([key]) => !KIND_OF_NODE.test(key));
   const pod = { metadata, spec: { nodeSelector: Object.fromEntries(labels) } };
   return labels.length > 0 && nodes.filter((node) => isSelected(pod, node)).length === 1;

@@ -30,9 +30,10 @@ export function workloadOf(pod: Pod): string {
   if (!owner) return `pod ${namespace}/${name}`;
   const schedule = owner.kind === 'Job' ? CRON_JOB.exec(owner.name)?.[1] : undefined;
   if (schedule !== undefined) return `CronJob ${namespace}/${schedule}`;
-  const hash = labels['pod-template-hash'];
+  const ofArgo = labels['rollouts-pod-template-hash'];
+  const hash = ofArgo ?? labels['pod-template-hash'];
   if (owner.kind !== 'ReplicaSet' || hash === undefined) return `${owner.kind} ${namespace}/${owner.name}`;
-  return `Deployment ${namespace}/${owner.name.replace(new RegExp(`-${hash}$`), '')}`;
+  return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${owner.name.replace(new RegExp(`-${hash}$`), '')}`;
 }
 
 /** Workloads whose pods use a claim, wherever they run. @param claim NAMESPACE/NAME */

@@ -10,6 +10,7 @@ type Workload = KubeObject<{ replicas?: number; template?: Pod; jobTemplate?: { 
 const WORKLOADS = {
   Deployment: '/apis/apps/v1/deployments',
   StatefulSet: '/apis/apps/v1/statefulsets',
+  Rollout: '/apis/argoproj.io/v1alpha1/rollouts',
   CronJob: '/apis/batch/v1/cronjobs',
   Job: '/apis/batch/v1/jobs',
 } as const;

@@ -11,15 +11,22 @@ export interface Controllers {
   databases: Map<string, Database>;
 }
 
-/** @param workloads those whose number of pods matters: databases are read only if one is among them. */
+/** @param workloads those whose number of pods matters: custom kinds are read only if one is among them. */
 export async function readControllers(kubernetes: Kubernetes, workloads: readonly string[]): Promise<Controllers> {
-  const [deployments = [], statefulSets = [], databases] = await Promise.all([
+  const [deployments = [], statefulSets = [], rollouts = [], databases] = await Promise.all([
     kubernetes.list<Controller>('/apis/apps/v1/deployments'),
     kubernetes.list<Controller>('/apis/apps/v1/statefulsets'),
+    workloads.some((name) => name.startsWith('Rollout '))
+      ? kubernetes.list<Controller>('/apis/argoproj.io/v1alpha1/rollouts')
+      : [],
     workloads.some((name) => name.startsWith('Cluster ')) ? readDatabases(kubernetes) : [],
   ]);
   return {
-    sets: new Map([...named('Deployment', deployments), ...named('StatefulSet', statefulSets)]),
+    sets: new Map([
+      ...named('Deployment', deployments),
+      ...named('StatefulSet', statefulSets),
+      ...named('Rollout', rollouts),
+    ]),
     databases: new Map(named('Cluster', databases)),
   };
 }

@@ -1,7 +1,7 @@
 import type { Problem } from '../checks/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { CsiNode, Node, Pod, Volume } from '../clients/kubernetesObjects.js';
-import { isLiving, isServing } from '../clients/podLife.js';
+import { isLiving, isServing, isTerminating } from '../clients/podLife.js';
 import { subjectOf, subjectOn } from './accepted.js';
 import { wantedInstances } from './cloudNativePg.js';
 import { readControllers, type Controllers } from './controllers.js';
@@ -37,11 +37,13 @@ export async function readServing(kubernetes: Kubernetes, records: readonly Serv
 /** What the nodes served, is still wanted, and is not back. Devices and drivers come first: pods may wait for them. */
 export function missingOf(records: readonly Served[], cluster: Serving, now: number): Missing[] {
   const living = byWorkload(cluster.pods.filter(isLiving));
+  // A DaemonSet leaves no ended pods behind: one that has failed waits for its next attempt.
+  const daemons = byWorkload(cluster.pods.filter((pod) => !isTerminating(pod)));
   const all = records.flatMap((served) => {
     const node = cluster.nodes.find(({ metadata }) => metadata.name === served.node);
     return [
       ...(node ? [...missingDevices(served, node, cluster), ...missingDrivers(served, cluster)] : []),
-      ...(node ? served.daemons : []).flatMap((name) => missingDaemon(name, served.node, living.get(name) ?? [], now)),
+      ...(node ? served.daemons : []).flatMap((name) => missingDaemon(name, served.node, daemons.get(name) ?? [], now)),
       ...Object.entries(served.workloads).flatMap(([name, before]) =>
         missingPods(name, before, living.get(name) ?? [], cluster.controllers, now),
       ),
@@ -79,10 +81,16 @@ function countPods(
 
 /** Its pod is not evicted. So if there is none, the DaemonSet was deleted or no longer selects the node. */
 function missingDaemon(name: string, node: string, pods: Pod[], now: number): Missing[] {
-  const here = pods.filter(({ spec }) => spec?.nodeName === node);
+  const here = pods.filter((pod) => nodeOfDaemon(pod) === node);
   const [first] = here;
   if (!first || here.some((pod) => isBack(pod, now))) return [];
   return [{ key: `${name} ${node}`, subject: subjectOf(name), node, text: `${name} is not back (${whyLate(first)})` }];
+}
+
+/** Until the scheduler has found room for it, only its affinity names its node. */
+function nodeOfDaemon({ spec }: Pod): string | undefined {
+  const [term] = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
+  return spec?.nodeName ?? term?.matchFields?.[0]?.values?.[0];
 }
 
 function missingDevices({ node: name, devices }: Served, node: Node, { pods }: Serving): Missing[] {

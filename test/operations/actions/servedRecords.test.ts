@@ -196,4 +196,48 @@ describe('what a node served (I10)', () => {
       assert.equal(noted('node'), 'w3');
     });
   });
+
+  const term = { matchFields: [{ key: 'metadata.name', operator: 'In', values: ['w1'] }] };
+  const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term] } } };
+  for (const [title, damage] of Object.entries({
+    'finds no room': { spec: { nodeName: undefined, affinity }, status: NO_NODE },
+    'is rejected by the kubelet': { status: { phase: 'Failed' } },
+  }))
+    it(`is not back if the pod of a DaemonSet ${title}`, async () => {
+      const metadata = of('DaemonSet', 'speaker');
+      world.pod('speaker', 'w1', { metadata });
+      await begin();
+      world.pod('speaker', 'w1', { metadata, ...damage });
+      await expectStepError(finish(), /DaemonSet default\/speaker is not back/);
+    });
+
+  const revision = (label: string, hash: string, status = {}) =>
+    world.pod('wiki', 'w1', { metadata: of('ReplicaSet', `wiki-${hash}`, { [label]: hash }), status });
+
+  it('follows an Argo Rollout to its next revision', async () => {
+    revision('rollouts-pod-template-hash', 'a');
+    await begin();
+    revision('rollouts-pod-template-hash', 'b', STARTING);
+    await expectStepError(finish(), /Rollout default\/wiki has 0 of 1/);
+    world.kubernetes.put('/apis/argoproj.io/v1alpha1/namespaces/default/rollouts/wiki', {
+      metadata: { namespace: 'default' },
+    });
+    world.kubernetes.remove(`${PODS}/wiki`);
+    await expectStepError(finish(), /has not replaced/);
+  });
+
+  it('does not include a broken Deployment that is updated meanwhile', async () => {
+    revision('pod-template-hash', 'a', backOff);
+    await begin();
+    revision('pod-template-hash', 'b', backOff);
+    await finishes();
+  });
+
+  it('reads a baseline that names the ReplicaSet, as earlier releases stored it', async () => {
+    revision('pod-template-hash', 'a', backOff);
+    await begin();
+    assert.ok(noted('before'));
+    world.lease()!.metadata.annotations['prox-ops.io/before'] = '{"pods default ReplicaSet/wiki-a":1}';
+    await finishes();
+  });
 });

@@ -11,6 +11,9 @@ describe('data on the disks of a node', () => {
     home.put('/apis/batch/v1', 'cronjobs', 'export', { spec: { jobTemplate: { spec: { template: { spec } } } } });
   const daemon = (name: string, spec: object) =>
     home.world.pod(name, 'w1', { metadata: ownedBy('DaemonSet', name), spec });
+  const affinity = {
+    nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: admitting('w1').nodeAffinity.required },
+  };
   const usedOnW1 = (volume: object) => {
     home.volume('albums', volume);
     home.world.pod('viewer', 'w1', { spec: claiming('albums') });
@@ -52,6 +55,19 @@ describe('data on the disks of a node', () => {
     ['the directory of a CronJob without pods', () => cronJob({ ...writing('/var/exports'), ...pinned }), 'w1'],
     ['the directory of a CronJob with a nodeName', () => cronJob({ ...writing('/var/exports'), nodeName: 'w1' }), 'w1'],
     ['the directory of a CronJob that runs anywhere', () => cronJob(writing('/var/exports')), 'w1,w2,w3'],
+    [
+      'the directory of an Argo Rollout that is scaled to zero',
+      () =>
+        home.put('/apis/argoproj.io/v1alpha1', 'rollouts', 'wiki', {
+          spec: { replicas: 0, template: { spec: { ...writing('/var/wiki'), ...pinned } } },
+        }),
+      'w1',
+    ],
+    [
+      'the directory of a DaemonSet whose affinity selects one node',
+      () => daemon('radio', { ...writing('/var/radio'), affinity }),
+      'w1',
+    ],
     ['the directory of a DaemonSet for one node', () => daemon('radio', { ...writing('/var/radio'), ...pinned }), 'w1'],
   ];
   for (const [title, prepare, nodes] of found)
@@ -85,7 +101,9 @@ describe('data on the disks of a node', () => {
   });
 
   it('announces the loss of what a DaemonSet keeps on every node', async () => {
-    daemon('resolver', { ...writing('/var/lib/resolver'), nodeSelector: { 'kubernetes.io/os': 'linux' } });
+    const spec = { ...writing('/var/lib/resolver'), nodeSelector: { 'kubernetes.io/os': 'linux' } };
+    daemon('resolver', { ...spec, affinity });
+    home.world.pod('resolver-2', 'w2', { metadata: ownedBy('DaemonSet', 'resolver'), spec });
     assert.match(await home.plan(), /^warning w1 default:\/var\/lib\/resolver [^\n]*$/);
     await home.firstStep();
     assert.match(home.world.log, /lost with the VM: default:\/var\/lib\/resolver/);

@@ -1,4 +1,3 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
 import { withCurrentSchema } from '@prox-ops/operations/dist/migrations/stackFile';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -121,7 +120,7 @@ export async function forgetAdopted(path: string, node: string): Promise<void> {
 }
 
 async function writeIfValid(path: string, document: Document): Promise<void> {
-  const schema = join(root(), `${packagePath('config/schemas/stack.schema.json')}`);
+  const schema = join(root(), 'config/schemas/stack.schema.json');
   const text = withCurrentSchema(document.toString({ lineWidth: 0 }), path, schema);
   requireValid(checkStackText(text), path);
   await writeFile(path, text);

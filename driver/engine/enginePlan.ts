@@ -49,7 +49,13 @@ interface RawPlan {
 }
 
 interface RawDigest {
-  steps?: { urn: string; op: string; detailedDiff?: Record<string, { kind: string }>; diffReasons?: string[] }[];
+  steps?: {
+    urn: string;
+    op: string;
+    detailedDiff?: Record<string, { kind: string }>;
+    diffReasons?: string[];
+    newState?: { inputs?: Record<string, unknown> };
+  }[];
 }
 
 /** Combines the output of `pulumi preview --json` with the file that `--save-plan` writes. */
@@ -65,7 +71,7 @@ export function parsePlan(digest: string, plan: string): PlannedResource[] {
       name,
       custom: goal?.custom ?? true,
       steps: planned.steps ?? own.map(({ op }) => op),
-      inputDiff: goal?.inputDiff ?? {},
+      inputDiff: goal ? { ...goal.inputDiff, adds: { ...internalInputs(own), ...goal.inputDiff?.adds } } : {},
       outputs: goal ? state : {},
       parent: goal?.parent,
       protect: goal?.protect === true,
@@ -75,6 +81,12 @@ export function parsePlan(digest: string, plan: string): PlannedResource[] {
       differences: goal ? (Object.assign({}, ...own.map(differencesOf)) as Record<string, string>) : {},
     };
   });
+}
+
+/** Current CLIs save a plan without inputs that begin with an underscore, like the code of a dynamic provider. */
+function internalInputs(steps: NonNullable<RawDigest['steps']>): Record<string, unknown> {
+  const inputs = steps.flatMap(({ newState }) => Object.entries(newState?.inputs ?? {}));
+  return Object.fromEntries(inputs.filter(([key]) => key.startsWith('_')));
 }
 
 function differencesOf(step: NonNullable<RawDigest['steps']>[number]): Record<string, string> {

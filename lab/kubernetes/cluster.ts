@@ -182,6 +182,8 @@ export class KubernetesCluster implements Kubernetes {
       over,
     };
     this.current = cluster;
+    // Machines may have booted while the API server started.
+    for (const { address } of this.deps.machines().running().filter(isControlPlane)) this.serveAt(address);
     this.endpoints.open(controlPlane.apiServer, new URL(pki.endpoint).hostname);
     this.kubelets.reconnect();
     await applyTalosManifests(controlPlane.connection, pki);

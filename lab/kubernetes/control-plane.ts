@@ -78,7 +78,10 @@ export class ControlPlane {
     if (this.addresses.has(address)) return;
     this.addresses.add(address);
     const { pki, files } = this.settings;
-    const { crt, key } = await servingCertificate(pki, [...this.addresses]);
+    const addresses = [...this.addresses];
+    const { crt, key } = await servingCertificate(pki, addresses);
+    // A later call writes a certificate with more addresses, and may have finished first.
+    if (addresses.length < this.addresses.size) return;
     writeFileSync(files.serving.crt, crt, { mode: 0o600 });
     writeFileSync(files.serving.key, key, { mode: 0o600 });
   }

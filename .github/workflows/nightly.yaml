@@ -70,6 +70,7 @@ jobs:
           - localData
           - lostState
           - membership
+          - moveState
           - onlyControlPlane
           - orphans
           - parallel

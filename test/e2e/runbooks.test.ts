@@ -38,7 +38,7 @@ describe('the commands of the runbooks, in the lab', () => {
   });
 
   it('include every runbook', () => {
-    // test/compat/format2.test.ts runs the last one, which needs a stack of `init`.
+    // moveState.test.ts runs the last one, which needs a stack of `init`.
     assert.deepEqual(runbooks().sort(), [...ORDER, 'move-state.md'].sort());
   });
 

@@ -11,6 +11,7 @@ export const FORMAT_1_NAMES: Record<Field, ReadonlyMap<string, string>> = {
   ]),
   outcome: new Map([
     ['locked', 'held'],
+    // eslint-disable-next-line prox-ops/plain-words -- a value of format 1
     ['restored', 'put back'],
     ['unfinished', 'open'],
   ]),

@@ -14,6 +14,7 @@ describe('what users of format 1 have', function () {
   this.timeout(60_000);
   let project: string;
   const PHASES = ['turn', 'identity', 'etcd spare'];
+  // eslint-disable-next-line prox-ops/plain-words -- a value of format 1
   const OUTCOMES = ['held', 'put back', 'open'];
 
   before(() => {

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { readCertificate } from '../../driver/init/certificate';
+import { productionInventory } from '../../lab/inventory/production';
+import { editStack } from '../support/engine-cluster';
+import { EngineLab, type Finished } from '../support/engine-lab';
+import { testNetwork } from '../support/network';
+import { REPOSITORY } from '../support/stack-files';
+import { checkoutOf, type Format } from './releases';
+
+export const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3', 'lab-work-4'] as const;
+export const SAVED = '.prox-ops/stacks/lab';
+/** Who has run `init` does not set these. */
+const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PROXMOX_VE_API_TOKEN'];
+
+/** A project in the current lab, in which either an earlier release is installed, or this one. */
+export class EarlierCluster {
+  private installed = REPOSITORY;
+
+  private constructor(
+    readonly engine: EngineLab,
+    private readonly format: Format,
+    private readonly earlier: string,
+  ) {}
+
+  static async start(format: Format): Promise<EarlierCluster> {
+    const earlier = await checkoutOf(format);
+    // The lab adds its workloads once these nodes exist.
+    const nodes = ['a node that is never built'];
+    const base = 230 + format;
+    const inventory = { hosts: productionInventory(testNetwork(base)).hosts.slice(0, 1) };
+    const engine = await EngineLab.start({ base, nodes, inventory, withoutStackFile: true });
+    // The earlier release must not build its own tools.
+    engine.environment.PROX_OPS_TOOLS_FROM_PATH = '1';
+    // These emulated plugins know only what the program of their release uses.
+    mkdirSync(join(engine.project, 'plugins'));
+    for (const name of ['pulumi-resource-command', 'pulumi-resource-talos'])
+      symlinkSync(join(earlier, 'lab/plugins/bin', name), join(engine.project, 'plugins', name));
+    return new EarlierCluster(engine, format, earlier);
+  }
+
+  install(release: 'earlier' | 'current'): void {
+    const { project, environment, lab } = this.engine;
+    this.installed = release === 'earlier' ? this.earlier : REPOSITORY;
+    const program = parseDocument(readFileSync(join(this.installed, 'Pulumi.yaml'), 'utf8'));
+    program.set('main', join(this.installed, (program.get('main') as string | undefined) ?? ''));
+    writeFileSync(join(project, 'Pulumi.yaml'), program.toString());
+    rmSync(join(project, 'node_modules'));
+    symlinkSync(join(this.installed, 'node_modules'), join(project, 'node_modules'));
+    const own = release === 'earlier' ? [join(this.earlier, 'lab/launchers'), join(project, 'plugins')] : [];
+    environment.PATH = [...own, lab.processEnvironment().PATH].join(delimiter);
+  }
+
+  /** Writes the stack file of one control plane and the workers, each with a data disk. Format 1 has no `init`. */
+  async describe(): Promise<void> {
+    const { lab, project, stackFile } = this.engine;
+    const { network } = lab.world;
+    if (this.format === 1) {
+      const text = readFileSync(join(__dirname, 'stack.yaml'), 'utf8');
+      writeFileSync(stackFile, text.replaceAll('127.0.', `127.${network.base}.`));
+    } else {
+      const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = lab.processEnvironment();
+      const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
+      writeFileSync(join(project, 'token'), token, { mode: 0o600 });
+      await this.succeeds(
+        ...['init', '--yes', '--fingerprint', fingerprint256, '--token-file', 'token'],
+        ...['--image-factory', network.imageFactoryUrl, '--control-planes', '1', '--workers', `${WORKERS.length}`],
+      );
+    }
+    this.set(['roles', 'worker', 'dataDisk'], 20);
+    this.set(['releases', 'a'], { talos: 'v1.12.4', kubernetes: 'v1.34.1' });
+    if (this.format > 1) this.set(['talos', 'contract'], 'v1.12');
+    this.set(['rollout'], { healthPasses: 1, nodeReadyTimeout: 90, evictUnmanagedPods: true });
+  }
+
+  /** Sets a key of the stack file. */
+  set([section, ...path]: string[], value: unknown): void {
+    editStack(this.engine, (document) => document.setIn(['config', `prox-ops:${section}`, ...path], value));
+  }
+
+  /** Runs a program with only the variables that a user of this format has. */
+  run(...command: string[]): Promise<Finished> {
+    const unset = this.format === 1 ? [] : SAVED_VARIABLES.flatMap((name) => ['-u', name]);
+    return this.engine.runWith({}, 'env', ...unset, ...command);
+  }
+
+  /** Runs `prox-ops` of the installed release. */
+  proxOps(...args: string[]): Promise<Finished> {
+    return this.run(process.execPath, join(this.installed, 'driver/bin/prox-ops.js'), ...args);
+  }
+
+  async succeeds(...args: string[]): Promise<string> {
+    const { code, stdout, output } = await this.proxOps(...args);
+    assert.equal(code, 0, `prox-ops ${args.join(' ')}\n${output}`);
+    return stdout;
+  }
+
+  pulumi(...args: string[]): Promise<Finished> {
+    const folder = join(this.engine.project, SAVED);
+    const saved = {
+      PULUMI_BACKEND_URL: `file://${folder}/state`,
+      PULUMI_CONFIG_PASSPHRASE_FILE: `${folder}/passphrase`,
+    };
+    return this.engine.pulumi(args, this.format === 1 ? {} : saved);
+  }
+
+  /** The node's VM, as Proxmox has it. */
+  vm(node: string) {
+    const { lab } = this.engine;
+    const { vmid } = lab.status().vms.find(({ name }) => name === node) ?? assert.fail(`${node} has no VM`);
+    const { generation, disks } = lab.parts.proxmox.hardware(vmid)!;
+    return { generation, dataDisk: disks.find(({ slot }) => slot === 'scsi1') ?? assert.fail('no data disk') };
+  }
+}

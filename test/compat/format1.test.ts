@@ -1,0 +1,6 @@
+import { testUpdateFrom } from './update';
+
+describe('a cluster of format 1', function () {
+  this.timeout(600_000);
+  testUpdateFrom(1);
+});

@@ -1,0 +1,6 @@
+import { testUpdateFrom } from './update';
+
+describe('a cluster of format 2, with the access that `init` saved', function () {
+  this.timeout(600_000);
+  testUpdateFrom(2);
+});

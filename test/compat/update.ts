@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import type { ChildProcess } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
+import { EarlierCluster, WORKERS } from './earlierCluster';
+import type { Format } from './releases';
+
+const [INTERRUPTED, WITHOUT_UP, BY_PULUMI, AFTER_UP] = WORKERS;
+/** What Pulumi may change without an effect on a machine. */
+const ONLY_IN_STATE = ['deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy', 'timeouts'];
+const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+const FAST = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
+
+/** Tests on one cluster that an earlier release builds. Each continues where the one before has ended. */
+export function testUpdateFrom(format: Format): void {
+  let cluster: EarlierCluster;
+
+  before(async () => {
+    cluster = await EarlierCluster.start(format);
+    cluster.install('earlier');
+    await cluster.describe();
+    await cluster.succeeds('release', 'v1.13.9');
+    cluster.set(['releases', 'active'], 'a');
+    if (format === 1) {
+      // It does not wait for the API server before it creates objects in Kubernetes.
+      cluster.set(['addons'], { driverAccess: false });
+      await cluster.succeeds('up', ...FAST);
+      cluster.set(['addons'], {});
+    }
+    await cluster.succeeds('up', ...FAST);
+    await cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
+    for (const node of WORKERS) cluster.vm(node).dataDisk.content.state['photos'] = `of ${node}`;
+  });
+  beforeEach(() => cluster.install('current'));
+  after(() => cluster?.engine.close());
+
+  async function replacesAndKeepsData(node: string, act: () => Promise<unknown>): Promise<void> {
+    const before = generations(cluster.engine);
+    await act();
+    const { generation, dataDisk } = cluster.vm(node);
+    assert.notEqual(generation, before[node]);
+    assert.deepEqual(generations(cluster.engine), { ...before, [node]: generation });
+    assert.equal(dataDisk.content.state['photos'], `of ${node}`);
+    assert.equal(await cordoned(cluster.engine, node), false);
+  }
+
+  const roll = (node: string, ...more: string[]) => cluster.succeeds('roll', '--yes', '--nodes', node, ...more);
+
+  /** The events of the latest run, as its file has them. */
+  function lastLog() {
+    const runs = join(cluster.engine.project, '.prox-ops/runs');
+    const file = readdirSync(runs)
+      .sort()
+      .findLast((name) => name.endsWith('.jsonl'))!;
+    const lines = readFileSync(join(runs, file), 'utf8').split('\n').slice(0, -1);
+    return lines.map((line) => JSON.parse(line));
+  }
+
+  it('has a preview that replaces nothing, and changes no VM, image or machine configuration', async () => {
+    const { code, stdout, output } = await cluster.pulumi('preview', '--json');
+    assert.equal(code, 0, output);
+    const { steps = [], changeSummary } = JSON.parse(stdout);
+    const changes = (steps as { op: string; urn: string; diffReasons?: string[] }[])
+      .filter(({ op, urn }) => op.includes('replace') || (op !== 'same' && /\$(proxmoxve|talos):/.test(urn)))
+      .filter(({ op, diffReasons }) => op !== 'update' || !diffReasons?.every((key) => ONLY_IN_STATE.includes(key)))
+      .map(({ op, urn, diffReasons = [] }) => `${op} ${urn.split('::').at(-1)} ${diffReasons.join()}`);
+    assert.deepEqual(changes, []);
+    assert.ok(changeSummary.same > 0);
+  });
+
+  it('has a copy of its secrets that still matches', () => cluster.succeeds('secrets', 'check', 'secrets-copy.yaml'));
+
+  it('shows the lease and the event log of a rollout that was killed before the update', async () => {
+    cluster.install('earlier');
+    cluster.set(['nodes', INTERRUPTED, 'release'], 'b');
+    // The drain waits for this pod.
+    await runPod(cluster.engine, 'slow', INTERRUPTED);
+    cluster.engine.lab.faults.set('pod-never-terminates', INTERRUPTED);
+    let ended: string | undefined;
+    const running = cluster
+      .proxOps('roll', '--yes', '--nodes', INTERRUPTED, ...FAST)
+      .then(({ output }) => (ended = output));
+    while (ended === undefined && !(await cordoned(cluster.engine, INTERRUPTED))) await sleep(20);
+    assert.equal(ended, undefined);
+    powerCut({ pid: lastLog()[0].actor.pid } as ChildProcess);
+    await running;
+    cluster.engine.lab.faults.clear();
+    cluster.install('current');
+    const { lease } = JSON.parse(await cluster.succeeds('status', '--json'));
+    assert.deepEqual([lease.inProgress[0].node, lease.open.node], [INTERRUPTED, INTERRUPTED]);
+    const { outcome, nodes } = JSON.parse(await cluster.succeeds('report', '--json'));
+    assert.deepEqual([outcome, nodes[0].spans[0].phase], ['cut off', 'preflight']);
+    assert.match(await cluster.succeeds('report', '--list'), /\bup\b.*done.*\broll\b.*cut off/s);
+  });
+
+  it('keeps the data disk when `roll` finishes that node', () =>
+    replacesAndKeepsData(INTERRUPTED, () => roll(INTERRUPTED)));
+
+  it('keeps the data disk in a `roll` without an `up` before it', async () => {
+    cluster.set(['nodes', WITHOUT_UP, 'release'], 'b');
+    if (format === 1) assert.match((await cluster.pulumi('up', '--yes')).output, /a state entry of an earlier version/);
+    await replacesAndKeepsData(WITHOUT_UP, () => roll(WITHOUT_UP, ...FAST));
+  });
+
+  it('keeps its VMs in an `up`, after which the state has only current provider code', async () => {
+    const before = generations(cluster.engine);
+    await cluster.succeeds('up', ...FAST);
+    assert.deepEqual(generations(cluster.engine), before);
+    const { resources } = JSON.parse((await cluster.pulumi('stack', 'export')).stdout).deployment;
+    const code = (resources as { outputs?: { __provider?: string } }[]).flatMap((one) => one.outputs?.__provider ?? []);
+    assert.ok(code.length > 0);
+    for (const text of code) assert.match(text, /^exports\.handler = .*Provider\(.*\);$/);
+  });
+
+  it('keeps the data disk in a bare `pulumi up`', async () => {
+    cluster.set(['nodes', BY_PULUMI, 'release'], 'b');
+    await replacesAndKeepsData(BY_PULUMI, async () => {
+      const { code, output } = await cluster.pulumi('up', '--yes', '--skip-preview');
+      assert.equal(code, 0, output);
+    });
+  });
+
+  it('keeps the data disk in a `roll` after an `up`, also if only the memory changes', async () => {
+    cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 3072 });
+    // Pulumi alone cannot move a disk that its VM still owns without a new release.
+    if (format === 1)
+      assert.match(
+        (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
+        /owns it, so Proxmox would delete it/,
+      );
+    await replacesAndKeepsData(AFTER_UP, () => roll(AFTER_UP, ...FAST));
+  });
+}

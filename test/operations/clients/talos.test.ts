@@ -192,6 +192,8 @@ describe('talosctl client', () => {
         raftAppliedIndex: 1230,
         learner: false,
         errors: 'NOSPACE, CORRUPT',
+        version: '3.6',
+        storageVersion: '3.6',
       });
     });
 

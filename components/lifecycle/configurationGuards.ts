@@ -20,14 +20,19 @@ export function configurationGuards(
       if (runContext().keptKubelets?.[name] !== undefined) return;
       // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook runs
       const operations = require('@prox-ops/operations/dist/apiServerRestarts') as Operations;
-      if (!operations.restartsStaticPods(textIn(oldInputs), textIn(newInputs))) return;
+      if (!operations.restartsStaticPods(await textIn(oldInputs), await textIn(newInputs))) return;
       restarts ??= new operations.ApiServerRestarts({ report: (line) => void pulumi.log.info(line) });
-      await restarts[when]({ ...inputs, access: await new Promise((resolve) => access.apply(resolve)) });
+      await restarts[when]({ ...inputs, access: await valueOf(access) });
     });
   return { beforeUpdate: [hook('before')], afterUpdate: [hook('after')] };
 }
 
-/** A hook gets a secret in a wrapper. */
-function textIn(inputs: Record<string, unknown> | undefined): string {
-  return String(pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? ''));
+/** A hook gets a secret as an output, or in a wrapper from older releases of the SDK. */
+function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
+  const text = pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? '') as pulumi.Input<string>;
+  return valueOf(pulumi.output(text));
+}
+
+function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
+  return new Promise((resolve) => output.apply(resolve));
 }

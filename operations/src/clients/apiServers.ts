@@ -2,7 +2,7 @@ import type { KubernetesClient } from './kubernetes.js';
 import { readKubeconfig } from './kubeconfig.js';
 import type { TalosCli } from './talos.js';
 
-/** The API servers of the control planes, each by itself. Other requests go to any that answers. */
+/** Asks the API server of one control plane. Other requests go to any that answers. */
 export interface ApiServers {
   /** Why the API server of this control plane is not ready; undefined if it is. Without an address: that of the VIP. */
   notReady(address?: string): Promise<string | undefined>;

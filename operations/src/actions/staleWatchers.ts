@@ -1,13 +1,16 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
-import { isServing } from '../clients/podLife.js';
+import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitFor, watching, type Step } from '../step.js';
+import { podId } from '../workloads/replicas.js';
 import { fenced, recordProgress, requireLease } from './rolloutLease.js';
 
 /** The label `k8s-app` of the pods that turn Services and Nodes into rules, routes and names. */
 const WATCHERS = ['kube-proxy', 'flannel', 'cilium', 'calico-node', 'kube-router', 'kube-dns'];
+/** Milliseconds until a new kubelet has reported its pods. Until then, they have their old status. */
+const REPORTS_WITHIN = 10_000;
 
 /**
  * Talos restores etcd without raising its revision. So watches on other nodes resume without a new list: they keep what was
@@ -21,10 +24,9 @@ export async function restartWatchers(step: Step): Promise<void> {
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   const others = nodes.filter(({ metadata }) => metadata.name !== node.name);
   if (others.length === 0) return;
-  // Before the kubelets restart: their pods are not ready for a moment after that.
-  const apps = await Promise.all(WATCHERS.map(async (app) => ({ app, pods: await serving(step, app) })));
+  // The pods first: new ones of CoreDNS spread over the nodes, so no single kubelet takes them all out of service.
+  for (const app of WATCHERS) await replacePods(step, app, await serving(step, app));
   for (const other of others) await restartKubelet(step, other);
-  for (const { app, pods } of apps) await replacePods(step, app, pods);
   await recordProgress(step, { savedBoot: '' });
   step.report(
     'other controllers on workers may remember what was written after the etcd snapshot. Restart them with kubectl ' +
@@ -32,12 +34,21 @@ export async function restartWatchers(step: Step): Promise<void> {
   );
 }
 
+/** Before 1.35, a kubelet that starts reports pods with probes as not Ready. Their replicas must keep serving meanwhile. */
 async function restartKubelet(step: Step, { metadata: { name }, status }: Node): Promise<void> {
   const { talos } = step.session;
   const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
   if (address === undefined) return;
-  const look = async (): Promise<Look<string>> =>
-    (await talos.machineStatus(address)).ready ? { done: 'restarted' } : { waiting: `the kubelet of ${name}` };
+  const before = (await probedPods(step, name)).filter(isServing).map(podId);
+  let runsSince: number | undefined;
+  const look = async (): Promise<Look<string>> => {
+    if (!(await talos.machineStatus(address)).ready) return { waiting: `the kubelet of ${name}` };
+    const now = step.ctx.clock.elapsed();
+    runsSince ??= now;
+    const pods = (await probedPods(step, name)).filter((pod) => before.includes(podId(pod)));
+    const back = pods.every((pod) => isServing(pod) && now - runsSince! >= REPORTS_WITHIN);
+    return back ? { done: 'restarted' } : { waiting: `the pods of ${name}` };
+  };
   try {
     await fenced(step, () => talos.restartKubelet(address));
     const state = await waitFor(step, { timeout: step.settings.drainTimeout, look, onTimeout: () => 'not ready yet' });
@@ -46,6 +57,13 @@ async function restartKubelet(step: Step, { metadata: { name }, status }: Node):
     if (!(error instanceof TalosError)) throw error;
     step.report(`kubelet of ${name}: ${error.message}. Next: talosctl -n ${address} service kubelet restart`);
   }
+}
+
+async function probedPods({ session }: Step, node: string): Promise<Pod[]> {
+  const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', { fieldSelector: `spec.nodeName=${node}` })) ?? [];
+  return pods.filter(
+    (pod) => isLiving(pod) && pod.spec?.containers?.some((one) => one.readinessProbe ?? one.startupProbe),
+  );
 }
 
 /** Evicts the next pod only when as many serve as before. */
@@ -57,14 +75,14 @@ async function replacePods(step: Step, app: string, pods: Pod[]): Promise<void> 
     (await serving(step, app)).length >= pods.length ? { done: true } : { waiting: `the pods of ${app}` };
   const watch = [watching(step, '/api/v1/pods', selectorOf(app))];
   for (const pod of pods) {
-    if (!(await waitFor(step, { timeout: step.settings.drainTimeout, look, watch, onTimeout: () => false })))
-      return left('a new pod is not ready');
     try {
       await evict(step, pod);
     } catch (error) {
       if (!(error instanceof KubernetesError)) throw error;
       if (error.status !== 404) return left(error.explanation);
     }
+    if (!(await waitFor(step, { timeout: step.settings.drainTimeout, look, watch, onTimeout: () => false })))
+      return left('a new pod is not ready');
   }
   if (pods.length > 0) step.report(`${app}: restarted`);
 }

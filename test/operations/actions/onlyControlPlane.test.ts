@@ -93,6 +93,24 @@ describe('replacing the only control plane', () => {
       assert.match(world.log, /other controllers on workers may remember/);
     });
 
+    it('restarts the next kubelet only when the pods of the previous one are Ready again', async () => {
+      const setReady = (status: string) =>
+        world.pod('probed', 'w1', {
+          spec: { containers: [{ name: 'web', readinessProbe: {} }] },
+          status: { conditions: [{ type: 'Ready', status }] },
+        });
+      const restarts: number[] = [];
+      world.talos.restartKubelet = async () => {
+        if (restarts.push(world.clock.elapsed()) > 1) return;
+        world.clock.after(3_000, () => setReady('False'));
+        world.clock.after(40_000, () => setReady('True'));
+      };
+      setReady('True');
+      world.machine('c1').bootId = 'next VM';
+      await rejoin();
+      assert.ok(restarts[1]! - restarts[0]! >= 40_000, restarts.join());
+    });
+
     it('restarts nothing if the old VM returns to service', async () => {
       await rejoin();
       assert.deepEqual([world.talos.writes, evicted], [[], []]);

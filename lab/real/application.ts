@@ -26,7 +26,12 @@ export function application(until: number): Record<'web' | 'client', object[]> {
 
 function replicated(name: string, container: object): object[] {
   const selector = { matchLabels: { app: name } };
-  const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
+  const spread = {
+    maxSkew: 1,
+    topologyKey: 'kubernetes.io/hostname',
+    whenUnsatisfiable: 'DoNotSchedule',
+    nodeTaintsPolicy: 'Honor',
+  };
   const template = {
     metadata: { labels: selector.matchLabels },
     spec: {

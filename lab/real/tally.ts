@@ -12,7 +12,7 @@ export interface Requests {
   counts: Record<Target, { sent: number; failed: number }>;
   /** The longest time without an answer of the API at the VIP, in milliseconds. */
   vipAway: number;
-  /** The first ones, with their time in ISO 8601. */
+  /** The first ones of each target, with their time in ISO 8601. */
   failures: (Result & { at: string })[];
 }
 
@@ -20,7 +20,7 @@ export interface Requests {
 export const VIP_INTERVAL = 250;
 /** Milliseconds that the API may be away during a rollout. */
 export const VIP_AWAY_LIMIT = 2_000;
-const KEPT_FAILURES = 50;
+const KEPT_FAILURES = 5;
 
 /** Whether a rollout kept the cluster in service. */
 export function keptServing({ counts, vipAway }: Requests): boolean {
@@ -46,7 +46,7 @@ export class Tally {
     counts[result.target].sent++;
     if (result.error !== undefined) {
       counts[result.target].failed++;
-      if (failures.length < KEPT_FAILURES) failures.push({ ...result, at: new Date().toISOString() });
+      if (counts[result.target].failed <= KEPT_FAILURES) failures.push({ ...result, at: new Date().toISOString() });
     } else if (result.target === 'vip') this.unanswered = 0;
   }
 }

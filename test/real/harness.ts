@@ -113,7 +113,7 @@ export class RealLab {
     const before = (await this.machines()).map(({ generation }) => generation);
     await work();
     const requests = await clientOf(this.target).ask<Requests>('GET', '/requests');
-    console.log(requestsText({ ...requests, failures: requests.failures.slice(0, 8) }).replaceAll(/^/gm, '      '));
+    console.log(requestsText(requests).replaceAll(/^/gm, '      '));
     const replaced = (await this.machines()).filter(({ generation }) => !before.includes(generation));
     return { replaced: replaced.map(({ node }) => node), requests };
   }

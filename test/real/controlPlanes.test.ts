@@ -5,7 +5,7 @@ import { clientOf } from '../../lab/cli/context';
 import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
 import { isAlive, processStart } from '../../tools/index';
-import { eventually, MINUTE, RealLab, shellOn } from './harness';
+import { eventually, MINUTE, RealLab } from './harness';
 
 const [, NEW] = RELEASES;
 const PLANES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
@@ -112,7 +112,7 @@ describe('control planes on real Talos', function () {
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--replace', ...PLANES);
       assert.equal(code, 4, output);
-      assert.match(output, /expected .*API server/);
+      assert.match(output, /Expected: the API server and the static pods of lab-ctrl/);
     });
 
     assert.equal(replaced.length, 1);

@@ -98,13 +98,13 @@ describe('three control planes and two workers on real Talos', function () {
     await eventually(() => lab.kubectl('exec', 'deployment/zigbee', '--', 'touch', '/tmp/paired'));
     await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/zigbee');
     lab.set('talos.extensions.standard', ['siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
-    lab.set('rollout', { rollback: 'manual', healthTimeout: 30, healthTries: 1, maxRemediations: 0 });
+    lab.set('rollout', { rollback: 'manual', healthTimeout: 40, healthCheckTimeout: 20, healthTries: 1, maxRemediations: 0 });
 
     const { replaced } = await lab.watching(async () => {
       for (const attempt of ['first', 'second']) {
         const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--role', 'worker');
         assert.equal(code, 4, `${attempt} run\n${output}`);
-        assert.match(output, /found .*default\/zigbee/);
+        assert.match(output, /Deployment default\/zigbee has 0 of 1 pods Ready/);
       }
     });
 

@@ -34,10 +34,13 @@ export class EarlierCluster {
     const engine = await EngineLab.start({ base, nodes, inventory, withoutStackFile: true });
     // The earlier release must not build its own tools.
     engine.environment.PROX_OPS_TOOLS_FROM_PATH = '1';
-    // These emulated plugins know only what the program of their release uses.
-    mkdirSync(join(engine.project, 'plugins'));
-    for (const name of ['pulumi-resource-command', 'pulumi-resource-talos'])
-      symlinkSync(join(earlier, 'lab/plugins/bin', name), join(engine.project, 'plugins', name));
+    if (format === 1) {
+      // Two of the current emulated plugins refuse its program.
+      const plugins = join(engine.project, 'plugins');
+      mkdirSync(plugins);
+      symlinkSync(join(earlier, 'lab/plugins/bin/pulumi-resource-command'), join(plugins, 'pulumi-resource-command'));
+      symlinkSync(join(__dirname, 'talosPlugin.js'), join(plugins, 'pulumi-resource-talos'));
+    }
     return new EarlierCluster(engine, format, earlier);
   }
 

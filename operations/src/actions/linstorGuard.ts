@@ -9,11 +9,10 @@ import { expectWithin, waitFor, type Deadline, type Step } from '../step.js';
 /** LINSTOR has no events for sync progress or satellite connections, so it is polled. Milliseconds. */
 export const LINSTOR_POLL = 1_000;
 
-/** The LINSTOR controller. Undefined, with a line of progress, when the cluster has none or the guard is switched off. */
+/** The LINSTOR controller. Undefined when the cluster has none, or, with a line of progress, when the guard is off. */
 export function guardedLinstor(step: Step): Linstor | undefined {
   const { linstor } = step.session;
-  if (!linstor) step.report('this cluster has no LINSTOR: nothing to guard');
-  else if (!step.settings.linstorGuardEnabled)
+  if (linstor && !step.settings.linstorGuardEnabled)
     step.report('the LINSTOR guard is switched off (linstor.guardEnabled): skipped');
   return step.settings.linstorGuardEnabled ? linstor : undefined;
 }

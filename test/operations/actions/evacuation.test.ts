@@ -277,14 +277,14 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.match(world.log, /the node is not registered in LINSTOR/);
   });
 
-  it('reports that there is no LINSTOR, or that the guard is switched off', async () => {
+  it('reports that the guard is switched off, but not that there is no LINSTOR', async () => {
     world.set({ linstorGuardEnabled: false });
     await evacuate();
     assert.match(world.log, /the LINSTOR guard is switched off \(linstor\.guardEnabled\)/);
     world.withoutLinstor = true;
     run = world.run('run-1');
     await evacuate();
-    assert.match(world.log, /this cluster has no LINSTOR/);
+    assert.doesNotMatch(world.log, /this cluster has no LINSTOR/);
     assert.deepEqual(asked(), []);
   });
 

@@ -107,7 +107,7 @@ describe('control planes on real Talos', function () {
 
   it('stops after one control plane whose API server cannot start, and keeps the API', async () => {
     lab.set('talos.patches.controlplane.0.cluster.apiServer', { extraArgs: { 'no-such-flag': 'true' } });
-    lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 90, maxRemediations: 0 });
+    lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 130, maxRemediations: 0 });
 
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--replace', ...PLANES);

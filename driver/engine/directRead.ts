@@ -23,7 +23,7 @@ const VERSIONS = [3, 4];
 interface StateFile {
   version: number;
   features?: string[];
-  /** After `pulumi stack import`, its key has a capital letter. */
+  /** After `pulumi stack import` of an older CLI, its key has a capital letter. */
   checkpoint: { latest?: Encrypted; Latest?: Encrypted };
 }
 

@@ -59,7 +59,7 @@ async function changeWhenFree(store: StackLocks, file: string): Promise<void> {
 }
 
 async function edit({ files }: StackLocks, file: string): Promise<void> {
-  const state = JSON.parse((await files.read(file)) ?? '') as { checkpoint: { Latest: { resources: Resource[] } } };
-  Object.assign(state.checkpoint.Latest.resources[0]?.outputs ?? {}, { theirs: true });
+  const state = JSON.parse((await files.read(file)) ?? '') as { checkpoint: { latest: { resources: Resource[] } } };
+  Object.assign(state.checkpoint.latest.resources[0]?.outputs ?? {}, { theirs: true });
   await files.write(file, JSON.stringify(state));
 }

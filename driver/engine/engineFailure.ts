@@ -17,8 +17,8 @@ const CALL_BROKEN = /^(?:\w+ing \S+: )?rpc error: code = Unavailable/;
 /** Go lists the errors of a provider, with the URN of the resource: `1 error occurred:\n\t* creating urn:...::NAME: ...`. */
 const LIST_OF_ONE = /\b1 error occurred:\s+\* /g;
 const ACTION_ON_URN = /\b((?:creat|updat|delet|read)ing )urn:pulumi:\S+::([\w.-]+)/g;
-/** Of our checks that run before a resource is created. */
-const HOOK = /^before hook "[^"]+" failed: /gm;
+/** Of our checks that run before or after a resource is changed. */
+const HOOK = /^(?:before|after) hook "[^"]+" failed: /gm;
 
 function withoutFrame(message: string): string {
   return message.replaceAll(LIST_OF_ONE, '').replaceAll(ACTION_ON_URN, '$1$2').replaceAll(HOOK, '').trim();

@@ -25,6 +25,7 @@ describe('driver: the message of an interrupted update', () => {
     const lines = plainFailure([`1 error occurred:\n\t* creating ${urn}: ${inner}\n\n`], 'code: 255');
     assert.deepEqual(lines, ['creating w1-vm: VM start: bridge vmbr7 does not exist']);
     assert.deepEqual(plainFailure(['before hook "vm-id-is-free" failed: w1: no bridge'], ''), ['w1: no bridge']);
+    assert.deepEqual(plainFailure(['after hook "restarts" failed: c1: no API server'], ''), ['c1: no API server']);
     const command = `Next: pulumi up --replace '${urn}'`;
     assert.deepEqual(plainFailure([command], 'code: 255'), [command]);
   });

@@ -15,6 +15,7 @@ import {
   type V1ResourceQuota,
 } from '@kubernetes/client-node';
 import { parseDocument } from 'yaml';
+import { staleRecords } from '../../driver/orphans/dnsRecords';
 import { storeOf } from '../../operations/src/storage/guard';
 import { toLease } from '../../operations/src/actions/leaseRecord';
 import type { Lease } from '../../operations/src/clients/kubernetesObjects';
@@ -252,6 +253,13 @@ describe('add-ons on the real engine and API server', () => {
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.deepEqual((await kubernetes.list('/apis/postgresql.cnpg.io/v1/clusters')) ?? [], []);
       await requested(['list clusters']);
+    });
+
+    it('allow looking for the DNS records of a machine that is gone', async () => {
+      const kubernetes = async () => (await connect(inputs.access, realClock)).kubernetes;
+      const found = await staleRecords([{ name: 'gone', address: '' }], { kubernetes, nameservers: [] });
+      assert.deepEqual(found, { leftovers: [], unknown: [] });
+      await requested(['list dnsendpoints']);
     });
 
     it('are exactly those that the driver uses', () => {

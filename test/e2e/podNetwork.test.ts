@@ -14,6 +14,13 @@ const NEW = 'v1.12.4';
 const ROLLOUT = { healthPasses: 1, healthTimeout: 45, healthCheckTimeout: 15 };
 const ADMIN = 'admin';
 
+interface AuditLine {
+  verb: string;
+  requestURI: string;
+  objectRef?: { resource: string };
+  user: { username: string };
+}
+
 describe('the network probe, a Job on the replaced node', () => {
   let engine: EngineLab;
 
@@ -29,10 +36,10 @@ describe('the network probe, a Job on the replaced node', () => {
     await engine?.close();
   });
 
-  it('is created and deleted by health, and not used by plan, status and verify', async () => {
+  it('is created and deleted by health, tried in a dry run by plan, and not used by status and verify', async () => {
     for (const command of ['plan', 'status', 'verify']) {
       const { output } = await engine.proxOps(command);
-      assert.deepEqual(probes(), [], `${command}: ${output}`);
+      assert.deepEqual(probes(), command === 'plan' ? ['dry run'] : [], `${command}: ${output}`);
     }
     const health = await engine.proxOps('health');
     assert.equal(health.code, 0, health.output);
@@ -100,11 +107,11 @@ describe('the network probe, a Job on the replaced node', () => {
   function probes(): string[] {
     const lines = readFileSync(engine.lab.parts.kubernetes.auditLog, 'utf8').split('\n').slice(0, -1);
     const asked = lines
-      .map((line) => JSON.parse(line) as { verb: string; objectRef?: { resource: string }; user: { username: string } })
+      .map((line) => JSON.parse(line) as AuditLine)
       .filter(
         ({ verb, objectRef, user }) => objectRef?.resource === 'jobs' && verb !== 'list' && user.username === ADMIN,
       )
-      .map(({ verb }) => verb);
+      .map(({ verb, requestURI }) => (requestURI.includes('dryRun=All') ? 'dry run' : verb));
     const fresh = asked.slice(requestsRead);
     requestsRead = asked.length;
     return fresh;

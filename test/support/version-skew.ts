@@ -14,7 +14,8 @@ export class VersionSkew {
 
   static async watch({ lab }: EngineLab): Promise<VersionSkew> {
     const config = new KubeConfig();
-    config.loadFromString(await lab.parts.kubernetes.adminKubeconfig());
+    // Not through the VIP: its watches end when it moves.
+    config.loadFromString(await lab.parts.kubernetes.observerKubeconfig());
     const api = config.makeApiClient(CoreV1Api);
     const pods = makeInformer<V1Pod>(
       config,

@@ -40,6 +40,8 @@ const UNCHANGED = ['nightly/rehearse'];
 /** Jobs that need the cluster. */
 const CLUSTER = ['ci/plan', 'rollout/roll', 'checks/run'];
 const LAB = 'workflows';
+/** One minor release after that of Pulumi.lab.yaml. */
+const NEXT_TALOS = 'v1.14.8';
 
 /** The jobs in order, with their event. Slow jobs that other commands also cover run only when named. */
 const SCENARIO: { job: string; event: 'pull request' | 'merge' | 'schedule'; expect?: RegExp; onlyWhenAsked?: true }[] =
@@ -110,11 +112,11 @@ class Scenario {
     writeFileSync(stack, document.toString({ lineWidth: 0 }));
     this.base = this.commit('six nodes');
     const pins = join(this.origin, 'versions.yaml');
-    writeFileSync(pins, readFileSync(pins, 'utf8').replace(/^( +talos: ).*$/m, '$1v1.12.4'));
+    writeFileSync(pins, readFileSync(pins, 'utf8').replace(/^( +talos: ).*$/m, `$1${NEXT_TALOS}`));
     const program = join(REPOSITORY, 'driver/bin/prox-ops.js');
     // The program reads versions.yaml of this repository, not the clone's, so the release is passed explicitly.
-    await this.must(process.execPath, [program, 'release', 'v1.12.4', '--stack', 'lab', '-C', this.origin], {});
-    this.head = this.commit('Talos v1.12.4');
+    await this.must(process.execPath, [program, 'release', NEXT_TALOS, '--stack', 'lab', '-C', this.origin], {});
+    this.head = this.commit(`Talos ${NEXT_TALOS}`);
   }
 
   private commit(message: string): string {

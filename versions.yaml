@@ -7,7 +7,7 @@
 #
 # Versions in other files: npm packages and Pulumi providers (package.json), sources of the lab's Go programs
 # (tools/*/go.mod, which a test compares with this file), GitHub actions (.github/), Node (package.json, engines)
-# and Go (tools/talosctl/go.mod).
+# and Go (tools/pulumi/go.mod).
 
 # The release for all nodes. `npx prox-ops release` writes it to the inactive slot of the stack file and activates that
 # slot. The other slot keeps the previous release for a rollback.

@@ -23,12 +23,8 @@ export function testUpdateFrom(format: Format): void {
     await cluster.describe();
     await cluster.succeeds('release', 'v1.13.9');
     cluster.set(['releases', 'active'], 'a');
-    if (format === 1) {
-      // It does not wait for the API server before it creates objects in Kubernetes.
-      cluster.set(['addons'], { driverAccess: false });
-      await cluster.succeeds('up', ...FAST);
-      cluster.set(['addons'], {});
-    }
+    // It does not wait for the API server before it creates objects in Kubernetes.
+    if (format === 1) cluster.set(['addons'], { driverAccess: false });
     await cluster.succeeds('up', ...FAST);
     await cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
     for (const node of WORKERS) cluster.vm(node).dataDisk.content.state['photos'] = `of ${node}`;

@@ -32,14 +32,15 @@ export function testUpdateFrom(format: Format): void {
   beforeEach(() => cluster.install('current'));
   after(() => cluster?.engine.close());
 
-  async function replacesAndKeepsData(node: string, act: () => Promise<unknown>): Promise<void> {
+  async function replacesAndKeepsData(nodes: string[], act: () => Promise<unknown>): Promise<void> {
     const before = generations(cluster.engine);
     await act();
-    const { generation, dataDisk } = cluster.vm(node);
-    assert.notEqual(generation, before[node]);
-    assert.deepEqual(generations(cluster.engine), { ...before, [node]: generation });
-    assert.equal(dataDisk.content.state['photos'], `of ${node}`);
-    assert.equal(await cordoned(cluster.engine, node), false);
+    const replaced = Object.entries(generations(cluster.engine)).filter(([name, now]) => now !== before[name]);
+    assert.deepEqual(replaced.map(([name]) => name).sort(), nodes);
+    for (const node of nodes) {
+      assert.equal(cluster.vm(node).dataDisk.content.state['photos'], `of ${node}`);
+      assert.equal(await cordoned(cluster.engine, node), false);
+    }
   }
 
   const roll = (node: string, ...more: string[]) => cluster.succeeds('roll', '--yes', '--nodes', node, ...more);
@@ -68,6 +69,14 @@ export function testUpdateFrom(format: Format): void {
 
   it('has a copy of its secrets that still matches', () => cluster.succeeds('secrets', 'check', 'secrets-copy.yaml'));
 
+  if (format === 1)
+    it('loses no VM to a bare `pulumi up` before its state is migrated', async () => {
+      cluster.set(['nodes', INTERRUPTED, 'release'], 'b');
+      await replacesAndKeepsData([], async () => {
+        assert.match((await cluster.pulumi('up', '--yes')).output, /a state entry of an earlier version/);
+      });
+    });
+
   it('shows the lease and the event log of a rollout that was killed before the update', async () => {
     cluster.install('earlier');
     cluster.set(['nodes', INTERRUPTED, 'release'], 'b');
@@ -91,13 +100,10 @@ export function testUpdateFrom(format: Format): void {
     assert.match(await cluster.succeeds('report', '--list'), /\bup\b.*done.*\broll\b.*cut off/s);
   });
 
-  it('keeps the data disk when `roll` finishes that node', () =>
-    replacesAndKeepsData(INTERRUPTED, () => roll(INTERRUPTED)));
-
-  it('keeps the data disk in a `roll` without an `up` before it', async () => {
+  // One run for both: at its end, a roll migrates the state of all other nodes.
+  it('keeps the data disks of that node and of the next one in a `roll` without an `up` before it', async () => {
     cluster.set(['nodes', WITHOUT_UP, 'release'], 'b');
-    if (format === 1) assert.match((await cluster.pulumi('up', '--yes')).output, /a state entry of an earlier version/);
-    await replacesAndKeepsData(WITHOUT_UP, () => roll(WITHOUT_UP, ...FAST));
+    await replacesAndKeepsData([INTERRUPTED, WITHOUT_UP], () => roll(INTERRUPTED, WITHOUT_UP));
   });
 
   it('keeps its VMs in an `up`, after which the state has only current provider code', async () => {
@@ -112,7 +118,7 @@ export function testUpdateFrom(format: Format): void {
 
   it('keeps the data disk in a bare `pulumi up`', async () => {
     cluster.set(['nodes', BY_PULUMI, 'release'], 'b');
-    await replacesAndKeepsData(BY_PULUMI, async () => {
+    await replacesAndKeepsData([BY_PULUMI], async () => {
       const { code, output } = await cluster.pulumi('up', '--yes', '--skip-preview');
       assert.equal(code, 0, output);
     });
@@ -126,6 +132,6 @@ export function testUpdateFrom(format: Format): void {
         (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
         /owns it, so Proxmox would delete it/,
       );
-    await replacesAndKeepsData(AFTER_UP, () => roll(AFTER_UP, ...FAST));
+    await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST));
   });
 }

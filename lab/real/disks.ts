@@ -17,7 +17,7 @@ function uuidOf({ content }: VirtualDisk): string {
   return (content.state['uuid'] ??= randomUUID()) as string;
 }
 
-/** The folder that stands in for a disk. */
+/** The folder with the contents of a disk. */
 export function folderOf(disk: VirtualDisk): string {
   return join(MEMORY, `disk-${uuidOf(disk)}`);
 }

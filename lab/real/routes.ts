@@ -26,7 +26,7 @@ export interface RealComposition {
   addedImages: Map<string, Image>;
 }
 
-/** The control API of a lab with real machines. /machine/VERB stands in for `talosctl VERB`. */
+/** The control API of a lab with real machines. /machine/VERB is the stand-in for `talosctl VERB`. */
 export function realRoutes(lab: RealComposition): Record<string, Route> {
   const { fleet, traffic } = lab;
   const machine = (node: unknown): RealMachine => fleet.find(String(node));

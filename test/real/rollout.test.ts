@@ -98,7 +98,13 @@ describe('three control planes and two workers on real Talos', function () {
     await eventually(() => lab.kubectl('exec', 'deployment/zigbee', '--', 'touch', '/tmp/paired'));
     await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/zigbee');
     lab.set('talos.extensions.standard', ['siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
-    lab.set('rollout', { rollback: 'manual', healthTimeout: 40, healthCheckTimeout: 20, healthTries: 1, maxRemediations: 0 });
+    lab.set('rollout', {
+      rollback: 'manual',
+      healthTimeout: 40,
+      healthCheckTimeout: 20,
+      healthTries: 1,
+      maxRemediations: 0,
+    });
 
     const { replaced } = await lab.watching(async () => {
       for (const attempt of ['first', 'second']) {

@@ -50,6 +50,7 @@ jobs:
           - backend-cluster
           - cancelledRollout
           - config-changes
+          - controlPlanes
           - dataDisk
           - deadNode
           - drivers
@@ -71,6 +72,7 @@ jobs:
           - lostState
           - membership
           - moveState
+          - newerEtcd
           - onlyControlPlane
           - orphans
           - parallel
@@ -86,6 +88,7 @@ jobs:
           - rebuildSnapshot
           - rollback
           - runbooks
+          - secondYear
           - secretsRotate
           - talosMinors
           - unreachable

@@ -25,21 +25,29 @@ describe('processes on macOS', () => {
   beforeEach(() => {
     writeFileSync(join(folder.path, 'ps'), PS, { mode: 0o755 });
     Object.assign(process.env, { PATH: folder.path, LC_ALL: 'de_DE.UTF-8' });
-    Object.defineProperty(process, 'platform', { value: 'darwin' });
   });
-  afterEach(() => Object.defineProperty(process, 'platform', { value: platform }));
+
+  /** No timer may run meanwhile: one that watches the parent process would take it for gone, and end the tests. */
+  function onMacos<T>(look: (pid: number) => T, pid: number): T {
+    Object.defineProperty(process, 'platform', { value: 'darwin' });
+    try {
+      return look(pid);
+    } finally {
+      Object.defineProperty(process, 'platform', { value: platform });
+    }
+  }
 
   it('are recognized in every language and time zone', () => {
-    const { start = '', ...rest } = lookAtProcess(9000001) ?? {};
+    const { start = '', ...rest } = onMacos(lookAtProcess, 9000001) ?? {};
     assert.deepEqual(rest, { parent: 1, command: 'pulumi' });
     assert.equal(new Date(start).toISOString(), '2026-11-21T14:59:16.000Z');
   });
 
   it('are gone if they are zombies or missing', () => {
-    assert.deepEqual([lookAtProcess(9000002), lookAtProcess(9000003)], [undefined, undefined]);
+    assert.deepEqual([onMacos(lookAtProcess, 9000002), onMacos(lookAtProcess, 9000003)], [undefined, undefined]);
   });
 
   it('show that an update has targets, which the policies must know', () => {
-    assert.equal(isTargeted(9000001), true);
+    assert.equal(onMacos(isTargeted, 9000001), true);
   });
 });

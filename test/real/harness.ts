@@ -42,7 +42,10 @@ export class RealLab {
 
   /** `prox-ops lab VERB ...`. Its output is also kept in the lab's logs. */
   async command(verb: string, ...args: string[]) {
-    const { code, stdout, stderr } = await run(process.execPath, [LAB, verb, '--name', this.target.name, ...args]);
+    // As on an operator's machine: a CI job may not replace the only control plane.
+    const env = { ...process.env, CI: undefined };
+    const line = [LAB, verb, '--name', this.target.name, ...args];
+    const { code, stdout, stderr } = await run(process.execPath, line, { env });
     const output = `${stdout}${stderr}`;
     const title = `${new Date().toISOString()} ${verb} ${args.join(' ')}: exit code ${code}`;
     appendFileSync(

@@ -1,4 +1,4 @@
-import { FIRST_CNI } from '@prox-ops/operations/dist/actions/firstRelease';
+import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import type { CiliumRelease } from '../config/ciliumRelease';

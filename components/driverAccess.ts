@@ -1,4 +1,4 @@
-import { driverRoles, type DriverRole, type RoleRule } from '@prox-ops/operations/dist/clients/roles';
+import { driverRoles, type DriverRole, type RoleRule } from '@prox-ops/operations/clients/roles';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import { kustomizations } from '../config/kustomizations';

@@ -1,6 +1,6 @@
 import * as k8s from '@pulumi/kubernetes';
 import type { FirstRelease } from '@prox-ops/operations';
-import { FIRST_GITOPS } from '@prox-ops/operations/dist/actions/firstGitOps';
+import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import type * as pulumi from '@pulumi/pulumi';
 import { pinnedChart } from '../config/pins';
 import type { StackConfig } from '../config/schema';

@@ -1,4 +1,4 @@
-import type { RoleRule } from '@prox-ops/operations/dist/clients/roles';
+import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import { Component } from './component';

@@ -1,4 +1,4 @@
-import { AWAITS_REPLACEMENT } from '@prox-ops/operations/dist/rolloutStatus';
+import { AWAITS_REPLACEMENT } from '@prox-ops/operations/lease/rolloutStatus';
 
 /** User of all containers. GitHub's runner image defines it, and the driver's image uses the same. */
 const USER = 1001;

@@ -1,4 +1,4 @@
-import type { RoleRule } from '@prox-ops/operations/dist/clients/roles';
+import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import type * as pulumi from '@pulumi/pulumi';
 import { TEMPLATE_LABEL } from '../config/releaseTemplates';
 import type { StackConfig } from '../config/schema';

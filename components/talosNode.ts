@@ -1,7 +1,7 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget, ProxmoxAccess } from '@prox-ops/operations';
-import { LIFECYCLE } from '@prox-ops/operations/dist/lifecycle';
-import { stepSettings } from '@prox-ops/operations/dist/settings';
+import { LIFECYCLE } from '@prox-ops/operations/lifecycle/table';
+import { stepSettings } from '@prox-ops/operations/lifecycle/settings';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';

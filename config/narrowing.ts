@@ -1,4 +1,4 @@
-import { argumentsOf, lookAtProcess } from '@prox-ops/operations/dist/runtime/processTable';
+import { argumentsOf, lookAtProcess } from '@prox-ops/operations/runtime/processTable';
 import type { AddonsPlan, ClusterPlan } from './plan';
 
 /** Add-ons are left out, because starting their provider is slow: it reads the schema of the whole API. */

@@ -1,4 +1,4 @@
-import type { Taint } from '@prox-ops/operations/dist/actions/taints';
+import type { Taint } from '@prox-ops/operations/node/taints';
 
 /** @param taints as the stack file has them: `key: value:Effect` or `key: Effect`. */
 export function taintsOf(taints: Record<string, string>): Taint[] {

@@ -1,9 +1,9 @@
-import type { ApiServerRestarts } from '@prox-ops/operations/dist/apiServerRestarts';
-import { runContext } from '@prox-ops/operations/dist/runContext';
-import type { StepInputs } from '@prox-ops/operations/dist/step';
+import type { ApiServerRestarts } from '@prox-ops/operations/apiServer/apiServerRestarts';
+import { runContext } from '@prox-ops/operations/lifecycle/runContext';
+import type { StepInputs } from '@prox-ops/operations/lifecycle/step';
 import * as pulumi from '@pulumi/pulumi';
 
-type Operations = typeof import('@prox-ops/operations/dist/apiServerRestarts');
+type Operations = typeof import('@prox-ops/operations/apiServer/apiServerRestarts');
 
 /** One for all control planes of an update. */
 let restarts: ApiServerRestarts | undefined;
@@ -19,7 +19,7 @@ export function configurationGuards(
       // A Kubernetes update does the same itself, under the rollout lease.
       if (runContext().keptKubelets?.[name] !== undefined) return;
       // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook runs
-      const operations = require('@prox-ops/operations/dist/apiServerRestarts') as Operations;
+      const operations = require('@prox-ops/operations/apiServer/apiServerRestarts') as Operations;
       if (!operations.restartsStaticPods(await textIn(oldInputs), await textIn(newInputs))) return;
       restarts ??= new operations.ApiServerRestarts({ report: (line) => void pulumi.log.info(line) });
       await restarts[when]({ ...inputs, access: await valueOf(access) });

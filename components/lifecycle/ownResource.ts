@@ -1,8 +1,8 @@
-import { typeToken } from '@prox-ops/operations/dist/lifecycle';
+import { typeToken } from '@prox-ops/operations/lifecycle/table';
 import * as pulumi from '@pulumi/pulumi';
 
 /**
- * A resource whose provider is in operations/src/providers.ts. It is what `pulumi.dynamic.Resource` makes. That
+ * A resource whose provider is in operations/src/lifecycle/providers.ts. It is what `pulumi.dynamic.Resource` makes. That
  * class also serializes the provider's code, and loads the TypeScript compiler for it in every update.
  */
 export class OwnResource extends pulumi.CustomResource {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations';
-import { runContext } from '@prox-ops/operations/dist/runContext';
+import { runContext } from '@prox-ops/operations/lifecycle/runContext';
 import * as pulumi from '@pulumi/pulumi';
 
 /**

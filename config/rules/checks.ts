@@ -1,5 +1,5 @@
-import type { OwnCheck } from '@prox-ops/operations/dist/checks/own/definition';
-import { expressionProblem } from '@prox-ops/operations/dist/checks/own/expression';
+import type { OwnCheck } from '@prox-ops/operations/checks/own/definition';
+import { expressionProblem } from '@prox-ops/operations/checks/own/expression';
 import { Problem } from '../problem';
 import { rule, type Rule } from './rule';
 

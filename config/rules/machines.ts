@@ -1,4 +1,4 @@
-import { cpuTypeProblem } from '@prox-ops/operations/dist/cpuTypes';
+import { cpuTypeProblem } from '@prox-ops/operations/vm/cpuTypes';
 import { DRBD, gpuProblem, isGoodForQuorum } from '../conditions';
 import { hardwareOf } from '../plan';
 import { Problem } from '../problem';

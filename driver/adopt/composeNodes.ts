@@ -1,5 +1,5 @@
 import { optionParts, sizeInGib, tagsIn } from '@prox-ops/operations';
-import { isCsiVolume } from '@prox-ops/operations/dist/dataDisk/holder';
+import { isCsiVolume } from '@prox-ops/operations/dataDisk/holder';
 import { reservedTags } from '../../config/plan';
 import type { Findings } from './findings';
 import { at, isObject, mainDocument, objects, text } from './liveCluster';

@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { Document, isMap, isScalar, visit, type Node } from 'yaml';
 
 /** First line of the stack file until the adoption has finished. A file with this line may be overwritten. */

@@ -1,4 +1,4 @@
-import { formatProblem } from '@prox-ops/operations/dist/migrations/events';
+import { formatProblem } from '@prox-ops/operations/migrations/events';
 import { version } from '../package.json';
 import { CommandError } from '../run/exit';
 import { fail, buildProgram } from './program';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { Blocked } from '../run/exit';
 import { stateLocation } from './locks/location';
 

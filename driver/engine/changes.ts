@@ -1,7 +1,7 @@
 import type { EngineEvent, OpType, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { releaseInDescription } from '../../config/plan';
 import { nodeOf, splitUrn } from '../run/urn';
-import { currentUrn } from '@prox-ops/operations/dist/migrations/state';
+import { currentUrn } from '@prox-ops/operations/migrations/state';
 import { groupedBy } from '../run/format';
 
 /** A resource in a preview. */

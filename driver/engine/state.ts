@@ -4,7 +4,7 @@ import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { nodeOf } from '../run/urn';
 import { ExitCode } from '../run/exit';
-import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/dist/migrations/state';
+import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
 import { unreadableState } from './unreadableState';
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';

@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import {
   idProblem,
   nodeOfHolder,

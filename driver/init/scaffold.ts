@@ -1,6 +1,6 @@
 import { appendFileSync, copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { modulesWith, root } from '../../tools/locations';
 import { enclosingProject } from '../engine/project';
 import { Blocked, messageOf } from '../run/exit';

@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { GitOpsTool, IdRules } from '@prox-ops/operations';
 import { stringify } from 'yaml';
 import { newestContract } from '../../config/contract';

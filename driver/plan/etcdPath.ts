@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { EtcdVersions, isOlderEtcd, type EtcdView, type Finding } from '@prox-ops/operations';
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';

@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { kustomizations } from '../../config/kustomizations';
 import { planCluster } from '../../config/plan';

@@ -1,6 +1,6 @@
 import { connect, PreconditionFailed, realClock } from '@prox-ops/operations';
-import { compareManifests, type Component } from '@prox-ops/operations/dist/manifests/compare';
-import { objectsOf, updateComponent } from '@prox-ops/operations/dist/manifests/update';
+import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
+import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { clusterAccess } from '../engine/access';
 import type { RollPlan } from '../plan/plan';
 import { isKubernetesUp, type RolloutContext } from '../plan/rolloutContext';

@@ -1,4 +1,4 @@
-import { withCurrentNames } from '@prox-ops/operations/dist/migrations/events';
+import { withCurrentNames } from '@prox-ops/operations/migrations/events';
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EVENT_VERSION, recordedEvent, runEvent, type Recorded } from './events';

@@ -1,4 +1,4 @@
-import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
+import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type Recorded, type RunEvent } from './events';

@@ -1,4 +1,4 @@
-import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
+import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import { printable } from '../run/format';

@@ -1,4 +1,4 @@
-import { withCurrentSchema } from '@prox-ops/operations/dist/migrations/stackFile';
+import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import semver from 'semver';

@@ -6,7 +6,7 @@ import { bootConfiguration } from '../../config/bootConfiguration';
 import { parsePins } from '../../config/pins';
 import { planCluster } from '../../config/plan';
 import { checkStackText } from '../../driver/stack/stackDocument';
-import { fromLease, toLease } from '../../operations/src/actions/leaseRecord';
+import { fromLease, toLease } from '../../operations/src/lease/leaseRecord';
 import { checkoutOf } from './releases';
 
 for (const format of [1, 2] as const)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import * as sections from '../../operations/src/runbooks';
+import * as sections from '../../operations/src/runtime/runbooks';
 import { REPOSITORY } from '../support/stack-files';
 
 describe('messages that refer to a runbook', () => {

@@ -17,7 +17,7 @@ import {
 import { parseDocument } from 'yaml';
 import { staleRecords } from '../../driver/orphans/dnsRecords';
 import { storeOf } from '../../operations/src/storage/guard';
-import { toLease } from '../../operations/src/actions/leaseRecord';
+import { toLease } from '../../operations/src/lease/leaseRecord';
 import type { Lease } from '../../operations/src/clients/kubernetesObjects';
 import { connect } from '../../operations/src/clients/session';
 import {

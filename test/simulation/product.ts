@@ -35,15 +35,15 @@ export interface Product {
   'build/driver/show/text': typeof import('../../driver/show/text');
   'build/driver/stack/stackDocument': typeof import('../../driver/stack/stackDocument');
   'build/driver/stack/stackFile': typeof import('../../driver/stack/stackFile');
-  'operations/dist/actions/snapshot': typeof import('../../operations/src/actions/snapshot');
+  'operations/dist/etcd/snapshot': typeof import('../../operations/src/etcd/snapshot');
   'operations/dist/clients/proxmox': typeof import('../../operations/src/clients/proxmox');
   'operations/dist/clients/proxmoxWriter': typeof import('../../operations/src/clients/proxmoxWriter');
   'operations/dist/clients/session': typeof import('../../operations/src/clients/session');
   'operations/dist/clients/talos': typeof import('../../operations/src/clients/talos');
-  'operations/dist/planRefusal': typeof import('../../operations/src/planRefusal');
+  'operations/dist/lifecycle/planRefusal': typeof import('../../operations/src/lifecycle/planRefusal');
   'operations/dist/runtime/clock': typeof import('../../operations/src/runtime/clock');
   'operations/dist/runtime/processes': typeof import('../../operations/src/runtime/processes');
-  'operations/dist/step': typeof import('../../operations/src/step');
+  'operations/dist/lifecycle/step': typeof import('../../operations/src/lifecycle/step');
 }
 
 const loaded = new Map<string, unknown>();

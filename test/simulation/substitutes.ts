@@ -102,7 +102,7 @@ function replaceOperations(): void {
   substitute(realClock, 'elapsed', clock.elapsed);
   substitute(realClock, 'delay', clock.delay);
   const { realProcesses } = product('operations/dist/runtime/processes');
-  const { realDeps, OWN_RUN } = product('operations/dist/step');
+  const { realDeps, OWN_RUN } = product('operations/dist/lifecycle/step');
   substitute(realProcesses, 'engineDestroys', () => false);
   substitute(realProcesses, 'endWithEngine', () => undefined);
   substitute(realProcesses, 'gone', (holder) => processesOf(currentProcess()).gone(holder));
@@ -115,7 +115,7 @@ function replaceOperations(): void {
   substitute(product('operations/dist/clients/proxmoxWriter'), 'ProxmoxWriter', clientOf(proxmoxApi) as never);
   substitute(product('operations/dist/clients/talos'), 'TalosCli', clientOf(talosOf) as never);
   // The file is tested elsewhere.
-  substitute(product('operations/dist/actions/snapshot'), 'takeSnapshot', async ({ session }, address) => {
+  substitute(product('operations/dist/etcd/snapshot'), 'takeSnapshot', async ({ session }, address) => {
     await session.talos.etcdSnapshot(address, '');
     return 'snapshot';
   });

@@ -1,4 +1,4 @@
-import { withUnjudged } from '@prox-ops/operations/dist/migrations/fields';
+import { withUnjudged } from '@prox-ops/operations/migrations/fields';
 import { readFile, writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import { checkStack, isBlocked, type PolicyReport } from '../../policyCheck/check';

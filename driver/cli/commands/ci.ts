@@ -1,4 +1,4 @@
-import { renamedVariable } from '@prox-ops/operations/dist/migrations/variables';
+import { renamedVariable } from '@prox-ops/operations/migrations/variables';
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

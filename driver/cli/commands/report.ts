@@ -1,4 +1,4 @@
-import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
+import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import type { REPORT_FORMATS } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import type { Recorded } from '../../run/events';

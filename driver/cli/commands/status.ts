@@ -1,4 +1,4 @@
-import { withOpenNodes } from '@prox-ops/operations/dist/migrations/fields';
+import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 import { listed, type ClusterState, type Schematics } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
 import { ExitCode } from '../../run/exit';

@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/dist/packagePath';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { AWAITS_CNI, ProxmoxClient } from '@prox-ops/operations';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../init/checks';

@@ -1,4 +1,4 @@
-import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
+import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface SendOptions {

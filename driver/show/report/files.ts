@@ -1,4 +1,4 @@
-import { withChosenNames } from '@prox-ops/operations/dist/migrations/events';
+import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-import { chosenName } from '@prox-ops/operations/dist/migrations/events';
+import { chosenName } from '@prox-ops/operations/migrations/events';
 import { OUTCOMES } from '../../run/events';
 import type { NodeReport, RunReport } from '../../run/runReport';
 

@@ -1,7 +1,7 @@
 import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import type { ClusterObjects } from '../storage/backend.js';
-import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/cephDaemons.js';
-import { causeOf, codesOf, isAcceptable, isHarmless, isRecovery, reportedCodes } from '../storage/cephHealth.js';
+import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
+import { causeOf, codesOf, isAcceptable, isHarmless, isRecovery, reportedCodes } from '../storage/rookCeph/health.js';
 import { skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
 
 export const cephCheck: Check = {

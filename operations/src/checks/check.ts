@@ -1,5 +1,5 @@
 import type { Session } from '../clients/session.js';
-import type { Clock, ClusterAccess, Settings } from '../contract.js';
+import type { Clock, ClusterAccess, Settings } from '../lifecycle/contract.js';
 
 /** What a check works with. */
 export interface CheckContext {

@@ -1,6 +1,6 @@
 import { fullName, holds, type Conditioned } from '../clients/kubernetesObjects.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
-import type { Clock } from '../contract.js';
+import type { Clock } from '../lifecycle/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
 import { skipped, verdict, type Check } from './check.js';
 

@@ -1,4 +1,4 @@
-import { usedVolumes, type UsedVolume } from '../storage/longhorn.js';
+import { usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
 import { skipped, verdict, type Check, type Problem } from './check.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */

@@ -1,4 +1,4 @@
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
 import { OVER, until, WaitTimeout } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from './baseline.js';

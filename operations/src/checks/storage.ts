@@ -4,7 +4,7 @@ import { staysOnNode, workloadOf } from '../storage/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
 import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
-import { faults, nodeFaults } from './linstorRules.js';
+import { faults, nodeFaults } from '../storage/linstor/rules.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */
 const CSI_POD = /(^|-)csi(-|$)/;

@@ -1,12 +1,12 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Volume } from '../clients/kubernetesObjects.js';
-import type { Linstor } from '../clients/linstor.js';
-import type { LinstorResource } from '../clients/linstorTypes.js';
+import type { Linstor } from '../storage/linstor/client.js';
+import type { LinstorResource } from '../storage/linstor/types.js';
 import { isOnDataDisk } from '../storage/dataDisk.js';
-import { placeOfReplica } from '../storage/linstor.js';
-import { LINSTOR_DRIVER } from './linstorEvidence.js';
-import { readView, wantedPlaces, type LinstorView } from './linstorPlacement.js';
-import { hasData, isDiskful, nodeFaults, sameName, syncing } from './linstorRules.js';
+import { placeOfReplica } from '../storage/linstor/linstor.js';
+import { LINSTOR_DRIVER } from '../storage/linstor/evidence.js';
+import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
+import { hasData, isDiskful, nodeFaults, sameName, syncing } from '../storage/linstor/rules.js';
 
 /** Nodes whose VMs were recreated: replicas that were placed on their system disks before have lost their data. */
 export interface NewDisks {

@@ -1,4 +1,4 @@
-import type { Clock } from '../contract.js';
+import type { Clock } from '../lifecycle/contract.js';
 import { ProxmoxError, requestProxmox } from './proxmoxRequest.js';
 
 const TIMEOUT = 30_000;

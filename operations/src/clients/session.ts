@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import type { ClusterAccess, Clock, LinstorAccess } from '../contract.js';
+import type { ClusterAccess, Clock, LinstorAccess } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
-import { httpTransport, LinstorClient, type Linstor, type Transport } from './linstor.js';
-import { forwardTransport } from './linstorForward.js';
-import { readClientCertificate } from './linstorTls.js';
+import { httpTransport, LinstorClient, type Linstor, type Transport } from '../storage/linstor/client.js';
+import { forwardTransport } from '../storage/linstor/forward.js';
+import { readClientCertificate } from '../storage/linstor/tls.js';
 import { ProxmoxClient, type Proxmox } from './proxmox.js';
 import { TalosCli, type Talos } from './talos.js';
 

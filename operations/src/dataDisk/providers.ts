@@ -1,11 +1,11 @@
-import type { LifecycleDiff } from '../diff.js';
-import { type ProxmoxAccess, sizeIn } from '../actions/vmGuard.js';
+import type { LifecycleDiff } from '../lifecycle/diff.js';
+import { type ProxmoxAccess, sizeIn } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
-import { withoutTrace } from '../providers.js';
-import { runContext } from '../runContext.js';
+import { withoutTrace } from '../lifecycle/providers.js';
+import { runContext } from '../lifecycle/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
-import { noteDataDisk } from '../successors.js';
+import { noteDataDisk } from '../lifecycle/successors.js';
 import { DATA_DISK, type DataDiskOrder, isCsiVolume, provideDataDisk } from './holder.js';
 
 /** Inputs of the resource for a node's data disk. */

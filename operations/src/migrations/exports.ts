@@ -1,35 +1,35 @@
-import type { NodeInProgress, RolloutLease } from '../actions/leaseRecord.js';
-import { LIFECYCLE } from '../lifecycle.js';
+import type { NodeInProgress, RolloutLease } from '../lease/leaseRecord.js';
+import { LIFECYCLE } from '../lifecycle/table.js';
 
 // What the package exported in format 1, with the names that it had there.
-export type { NodeInProgress as OpenNode, RolloutLease as TurnRecord } from '../actions/leaseRecord.js';
-export { judgePod, sortPods, type PodSettings, type PodVerdict } from '../actions/podFilters.js';
-export type { Recovery } from '../actions/recoverEtcd.js';
-export { verifySnapshot } from '../actions/snapshot.js';
-export type { ImageFile } from '../actions/staleImage.js';
-export { assertComplete as assertWhole, shortcomings } from '../actions/vmGuard.js';
-export { endRestoredRollout as settleRestored } from '../afterSnapshotRestore.js';
+export type { NodeInProgress as OpenNode, RolloutLease as TurnRecord } from '../lease/leaseRecord.js';
+export { judgePod, sortPods, type PodSettings, type PodVerdict } from '../drain/podFilters.js';
+export type { Recovery } from '../etcd/recoverEtcd.js';
+export { verifySnapshot } from '../etcd/snapshot.js';
+export type { ImageFile } from '../vm/staleImage.js';
+export { assertComplete as assertWhole, shortcomings } from '../vm/vmGuard.js';
+export { endRestoredRollout as settleRestored } from '../lease/afterSnapshotRestore.js';
 export type { CheckResult } from '../checks/check.js';
 export { fluxObjects } from '../checks/flux.js';
-export { placementProblems, readView, type LinstorView } from '../checks/linstorPlacement.js';
-export { faults, nodeFaults, unsettled } from '../checks/linstorRules.js';
+export { placementProblems, readView, type LinstorView } from '../storage/linstor/placement.js';
+export { faults, nodeFaults, unsettled } from '../storage/linstor/rules.js';
 export type { KubeObject } from '../clients/kubernetesObjects.js';
-export { httpTransport } from '../clients/linstor.js';
-export { forwardTransport } from '../clients/linstorForward.js';
+export { httpTransport } from '../storage/linstor/client.js';
+export { forwardTransport } from '../storage/linstor/forward.js';
 export { LEASE_NAME, PERMISSIONS, type Permission } from '../clients/permissions.js';
 export { driverRoles, type DriverRole, type RoleRule } from '../clients/roles.js';
 export type { SecretFile } from '../clients/secretFile.js';
 export type { Extension } from '../clients/talosOutput.js';
-export type { LifecycleInputs as BracketInputs, LifecycleStep as Bracket } from '../contract.js';
-export type { IdentityInputs, LifecycleDiff as BracketDiff } from '../diff.js';
+export type { LifecycleInputs as BracketInputs, LifecycleStep as Bracket } from '../lifecycle/contract.js';
+export type { IdentityInputs, LifecycleDiff as BracketDiff } from '../lifecycle/diff.js';
 export {
   resumeKustomizations as resume,
   SUSPENDED_BY,
   suspendKustomizations as suspend,
   type SuspendedKustomizations as Suspended,
-} from '../fluxSuspension.js';
-export { drainMember as takeOut, type InPlaceOutcome, type InPlacePhase } from '../inPlace.js';
-export { KUBERNETES_PARTS } from '../kubernetesInPlace.js';
+} from '../addOns/fluxSuspension.js';
+export { drainMember as takeOut, type InPlaceOutcome, type InPlacePhase } from '../inPlace/inPlace.js';
+export { KUBERNETES_PARTS } from '../inPlace/kubernetesInPlace.js';
 export { findProblems as assess } from '../preflight/findProblems.js';
 export type { NodeChange as TurnRequest } from '../preflight/request.js';
 export {
@@ -38,12 +38,12 @@ export {
   keepDriversOff as awaitTurn,
   reportRolloutStatus as tell,
   type RolloutCondition as Telling,
-} from '../rolloutStatus.js';
-export type { StepSettings as RunSettings } from '../runContext.js';
+} from '../lease/rolloutStatus.js';
+export type { StepSettings as RunSettings } from '../lifecycle/runContext.js';
 export { PreconditionFailed as Stop } from '../runtime/errors.js';
-export type { ControlPlane } from '../saveSnapshot.js';
-export { withStepSettings as settledByRun } from '../step.js';
-export { releaseOrphanLease as endOrphanTurn, type JoinResult } from '../steps.js';
+export type { ControlPlane } from '../etcd/saveSnapshot.js';
+export { withStepSettings as settledByRun } from '../lifecycle/step.js';
+export { releaseOrphanLease as endOrphanTurn, type JoinResult } from '../lifecycle/steps.js';
 export type { ExpectedNic } from '../verify/expected.js';
 
 export const BRACKETS = LIFECYCLE.map(({ step }) => step);

@@ -1,4 +1,4 @@
-import { lifecycleType, typeToken, type LifecycleStep } from '../lifecycle.js';
+import { lifecycleType, typeToken, type LifecycleStep } from '../lifecycle/table.js';
 
 interface Entry {
   urn: string;

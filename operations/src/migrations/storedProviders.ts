@@ -1,6 +1,6 @@
-import type { LifecycleInputs, LifecycleStep } from '../contract.js';
-import { lifecycleProvider } from '../providers.js';
-import { leave as leaveStep } from '../steps.js';
+import type { LifecycleInputs, LifecycleStep } from '../lifecycle/contract.js';
+import { lifecycleProvider } from '../lifecycle/providers.js';
+import { leave as leaveStep } from '../lifecycle/steps.js';
 
 /**
  * The provider code in states of format 1 deletes a resource with `leave(step, inputs)`. Such a call must do all that the

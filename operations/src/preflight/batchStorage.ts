@@ -1,10 +1,10 @@
-import { placementTogether } from '../checks/linstorPlacement.js';
-import { guardedReplicas, hasFlag, isDiskful, sameName } from '../checks/linstorRules.js';
-import type { LinstorResource } from '../clients/linstorTypes.js';
-import type { Settings } from '../contract.js';
+import { placementTogether } from '../storage/linstor/placement.js';
+import { guardedReplicas, hasFlag, isDiskful, sameName } from '../storage/linstor/rules.js';
+import type { LinstorResource } from '../storage/linstor/types.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { isAccepted } from '../storage/acceptance.js';
-import { LINSTOR } from '../storage/linstor.js';
-import { guardedPools } from '../settings.js';
+import { LINSTOR } from '../storage/linstor/linstor.js';
+import { guardedPools } from '../lifecycle/settings.js';
 import { storageOf } from './nodeStorage.js';
 import type { PreflightRequest } from './request.js';
 import type { Snapshot } from './snapshot.js';

@@ -1,4 +1,4 @@
-import { judgePod } from '../actions/podFilters.js';
+import { judgePod } from '../drain/podFilters.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { storageAlone, storageConflict } from './batchStorage.js';

@@ -1,7 +1,7 @@
 import { podProblems } from '../checks/pods.js';
 import { type Budget, type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { workloadOf } from '../storage/objects.js';
 import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';

@@ -1,6 +1,6 @@
 import { idProblem } from '../clients/proxmoxIds.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
-import { cpuTypeProblem } from '../cpuTypes.js';
+import { cpuTypeProblem } from '../vm/cpuTypes.js';
 import { holderId, holderName } from '../dataDisk/holder.js';
 import { findingsAbout, type Finding } from './finding.js';
 import type { NodeChange } from './request.js';

@@ -1,6 +1,6 @@
-import { isSilent, STOP_ITS_VM } from '../actions/outOfService.js';
+import { isSilent, STOP_ITS_VM } from '../drain/outOfService.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { listed } from '../runtime/errors.js';
 import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';

@@ -1,9 +1,9 @@
-import { healthBeforeDrain } from '../actions/healthBeforeDrain.js';
-import { evidenceOf } from '../checks/linstorEvidence.js';
+import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
+import { evidenceOf } from '../storage/linstor/evidence.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
 import { connect } from '../clients/session.js';
-import type { ClusterAccess } from '../contract.js';
+import type { ClusterAccess } from '../lifecycle/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { apiServerFindings } from './apiServers.js';

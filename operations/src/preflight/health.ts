@@ -1,4 +1,4 @@
-import { ignoredFailures, blockingFailures } from '../actions/healthBeforeDrain.js';
+import { ignoredFailures, blockingFailures } from '../checks/healthBeforeDrain.js';
 import type { HealthReport } from '../checks/runner.js';
 import { findingsAbout, type Finding } from './finding.js';
 

@@ -1,8 +1,8 @@
 import { connect } from '../clients/session.js';
 import type { Extension } from '../clients/talosOutput.js';
-import type { ClusterAccess } from '../contract.js';
+import type { ClusterAccess } from '../lifecycle/contract.js';
 import { realClock } from '../runtime/clock.js';
-import { schematicOf } from '../runningRelease.js';
+import { schematicOf } from '../node/runningRelease.js';
 import { askNodes } from '../verify/machines.js';
 
 /** The installed schematic of each node by name, or the error if it could not be read. */

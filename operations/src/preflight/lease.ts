@@ -1,4 +1,4 @@
-import type { RolloutLease } from '../actions/leaseRecord.js';
+import type { RolloutLease } from '../lease/leaseRecord.js';
 import type { Processes } from '../runtime/processes.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 

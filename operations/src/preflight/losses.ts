@@ -1,4 +1,4 @@
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';

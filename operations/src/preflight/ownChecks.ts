@@ -1,4 +1,4 @@
-import { FIX_OWN_CHECK } from '../actions/ownChecks.js';
+import { FIX_OWN_CHECK } from '../checks/own/steps.js';
 import { isBroken } from '../checks/nodes.js';
 import { findingsAbout, type Finding } from './finding.js';
 import type { NodeChange } from './request.js';

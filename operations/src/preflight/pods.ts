@@ -1,9 +1,9 @@
-import { isSilent } from '../actions/outOfService.js';
-import { judgePod } from '../actions/podFilters.js';
+import { isSilent } from '../drain/outOfService.js';
+import { judgePod } from '../drain/podFilters.js';
 import { isProbe } from '../checks/probe/manifest.js';
 import { type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
 import { hasEnded, isLiving, isTerminating } from '../clients/podLife.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { ownerOf, workloadOf } from '../storage/objects.js';
 import type { Controllers } from '../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';

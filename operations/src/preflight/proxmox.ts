@@ -1,6 +1,6 @@
 import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmoxSite.js';
-import { gib } from '../checks/linstorPlacement.js';
-import { DEAD_HOST, LOST_STATE } from '../runbooks.js';
+import { gib } from '../storage/linstor/placement.js';
+import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';

@@ -1,5 +1,5 @@
-import type { Settings } from '../contract.js';
-import type { KubernetesPart } from '../kubernetesInPlace.js';
+import type { Settings } from '../lifecycle/contract.js';
+import type { KubernetesPart } from '../inPlace/kubernetesInPlace.js';
 
 /** The planned change of one node. */
 export interface NodeChange {

@@ -1,9 +1,9 @@
 import { apiServerProblems } from '../checks/apiServers.js';
 import type { Problem } from '../checks/check.js';
 import { readEtcd, type EtcdView } from '../checks/etcdView.js';
-import { readView, type LinstorView } from '../checks/linstorPlacement.js';
+import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
-import { readLeaseRecord, type RolloutLease } from '../actions/leaseRecord.js';
+import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import type {
   Volume,
   StorageClass,
@@ -17,14 +17,14 @@ import type {
 } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { Session } from '../clients/session.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { dataDiskPaths } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { workloadOf } from '../storage/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
-import { LinstorSystem } from '../storage/linstor.js';
+import { LinstorSystem } from '../storage/linstor/linstor.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from './scheduler/scene.js';
 

@@ -1,14 +1,14 @@
-import { missingSection, wrongLinstor, type LinstorEvidence } from '../checks/linstorEvidence.js';
-import { gib, placementProblems, type LinstorView } from '../checks/linstorPlacement.js';
-import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from '../checks/linstorRules.js';
-import type { Settings } from '../contract.js';
-import { copiesSnapshots, lastSnapshots } from '../checks/linstorSnapshots.js';
-import { guardedPools } from '../settings.js';
+import { missingSection, wrongLinstor, type LinstorEvidence } from '../storage/linstor/evidence.js';
+import { gib, placementProblems, type LinstorView } from '../storage/linstor/placement.js';
+import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from '../storage/linstor/rules.js';
+import type { Settings } from '../lifecycle/contract.js';
+import { copiesSnapshots, lastSnapshots } from '../storage/linstor/snapshots.js';
+import { guardedPools } from '../lifecycle/settings.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import { blocksRollout } from './nodes.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 import { listed } from '../runtime/errors.js';
-import { DEAD_MACHINE } from '../runbooks.js';
+import { DEAD_MACHINE } from '../runtime/runbooks.js';
 
 const { blocker, warning } = findingsAbout('storage');
 

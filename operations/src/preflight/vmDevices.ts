@@ -1,9 +1,9 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { Proxmox } from '../clients/proxmox.js';
 import { optionParts } from '../clients/proxmoxOptions.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Step } from '../step.js';
+import type { Step } from '../lifecycle/step.js';
 import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
 import { unreadable } from './dataDisks.js';

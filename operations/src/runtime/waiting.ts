@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../contract.js';
+import type { Clock } from '../lifecycle/contract.js';
 
 /** Result of one check: done, or what it still waits for, in words for the operator. */
 export type Look<T> = { done: T } | { waiting: string };

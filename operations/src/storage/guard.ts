@@ -1,14 +1,14 @@
 import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { ClusterObjects, LastCopy, Setting, SettingStore, StorageBackend, StorageSystem } from './backend.js';
-import { hostPaths } from './hostPaths.js';
-import { linstorSettings } from './linstor.js';
-import { localVolumes } from './localVolumes.js';
-import { longhorn } from './longhorn.js';
+import { hostPaths } from './local/hostPaths.js';
+import { linstorSettings } from './linstor/linstor.js';
+import { localVolumes } from './local/localVolumes.js';
+import { longhorn } from './longhorn/longhorn.js';
 import { mayastor } from './mayastor.js';
-import { rookCeph } from './rookCeph.js';
+import { rookCeph } from './rookCeph/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
-import { readIdlePods } from './writers.js';
+import { readIdlePods } from './local/writers.js';
 
 /** LINSTOR has its own API: `LinstorSystem` answers for it. */
 const BACKENDS: readonly StorageBackend[] = [longhorn, rookCeph, mayastor, localVolumes, hostPaths, unknownDrivers];

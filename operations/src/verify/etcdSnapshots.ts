@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fail, pass, type Check } from '../checks/check.js';
-import { verifySnapshot } from '../actions/snapshot.js';
+import { verifySnapshot } from '../etcd/snapshot.js';
 import { messageOf } from '../runtime/errors.js';
 import type { ExpectedCluster } from './expected.js';
 import { span } from './volumes.js';

@@ -1,6 +1,6 @@
 import { fullName, type Claim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
-import { readView, wantedPlaces, type LinstorView } from '../checks/linstorPlacement.js';
-import { hasData, isDiskful, sameName } from '../checks/linstorRules.js';
+import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
+import { hasData, isDiskful, sameName } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check } from '../checks/check.js';
 
 export const replicasCheck: Check = {

@@ -1,7 +1,7 @@
 import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import type { Settings } from '../contract.js';
+import type { Settings } from '../lifecycle/contract.js';
 import { amounts, requestsOf } from '../preflight/scheduler/requests.js';
 import { ownerOf, workloadOf } from '../storage/objects.js';
 import { isAccepted, subjectOf, subjectOn } from './accepted.js';

@@ -4,7 +4,7 @@ import type { Check, CheckContext, CheckResult } from '../../../operations/src/c
 import { probeJob } from '../../../operations/src/checks/probe/manifest';
 import { NetworkProbe } from '../../../operations/src/checks/probe/networkProbe';
 import { awaitHealthy, KubernetesError, stepSettings } from '../../../operations/src/index';
-import { judgePod } from '../../../operations/src/actions/podFilters';
+import { judgePod } from '../../../operations/src/drain/podFilters';
 import { podProblems } from '../../../operations/src/checks/pods';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { World } from '../support/world';

@@ -9,7 +9,7 @@ import {
   type Snapshot,
   type NodeChange,
 } from '../../../operations/src/index';
-import { isDiskful } from '../../../operations/src/checks/linstorRules';
+import { isDiskful } from '../../../operations/src/storage/linstor/rules';
 import type { KubernetesState } from '../../../operations/src/preflight/snapshot';
 import { diskful, POOL } from '../support/fakeLinstor';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
-import { healthBeforeDrain } from '../../../operations/src/actions/healthBeforeDrain';
+import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
 import { healthFindings } from '../../../operations/src/preflight/health';
 import { World } from '../support/world';
 

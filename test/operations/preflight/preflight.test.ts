@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
-import { toLease } from '../../../operations/src/actions/leaseRecord';
+import { toLease } from '../../../operations/src/lease/leaseRecord';
 import { NODES, cluster, change, preflight, blockers, budget } from '../support/preflight';
 import { addressOf, LEASE, type World } from '../support/world';
 

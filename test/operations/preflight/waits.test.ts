@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostDevicesIn } from '../../../operations/src/clients/proxmoxOptions';
 import { DEFAULT_SETTINGS, join, leave, vmDeviceFindings } from '../../../operations/src/index';
-import { noteSuccessor, successorOf } from '../../../operations/src/successors';
+import { noteSuccessor, successorOf } from '../../../operations/src/lifecycle/successors';
 import { onlyOn } from '../storage/world';
 import { claim, deploy, dnsPod, of, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';

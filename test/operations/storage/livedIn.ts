@@ -1,4 +1,4 @@
-import { healthBeforeDrain } from '../../../operations/src/actions/healthBeforeDrain';
+import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
 import {
   findProblems,
   leave,

@@ -7,7 +7,7 @@ import type { World } from '../world/world';
 import { EngineModel, type Entry, type Goal, type Pending, type Step } from './model';
 import { describeNodes, PREFIX, TOKEN } from './program';
 
-const { forgetAnnouncements } = product('operations/dist/planRefusal');
+const { forgetAnnouncements } = product('operations/dist/lifecycle/planRefusal');
 const stackFile = product('build/driver/stack/stackFile');
 
 /** Milliseconds that a provider's process lives on when its engine was killed. */

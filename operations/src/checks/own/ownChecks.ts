@@ -1,5 +1,5 @@
-import type { Settings } from '../../contract.js';
-import type { Environment } from '../../runContext.js';
+import type { Settings } from '../../lifecycle/contract.js';
+import type { Environment } from '../../lifecycle/runContext.js';
 import type { Check } from '../check.js';
 import { checkCommand } from './command.js';
 import { checkObjects } from './objects.js';

@@ -1,0 +1,88 @@
+import { setTimeout } from 'node:timers/promises';
+import { packagePath } from '../runtime/packagePath';
+import type { V1Node } from '@kubernetes/client-node';
+import type { FirstRelease } from './firstRelease.js';
+
+export type GitOpsTool = 'flux' | 'argocd';
+
+const REMOVE = 'Remove prox-ops:gitops from the stack file. That changes nothing in the cluster.';
+
+const OWN = { owner: 'you', remedy: REMOVE, retries: true } as const;
+
+/** The Helm releases that install the GitOps tools, with the names that their documentation uses. */
+export const FIRST_GITOPS: Record<GitOpsTool, FirstRelease> = {
+  flux: { name: 'flux-operator', namespace: 'flux-system', product: 'Flux', ...OWN },
+  argocd: { name: 'argocd', namespace: 'argocd', product: 'Argo CD', ...OWN },
+};
+
+interface Kind {
+  group: string;
+  version: string;
+  plural: string;
+}
+
+/** Kinds with what a tool installs in the cluster. Another path or repository there could delete all applications. */
+const INSTALLED_BY: Record<GitOpsTool, Kind[]> = {
+  flux: [
+    { group: 'fluxcd.controlplane.io', version: 'v1', plural: 'fluxinstances' },
+    { group: 'kustomize.toolkit.fluxcd.io', version: 'v1', plural: 'kustomizations' },
+  ],
+  argocd: [{ group: 'argoproj.io', version: 'v1alpha1', plural: 'applications' }],
+};
+
+/** What the cluster has before the installation. */
+export interface ClusterContents {
+  nodes(): Promise<V1Node[]>;
+  /** Names of the objects of a kind in all namespaces. Empty if the cluster does not know the kind. */
+  objects(kind: Kind): Promise<string[]>;
+}
+
+/**
+ * Call before a GitOps tool is installed.
+ * @throws Error if no node can run it, or if the cluster already has applications of this tool.
+ */
+export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterContents): Promise<void> {
+  const { product } = FIRST_GITOPS[tool];
+  const isReady = ({ status }: V1Node): boolean =>
+    status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+  if (!(await contents.nodes()).some(isReady))
+    throw new Error(
+      `${product} needs a Ready node, and there is none. The cluster is built, but has no network yet: install your CNI ` +
+        `(${packagePath('docs/cni.md')}), then run the same command again.`,
+    );
+  for (const kind of INSTALLED_BY[tool]) {
+    const [first] = await contents.objects(kind);
+    if (first === undefined) continue;
+    const found = `${kind.plural}.${kind.group} ${first}`;
+    throw new Error(`${product} already runs in this cluster (${found}), and prox-ops does not change it. ${REMOVE}`);
+  }
+}
+
+/** One per second. */
+const ATTEMPTS = 30;
+
+/** @param kubeconfig of the administrator. */
+export function clusterContents(kubeconfig: string): ClusterContents {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- takes 300 ms to load, and is needed only for the first build
+  const library = require('@kubernetes/client-node') as typeof import('@kubernetes/client-node');
+  const config = new library.KubeConfig();
+  config.loadFromString(kubeconfig);
+  const custom = config.makeApiClient(library.CustomObjectsApi);
+  return {
+    nodes: async () => (await config.makeApiClient(library.CoreV1Api).listNode()).items,
+    async objects(kind) {
+      for (let attempt = 1; ; attempt += 1) {
+        try {
+          const { items } = (await custom.listClusterCustomObject(kind)) as { items: { metadata: { name: string } }[] };
+          return items.map(({ metadata }) => metadata.name);
+        } catch (error) {
+          const status = error instanceof library.ApiException ? error.code : undefined;
+          if (status === 404) return [];
+          // The API server asks for patience while it prepares a kind that was defined a moment ago.
+          if (status !== 429 || attempt === ATTEMPTS) throw error;
+          await setTimeout(1000);
+        }
+      }
+    },
+  };
+}

@@ -1,0 +1,93 @@
+import { baselineOf, type Baseline } from './baseline.js';
+import { cephCheck } from './ceph.js';
+import type { Check, CheckContext } from './check.js';
+import { dnsCheck } from './dns.js';
+import { fluxCheck } from './flux.js';
+import { gpuCheck } from './gpu.js';
+import { longhornCheck } from './longhorn.js';
+import { podsBeforeCheck } from './pods.js';
+import { runChecks, type CheckReport, type HealthReport } from './runner.js';
+import { csiBeforeCheck } from './storage.js';
+import type { Step } from '../lifecycle/step.js';
+import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
+
+/**
+ * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
+ * so that the checks after the replacement ignore them. Any other failure stops the replacement.
+ */
+export const BEFORE_CHECKS: readonly Check[] = [
+  podsBeforeCheck,
+  cephCheck,
+  csiBeforeCheck,
+  longhornCheck,
+  fluxCheck,
+  dnsCheck,
+  gpuCheck,
+];
+
+interface Failure {
+  id: string;
+  expected: string;
+  found: string;
+  /** Empty if the check has none. */
+  remedy: string;
+}
+
+/** Failures that stop a replacement before it begins. @param node the one that is replaced. */
+export function blockingFailures({ checks }: HealthReport, node?: string): Failure[] {
+  const isCured = ({ result }: CheckReport): boolean =>
+    node !== undefined &&
+    result.outcome === 'fail' &&
+    result.problems?.every(({ curedBy }) => curedBy === node) === true;
+  return failed(
+    checks.filter((check) => !isCured(check)),
+    false,
+  );
+}
+
+/** Existing failures that are reported and then ignored. */
+export function ignoredFailures({ checks }: HealthReport): Failure[] {
+  return failed(checks, true);
+}
+
+function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
+  return checks.flatMap(({ id, result }) => {
+    if (result.outcome !== 'fail' || isExcusable(id, result.problems) !== excusable) return [];
+    const remedy = [...new Set(result.problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
+    return [{ id, expected: result.expected, found: result.found, remedy }];
+  });
+}
+
+export function inWords(failures: readonly Failure[]): string[] {
+  return failures.map(({ id, found, remedy }) => `${id}: ${found}${remedy && ` (${remedy})`}`);
+}
+
+/** A check that did not finish reports no problems that could be excused. */
+function isExcusable(id: string, problems: unknown): boolean {
+  return problems !== undefined && BEFORE_CHECKS.some((check) => check.id === id && check.excusable === true);
+}
+
+/** Runs the checks before the drain. Sends only reads, and never throws. */
+export function healthBeforeDrain(ctx: CheckContext): Promise<HealthReport> {
+  return runChecks(ctx, BEFORE_CHECKS);
+}
+
+/** Records existing failures in the lease: the join may run in another process, days later. */
+export async function keepBaseline(step: Step, lease: HeldLease, health: HealthReport): Promise<void> {
+  // A node that is already out of service causes some of the failures itself.
+  if (!lease.wasInService) return;
+  const [other] = lease.record.inProgress.filter(({ node }) => node !== step.node.name);
+  const before = other ? (other.before ?? {}) : baselineFrom(health);
+  if (Object.keys(before).length === 0) return;
+  await recordProgress(step, { before });
+  step.report(`already failing before this replacement, ignored: ${inWords(ignoredFailures(health)).join('; ')}`);
+}
+
+function baselineFrom({ checks }: HealthReport): Baseline {
+  return baselineOf(
+    BEFORE_CHECKS.flatMap((check) => {
+      const found = checks.find(({ id }) => id === check.id);
+      return found ? [{ check, result: found.result }] : [];
+    }),
+  );
+}

@@ -1,0 +1,23 @@
+import { NetworkProbe } from './probe/networkProbe.js';
+import type { Session } from '../clients/session.js';
+import type { ClusterAccess } from '../lifecycle/contract.js';
+import type { Step } from '../lifecycle/step.js';
+import { ownNodes } from '../lifecycle/ownCluster.js';
+import { fenced } from '../lease/rolloutLease.js';
+
+/** Probes the network from the node that has just joined, while its lease is held. */
+export function probeDuringJoin(step: Step): NetworkProbe {
+  return new NetworkProbe({ node: step.node.name, write: (act) => fenced(step, act), signal: step.ctx.signal });
+}
+
+/**
+ * Probes the network on request, from a worker in service. @throws PreconditionFailed before its first write if the API
+ * is another cluster's.
+ */
+export function probeOnRequest(session: Session, access: ClusterAccess, signal: AbortSignal): NetworkProbe {
+  const write = async <T>(act: () => Promise<T>): Promise<T> => {
+    await ownNodes(session, access);
+    return act();
+  };
+  return new NetworkProbe({ write, signal });
+}

@@ -1,0 +1,142 @@
+import { TalosError } from '../clients/talos.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
+import {
+  checkHandOver,
+  handOver,
+  refuseDetachedDisks,
+  refuseUsedDisk,
+  shutDown,
+  takeBack,
+  usesDataDisk,
+} from './handOver.js';
+import { attachedVolume, DATA_DISK, pathOf, type DiskUser } from './holder.js';
+import { refuseOwnedDisk } from './ownedDisk.js';
+import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import { waitFor, type Step } from '../lifecycle/step.js';
+import { seenDataDisk, type SeenDisk } from '../storage/dataDisk.js';
+import { readNode } from '../drain/cordon.js';
+import { keepsDataDisk } from '../storage/keptStorage.js';
+import type { NodeInProgress } from '../lease/leaseRecord.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+
+/** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
+const FOUND_WITHIN = 120;
+
+/** The step as it is for a VM without a data disk, if only the node's next VM gets one: nothing is kept for that VM. */
+export async function ofPresentDisk(step: Step): Promise<Step> {
+  const { ctx, node, session } = step;
+  if (ctx.keepsVm || !keepsDataDisk(step) || !(await session.proxmox.vm(node.vmId))) return step;
+  if (await usesDataDisk(session.proxmox.writer, userOf(step))) return step;
+  await refuseUsedDisk(session.proxmox.writer, userOf(step));
+  const successor = { ...(ctx.successor ?? node) };
+  delete successor.keepsDataDisk;
+  return { ...step, ctx: { ...ctx, successor } };
+}
+
+/**
+ * Changes nothing. @throws PreconditionFailed if the disk would not outlive the VM, or a detached disk would be deleted with
+ * it. Nothing was drained for it then.
+ */
+export async function checkDataDisk(step: Step): Promise<void> {
+  const { writer } = step.session.proxmox;
+  if (keepsDataDisk(step)) await checkHandOver(writer, userOf(step));
+  // The driver drains the members of a batch before the engine has decided about their disks.
+  else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
+  else await refuseLostDisks(step);
+}
+
+async function refuseLostDisks(step: Step): Promise<void> {
+  const { writer } = step.session.proxmox;
+  await refuseDetachedDisks(writer, userOf(step));
+  await refuseOwnedDisk(writer, userOf(step), step.ctx.wantsDataDisk === true);
+}
+
+/** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
+export async function noteShutdown(step: Step): Promise<void> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  if (dataDisk) await recordProgress(step, { dataDisk: { paths: dataDisk.paths, contents: dataDisk.contents } });
+}
+
+/** The last action before the VM is deleted. @throws PreconditionFailed if a disk that should stay would be lost. */
+export async function releaseDataDisk(step: Step): Promise<void> {
+  if (!keepsDataDisk(step)) return refuseLostDisks(step);
+  const volume = await fenced(step, () => handOver(step.session.proxmox.writer, userOf(step)));
+  step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
+}
+
+/** Call before the VM is deleted in the destroy of a whole cluster, which keeps data disks, too. */
+export async function saveDataDisk(step: Step): Promise<void> {
+  if (step.node.keepsDataDisk) await shutDown(step.session.proxmox.writer, userOf(step));
+}
+
+/**
+ * Call when a node returns to service: a run may have been killed between `releaseDataDisk` and the deletion of the VM.
+ * @returns whether the VM was off. It boots now.
+ */
+export async function restoreDataDisk(step: Step): Promise<boolean> {
+  if (step.node.keepsDataDisk !== true || (await wasNeverOff(step))) return false;
+  // Another machine may have the id of a deleted VM: it must not get the disk.
+  await plannedVm(step);
+  return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step)));
+}
+
+/** Then its machine has its disk, and Proxmox need not answer. */
+async function wasNeverOff(step: Step): Promise<boolean> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  const node = await readNode(step);
+  // Kubernetes shows the last boot of a machine that is off, too.
+  return node !== undefined && holds(node, 'Ready') && isBoot(node, dataDisk);
+}
+
+function isBoot({ status }: Node, dataDisk: NodeInProgress['dataDisk']): boolean {
+  return dataDisk?.boot !== undefined && dataDisk.boot === status?.nodeInfo?.bootID;
+}
+
+/**
+ * Call before the node gets pods again: without the data, they would start with empty directories on the system disk.
+ * @param boots its VM was off, so Kubernetes still shows the boot before.
+ * @throws PreconditionFailed if the disk is missing, or has other contents than before the node left.
+ */
+export async function waitForData(step: Step, boots: boolean): Promise<void> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  if (!dataDisk || dataDisk.contents.length + dataDisk.paths.length === 0) return;
+  // The machine still runs: then it has its disk, and its API need not answer.
+  const node = boots ? undefined : await readNode(step);
+  if (node && isBoot(node, dataDisk)) return;
+  const { nodeReadyTimeout } = step.settings;
+  const timeout = boots ? nodeReadyTimeout : Math.min(FOUND_WITHIN, nodeReadyTimeout);
+  const onTimeout = (error: WaitTimeout) => failWithoutData(step, error);
+  await waitFor(step, { timeout, look: () => lookForData(step, dataDisk), onTimeout });
+  step.report('its data disk has the same contents as before');
+}
+
+async function lookForData(step: Step, before: Pick<SeenDisk, 'paths' | 'contents'>): Promise<Look<void>> {
+  try {
+    const { contents, missing } = await seenDataDisk(step.session.talos, step.node.address);
+    const lost = before.contents.filter((id) => !contents.includes(id));
+    if (lost.length > 0)
+      return { waiting: `its data disk with the UUIDs ${listed(lost)}; found ${listed(contents) || 'none'}` };
+    const unmounted = missing.filter((path) => before.paths.includes(path));
+    return unmounted.length === 0 ? { done: undefined } : { waiting: `${listed(unmounted)} to be mounted` };
+  } catch (error) {
+    if (error instanceof TalosError) return { waiting: messageOf(error) };
+    throw error;
+  }
+}
+
+async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {
+  const { name, vmId, host } = step.node;
+  const volume = await attachedVolume(step.session.proxmox.writer, pathOf({ node: host, vmid: vmId }));
+  throw new PreconditionFailed(
+    `the data of ${name} on ${DATA_DISK} of VM ${vmId} (${volume ?? 'no disk'}) within ${seconds} s`,
+    waiting,
+    `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes; then npx prox-ops roll. ` +
+      `The node stays cordoned, and nothing was deleted`,
+  );
+}
+
+function userOf({ node, inputs }: Step): DiskUser {
+  return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host };
+}

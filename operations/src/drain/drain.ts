@@ -1,0 +1,178 @@
+import { KubernetesError } from '../clients/kubernetes.js';
+import { fullName, type Pod, type VolumeAttachment, type Claim } from '../clients/kubernetesObjects.js';
+import { hasEnded, isTerminating } from '../clients/podLife.js';
+import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { expectWithin, waitFor, watching, type Step } from '../lifecycle/step.js';
+import { podId } from '../workloads/replicas.js';
+import { cordon, readNode } from './cordon.js';
+import { EvictionOrder } from './evictionOrder.js';
+import { evictionOf, mayPass } from './evictionRequest.js';
+import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
+import { declareIfOff, isSilent, STOP_ITS_VM } from './outOfService.js';
+import { sortPods } from './podFilters.js';
+import { fenced } from '../lease/rolloutLease.js';
+
+const PODS = '/api/v1/pods';
+const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
+const BUDGETS = '/apis/policy/v1/poddisruptionbudgets';
+/** A refused eviction is retried when pods or budgets change, and at the latest after this time, in milliseconds. */
+const RETRY_AFTER = 5_000;
+
+/**
+ * Cordons the node and evicts its pods within their PodDisruptionBudgets. Returns when pods and volumes have left the
+ * node.
+ */
+export async function drainNode(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (!node) return step.report('the Kubernetes node does not exist: nothing to drain');
+  await cordon(step, node);
+  const { evict, leave, refused } = sortPods(await podsOf(step), step.settings);
+  // Checked before the first eviction: do not start a drain that cannot finish.
+  if (refused.length > 0)
+    throw new PreconditionFailed(
+      'only pods that may be evicted',
+      listed(refused),
+      'fix these pods or change the setting, then npx prox-ops roll',
+    );
+  step.report(`${evict.length} pods to evict, ${leave.length} stay on the node`);
+  await evictWithRetries(step, await EvictionOrder.of(step, evict));
+  await waitUntilDetached(step);
+  step.report('drained');
+}
+
+async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void> {
+  const { drainAttempts, drainTimeout } = step.settings;
+  for (let attempt = 1; ; attempt++) {
+    await declareIfOff(step);
+    try {
+      return await new Eviction(step, order).run();
+    } catch (error) {
+      if (!(error instanceof WaitTimeout)) throw error;
+      step.report(`attempt ${attempt} of ${drainAttempts} timed out after ${drainTimeout} s: ${error.waiting}`);
+      // No retry helps if a pod now uses the last copy of its volume from another node.
+      if (keepsDataDisk(step)) await waitUntilDispensable(step, false);
+      if (attempt < drainAttempts) continue;
+      throw new PreconditionFailed(
+        `the node to be drained within ${drainAttempts} attempts of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout)`,
+        error.waiting,
+        (await isKubeletSilent(step)) ? STOP_ITS_VM : order.wayOut,
+      );
+    }
+  }
+}
+
+async function isKubeletSilent(step: Step): Promise<boolean> {
+  const node = await readNode(step);
+  return node !== undefined && isSilent(node);
+}
+
+/** One attempt: evicts pods, and retries at every change until none are left. */
+class Eviction {
+  /** Why the API server refused to evict a pod, by pod. */
+  private readonly refusals = new Map<string, string>();
+  private readonly accepted = new Set<string>();
+  private held = new Map<string, string>();
+
+  constructor(
+    private readonly step: Step,
+    private readonly order: EvictionOrder,
+  ) {}
+
+  async run(): Promise<void> {
+    const { step } = this;
+    await waitFor(step, {
+      timeout: step.settings.drainTimeout,
+      every: RETRY_AFTER,
+      // A budget's status changes when one of its pods becomes ready on any node. Then it may allow the next eviction.
+      watch: [watching(step, PODS, onNode(step)), watching(step, BUDGETS), ...this.order.watchers()],
+      look: () => this.look(),
+    });
+  }
+
+  private async look(): Promise<Look<void>> {
+    const { evict } = sortPods(await podsOf(this.step), this.step.settings);
+    const returned = await this.order.returned(evict);
+    const left = evict.filter((pod) => !returned.includes(pod));
+    if (left.length === 0) {
+      if (returned.length > 0)
+        this.step.report(`returned despite the cordon, and stop with the machine: ${listed(returned.map(fullName))}`);
+      return { done: undefined };
+    }
+    this.held = await this.order.held();
+    const due = left.filter(
+      (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
+    );
+    await Promise.all(due.map((pod) => this.evict(pod)));
+    return { waiting: this.describe(left) };
+  }
+
+  private async evict(pod: Pod): Promise<void> {
+    const { kubernetes } = this.step.session;
+    this.refusals.delete(podId(pod));
+    try {
+      await fenced(this.step, () => kubernetes.create(...evictionOf(pod)));
+      this.accepted.add(podId(pod));
+    } catch (error) {
+      if (!(error instanceof KubernetesError)) throw error;
+      this.note(pod, error);
+    }
+  }
+
+  /** 404 and 409: the pod is gone or was replaced, which the next check sees. */
+  private note(pod: Pod, error: KubernetesError): void {
+    if (error.status === 404 || error.status === 409) return;
+    if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
+    throw new PreconditionFailed(`${fullName(pod)} to be evicted`, messageOf(error));
+  }
+
+  private describe(pods: Pod[]): string {
+    const stateOf = (id: string): string => this.held.get(id) ?? this.refusals.get(id) ?? 'terminating';
+    const states = pods.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
+    return `${pods.length} pods left: ${listed(states.sort())}`;
+  }
+}
+
+export async function podsOf(step: Step): Promise<Pod[]> {
+  return (await step.session.kubernetes.list<Pod>(PODS, onNode(step))) ?? [];
+}
+
+function onNode(step: Step): Record<string, string> {
+  return { fieldSelector: `spec.nodeName=${step.node.name}` };
+}
+
+/** Waits until volumes are detached. Another node cannot attach a volume that is still attached here. */
+async function waitUntilDetached(step: Step): Promise<void> {
+  const staying = await volumesOfStayingPods(step);
+  const look = async (): Promise<Look<void>> => {
+    const all = (await step.session.kubernetes.list<VolumeAttachment>(ATTACHMENTS)) ?? [];
+    const left = all
+      .filter(({ spec }) => spec?.nodeName === step.node.name)
+      .map(({ spec, metadata }) => spec?.source?.persistentVolumeName ?? metadata.name)
+      .filter((volume) => !staying.has(volume));
+    return left.length === 0 ? { done: undefined } : { waiting: `volumes to be detached: ${listed(left.sort())}` };
+  };
+  await expectWithin(step, {
+    expected: 'all volumes to be detached',
+    setting: 'rollout.drainTimeout',
+    timeout: step.settings.drainTimeout,
+    watch: [watching(step, ATTACHMENTS)],
+    look,
+  });
+}
+
+/** Volumes of DaemonSet pods stay attached as long as the machine runs. */
+async function volumesOfStayingPods(step: Step): Promise<Set<string>> {
+  const { leave } = sortPods(await podsOf(step), step.settings);
+  const claims = leave
+    .filter((pod) => !hasEnded(pod))
+    .flatMap(({ metadata: { namespace }, spec }) =>
+      (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) => (claim ? { namespace, ...claim } : [])),
+    );
+  const found = await Promise.all(
+    claims.map(({ namespace, claimName }) =>
+      step.session.kubernetes.get<Claim>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claimName}`),
+    ),
+  );
+  return new Set(found.flatMap((claim) => claim?.spec?.volumeName ?? []));
+}

@@ -1,0 +1,123 @@
+import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import type { Watcher } from '../runtime/waiting.js';
+import { watching, type Step } from '../lifecycle/step.js';
+import { workloadOf } from '../storage/objects.js';
+import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
+import { isOnItsWay, lastReplicasOn, type LastReplicas } from '../workloads/lastReplicas.js';
+import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
+import { boundClaims, podId } from '../workloads/replicas.js';
+import { readNode } from './cordon.js';
+import { requireLease } from '../lease/rolloutLease.js';
+
+/** Milliseconds for a controller to create the successor of a pod that is gone. It may have to be elected first. */
+const SUCCESSOR_WITHIN = 30_000;
+
+/** Decides for one drain which evictions must wait, and which pods are not evicted a second time. */
+export class EvictionOrder {
+  private readonly began: number;
+  /** When the first pod of a workload was found gone without a successor. */
+  private readonly goneSince = new Map<string, number>();
+
+  private constructor(
+    private readonly step: Step,
+    private readonly initial: Pod[],
+    private readonly claims: Claim[],
+    private readonly guarded: Set<LastReplicas>,
+  ) {
+    this.began = step.ctx.clock.elapsed();
+  }
+
+  /** @param evict the pods to evict, read after the cordon. */
+  static async of(step: Step, evict: Pod[]): Promise<EvictionOrder> {
+    if (evict.length === 0) return new EvictionOrder(step, [], [], new Set());
+    const { kubernetes } = step.session;
+    const [pods = [], budgets = [], claims = []] = await Promise.all([
+      kubernetes.list<Pod>('/api/v1/pods'),
+      kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+      kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
+    ]);
+    const found = lastReplicasOn(step.node.name, { pods, budgets, claims }).filter(
+      ({ workload }) => !isAccepted(subjectOf(workload), step.settings),
+    );
+    // If only one pod is Ready because an earlier drain of this node took the others, it is still needed.
+    const before = found.length > 0 ? (await requireLease(step)).progress.served?.workloads : undefined;
+    const guarded = found.map((last) => ({ ...last, required: last.required || (before?.[last.workload] ?? 0) > 1 }));
+    return new EvictionOrder(step, evict, claims, new Set(guarded));
+  }
+
+  /** Successors become Ready on other nodes, which a watch of this node's pods does not show. */
+  watchers(): Watcher[] {
+    return this.namespaces().map((namespace) => watching(this.step, `/api/v1/namespaces/${namespace}/pods`));
+  }
+
+  /**
+   * Successors that came back despite the cordon, through `nodeName` or a toleration. They stay, as with `kubectl drain`.
+   * One with a volume does not: it would still write when its machine is switched off.
+   */
+  async returned(pods: Pod[]): Promise<Pod[]> {
+    const ids = new Set(this.initial.map(podId));
+    const workloads = new Set(this.initial.map(workloadOf));
+    const found = pods.filter(
+      (pod) => !ids.has(podId(pod)) && workloads.has(workloadOf(pod)) && boundClaims(pod, this.claims).length === 0,
+    );
+    return found.length > 0 && (await readNode(this.step))?.spec?.unschedulable === true ? found : [];
+  }
+
+  /** The ids of the pods that keep their workload available for now, each with the reason. */
+  async held(): Promise<Map<string, string>> {
+    const { kubernetes } = this.step.session;
+    const lists = this.namespaces().map((namespace) => kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`));
+    const pods = (await Promise.all(lists)).flatMap((list) => list ?? []);
+    const held = new Map<string, string>();
+    for (const last of this.guarded) {
+      const { workload, ready } = last;
+      const own = pods.filter((pod) => workloadOf(pod) === workload);
+      const hasMoved = own.some((pod) => isServing(pod) && pod.spec?.nodeName !== this.step.node.name);
+      const awaited = hasMoved ? undefined : this.awaited(last, own);
+      if (awaited === undefined) {
+        this.guarded.delete(last);
+        if (!hasMoved) this.step.report(`${workload} has no Ready pod on another node: it is down until one starts`);
+        continue;
+      }
+      for (const pod of ready.length > 1 ? ready.slice(1) : ready)
+        held.set(podId(pod), `keeps ${workload} available until a pod is Ready on another node: ${awaited}`);
+    }
+    return held;
+  }
+
+  /** What to do if the drain has timed out while pods are held. */
+  get wayOut(): string | undefined {
+    const subjects = [...this.guarded].map(({ workload }) => subjectOf(workload));
+    if (subjects.length === 0) return undefined;
+    return `fix the pod that does not start, then npx prox-ops roll. To accept the downtime, add ${howToAccept(subjects)}`;
+  }
+
+  /** What may still give the workload a Ready pod on another node; undefined if nothing does. */
+  private awaited({ workload, ready, others, required }: LastReplicas, pods: Pod[]): string | undefined {
+    const { node, settings, ctx } = this.step;
+    const elapsed = ctx.clock.elapsed();
+    // The rest of the attempt is for the pods that were held.
+    const patience = (settings.drainTimeout * 1000) / 2;
+    const coming = pods.filter((pod) => isOnItsWay(pod, node.name));
+    if (!required) {
+      const starting = coming.find((pod) => notReadyFor(pod, ctx.clock.now()) < STARTS_WITHIN);
+      return starting && elapsed - this.began < patience ? whyNotReady(starting) : undefined;
+    }
+    const known = [...ready, ...others].map(podId);
+    const isNew = (pod: Pod): boolean => isLiving(pod) && !known.includes(podId(pod));
+    const next = coming.find((pod) => isNew(pod) || ready.length === 1);
+    if (next) return whyNotReady(next);
+    const first = ready.length > 1 ? ready[0] : others.find(({ spec }) => spec?.nodeName === node.name);
+    // A new pod that is not on its way has found no other node.
+    if (!first || pods.some(isNew)) return undefined;
+    if (pods.some((pod) => podId(pod) === podId(first))) return `${first.metadata.name} moves first`;
+    const since = this.goneSince.get(workload) ?? elapsed;
+    this.goneSince.set(workload, since);
+    return elapsed - since < Math.min(SUCCESSOR_WITHIN, patience) ? 'no successor yet' : undefined;
+  }
+
+  private namespaces(): string[] {
+    return [...new Set([...this.guarded].map(({ namespace }) => namespace))];
+  }
+}

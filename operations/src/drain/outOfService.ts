@@ -1,0 +1,87 @@
+import type { V1Taint } from '@kubernetes/client-node';
+import { KubernetesError } from '../clients/kubernetes.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import type { Step } from '../lifecycle/step.js';
+import { nodePath, readNode } from './cordon.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { fenced } from '../lease/rolloutLease.js';
+
+/**
+ * Kubernetes' taint for a machine that is off: Kubernetes then removes its terminating pods and detaches their volumes.
+ * On a running machine this would let two nodes write to one volume.
+ */
+export const OUT_OF_SERVICE: V1Taint = {
+  key: 'node.kubernetes.io/out-of-service',
+  value: 'nodeshutdown',
+  effect: 'NoExecute',
+};
+/** Marks the taint as ours, with the run's id. A taint that prox-ops did not set stays. */
+const DECLARED_BY = 'prox-ops.io/out-of-service-by';
+/** Attempts to write a node that others change at the same time. */
+const WRITE_TRIES = 5;
+
+/** The next step for a drain that timed out on a node whose kubelet does not report. */
+export const STOP_ITS_VM = 'stop its VM in Proxmox, so that its pods cannot run any longer; then npx prox-ops roll';
+
+/** Whether the kubelet has stopped reporting. Then it is unknown whether its pods still run. */
+export function isSilent(node: Node): boolean {
+  return node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
+}
+
+/**
+ * Sets the out-of-service taint on a node whose kubelet does not report and whose VM is off. While the VM runs, no pod
+ * is deleted by force: the drain waits as for any other node. @throws PreconditionFailed when the VM is not the planned
+ * one.
+ */
+export async function declareIfOff(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (!node || !isSilent(node) || node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE.key)) return;
+  if (!(await isOff(step)))
+    return step.report(
+      'its kubelet does not report but its VM runs: waiting for its pods, which may still run. If the machine is dead, ' +
+        'stop its VM in Proxmox',
+    );
+  await changeTaints(step, (taints) => [...taints, OUT_OF_SERVICE], step.ctx.runId);
+  step.report(
+    'its kubelet does not report and its VM is off: tainted out-of-service, so that Kubernetes removes its pods',
+  );
+}
+
+export function declaredByUs({ metadata }: Node): boolean {
+  return metadata.annotations?.[DECLARED_BY] !== undefined;
+}
+
+/** Removes the out-of-service taint if prox-ops set it. */
+export async function withdraw(step: Step, node: Node): Promise<void> {
+  if (!declaredByUs(node)) return;
+  await changeTaints(step, (taints) => taints.filter(({ key }) => key !== OUT_OF_SERVICE.key), null);
+  step.report('out-of-service taint removed');
+}
+
+/** A deleted VM counts as off. */
+async function isOff(step: Step): Promise<boolean> {
+  return !(await plannedVm(step)) || (await step.session.proxmox.isOff(step.node.vmId));
+}
+
+/** A patch replaces the whole list. The resourceVersion keeps taints that controllers set meanwhile. */
+async function changeTaints(step: Step, change: (taints: V1Taint[]) => V1Taint[], run: string | null): Promise<void> {
+  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+    const node = await readNode(step);
+    if (!node) return;
+    const { resourceVersion } = node.metadata;
+    const metadata = { ...(resourceVersion !== undefined && { resourceVersion }), annotations: { [DECLARED_BY]: run } };
+    const patch = { metadata, spec: { taints: change(node.spec?.taints ?? []) } };
+    try {
+      await fenced(step, () => step.session.kubernetes.patch(nodePath(step.node.name), patch));
+      return;
+    } catch (error) {
+      if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
+    }
+  }
+  throw new PreconditionFailed(
+    'to change the taints of the node',
+    `write conflicts in ${WRITE_TRIES} attempts`,
+    'run the same command again',
+  );
+}

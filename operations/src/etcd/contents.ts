@@ -1,0 +1,133 @@
+import { readFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { verifySnapshot } from './snapshot.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { BoltError, readBucket, type Entry } from './bolt.js';
+
+/** What an etcd snapshot reveals about its cluster. Contains no secrets. */
+export interface SnapshotContents {
+  /** Hash of the whole file, in hexadecimal. */
+  sha256: string;
+  bytes: number;
+  keys: number;
+  /** Major and minor version of etcd, e.g. 3.6; empty if not known. */
+  etcd: string;
+  members: { name: string; peerUrls: string[] }[];
+  /** Kubelet versions of the nodes, e.g. v1.34.1. */
+  kubelets: string[];
+  nodes: string[];
+  namespaces: string[];
+  /**
+   * UID of the namespace kube-system; undefined if it does not exist. It identifies the cluster, and changes if the
+   * cluster is rebuilt with an empty etcd.
+   */
+  uid?: string;
+  /** The Kubernetes certificate authority (PEM); undefined if it is not in the snapshot. */
+  authority?: string;
+}
+
+/** kube-controller-manager publishes the authority here. ConfigMaps are not encrypted in etcd. */
+const AUTHORITY = '/registry/configmaps/kube-system/kube-root-ca.crt';
+const NODES = '/registry/minions/';
+const NAMESPACES = '/registry/namespaces/';
+const SYSTEM = `${NAMESPACES}kube-system`;
+const KUBELET_TAG = 0x3a;
+const PEM = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/;
+/** The first UID in the object's metadata is its own. */
+const UID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
+/** Tag of the first field of mvccpb.KeyValue. */
+const KEY_TAG = 0x0a;
+/** Length of a revision: two numbers of 8 bytes and a separator. A deletion has one more byte and no value. */
+const REVISION = 17;
+
+/**
+ * Verifies the checksum of a snapshot and reads it. The whole file is loaded into memory. Its largest possible size is
+ * 8 GiB in etcd, and 2 GiB in Talos.
+ * @throws PreconditionFailed if the snapshot is not complete.
+ */
+export async function readSnapshot(file: string): Promise<SnapshotContents> {
+  try {
+    await verifySnapshot(file);
+    return contentsOf(await readFile(file));
+  } catch (error) {
+    if (error instanceof PreconditionFailed) throw error;
+    throw new PreconditionFailed(
+      'an etcd snapshot',
+      error instanceof BoltError || (error as NodeJS.ErrnoException).code !== undefined
+        ? messageOf(error)
+        : String(error),
+    );
+  }
+}
+
+function contentsOf(file: Buffer): SnapshotContents {
+  const entries = [...readBucket(file, 'key')];
+  const latest = latestOf(entries);
+  const under = (prefix: string) => [...latest.keys()].filter((key) => key.startsWith(prefix));
+  const names = (prefix: string) =>
+    under(prefix)
+      .map((key) => key.slice(prefix.length))
+      .sort();
+  const kubelets = under(NODES).flatMap((key) => kubeletOf(latest.get(key) ?? EMPTY) ?? []);
+  const authority = PEM.exec(latest.get(AUTHORITY)?.toString('latin1') ?? '')?.[0];
+  const uid = UID.exec(latest.get(SYSTEM)?.toString('latin1') ?? '')?.[0];
+  return {
+    sha256: createHash('sha256').update(file).digest('hex'),
+    bytes: file.length,
+    keys: entries.length,
+    etcd: versionOf(file),
+    members: [...readBucket(file, 'members')].map(([, value]) => memberOf(value)),
+    kubelets: [...new Set(kubelets)].sort(),
+    nodes: names(NODES),
+    namespaces: names(NAMESPACES),
+    ...(uid !== undefined && { uid }),
+    ...(authority !== undefined && { authority }),
+  };
+}
+
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * The latest values of the keys that we read. Entries are in the order of their revisions, so later ones replace or
+ * delete earlier ones.
+ */
+function latestOf(entries: Entry[]): Map<string, Buffer> {
+  const latest = new Map<string, Buffer>();
+  for (const [revision, entry] of entries) {
+    const key = keyOf(entry);
+    if (key !== AUTHORITY && !key.startsWith(NODES) && !key.startsWith(NAMESPACES)) continue;
+    if (revision.length > REVISION) latest.delete(key);
+    else latest.set(key, entry.subarray(key.length));
+  }
+  return latest;
+}
+
+/** Kubernetes keys are shorter than 16 KiB, so their length is a varint of at most two bytes. */
+function keyOf(entry: Buffer): string {
+  if (entry[0] !== KEY_TAG) return '';
+  const low = entry[1] ?? 0;
+  const [length, start] = low < 0x80 ? [low, 2] : [(low & 0x7f) | ((entry[2] ?? 0) << 7), 3];
+  return entry.subarray(start, start + length).toString();
+}
+
+/** NodeSystemInfo.kubeletVersion is field 7, stored as tag, length and text. */
+function kubeletOf(entry: Buffer): string | undefined {
+  for (let at = entry.indexOf(KUBELET_TAG); at >= 0; at = entry.indexOf(KUBELET_TAG, at + 1)) {
+    const text = entry.subarray(at + 2, at + 2 + (entry[at + 1] ?? 0)).toString('latin1');
+    if (/^v1\.\d+\.\d+[\w.+-]*$/.test(text)) return text;
+  }
+  return undefined;
+}
+
+/** Since etcd 3.6, the storage has its own version. Older releases only store the cluster's version. */
+function versionOf(file: Buffer): string {
+  const values = (bucket: string) =>
+    new Map([...readBucket(file, bucket)].map(([key, value]) => [key.toString(), value]));
+  const version = values('meta').get('storageVersion') ?? values('cluster').get('clusterVersion');
+  return /^\d+\.\d+/.exec(version?.toString() ?? '')?.[0] ?? '';
+}
+
+function memberOf(value: Buffer): SnapshotContents['members'][number] {
+  const { name = '', peerURLs: peerUrls = [] } = JSON.parse(value.toString()) as { name?: string; peerURLs?: string[] };
+  return { name, peerUrls };
+}

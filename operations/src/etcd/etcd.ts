@@ -1,0 +1,199 @@
+import { TalosError } from '../clients/talos.js';
+import type { EtcdMember } from '../clients/talosOutput.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import { expectWithin, waitFor, type Step } from '../lifecycle/step.js';
+import {
+  assertMayReboot,
+  assertQuorumWithout,
+  isHealthy,
+  isOnlyMember,
+  memberOf,
+  readEtcd,
+  unhealthyMembers,
+  type EtcdView,
+} from '../checks/etcdView.js';
+import { awaitApiServer, handOverApi, stopApiServer } from '../apiServer/apiServer.js';
+import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
+import { rebootMachine } from '../inPlace/reboots.js';
+import { restartWatchers } from './staleWatchers.js';
+import { takeSnapshot } from './snapshot.js';
+import { fenced, recordProgress } from '../lease/rolloutLease.js';
+
+/**
+ * Removes the node from etcd: takes a snapshot, moves the VIP, checks the quorum, moves the leadership, then waits until
+ * no member lists it.
+ */
+export async function leaveEtcd(step: Step): Promise<void> {
+  if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
+  const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const member = memberOf(before, step.node);
+  if (!member) {
+    step.report('the node has no etcd member');
+    return waitUntilHealthyWithout(step, undefined);
+  }
+  assertEtcdCanSpare(step, before, member);
+  if (isOnlyMember(before, member))
+    return step.report('the only etcd member: it stays until the VM is deleted, and is restored on the next VM');
+  const path = await takeSnapshot(step, snapshotSource(before, member));
+  step.report(`snapshot verified: ${path}`);
+  await handOverApi(step, before);
+  // This may have taken minutes: check the quorum again.
+  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  assertQuorumWithout(view, member);
+  await removeMember(step, view, member);
+  await waitUntilHealthyWithout(step, member);
+  step.report('left etcd; the other members are healthy');
+}
+
+/** Before a control plane reboots and keeps its member: takes a snapshot, checks the quorum, moves VIP and leadership. */
+export async function etcdCanSpare(step: Step): Promise<void> {
+  if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
+  const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const member = memberOf(before, step.node);
+  assertMayReboot(before, member);
+  if (!member) return step.report('the node has no etcd member');
+  const path = await takeSnapshot(step, snapshotSource(before, member));
+  step.report(`snapshot verified: ${path}`);
+  await handOverApi(step, before);
+  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  assertMayReboot(view, member);
+  if (isOnlyMember(view, member))
+    return step.report('the only etcd member: the Kubernetes API does not answer until the machine is back');
+  const own = view.live.get(member.id);
+  if (own)
+    await fenced(step, () => step.session.talos.etcdForfeitLeadership(own.address)).catch((error: unknown) =>
+      reportCut(step, error),
+    );
+}
+
+function snapshotSource(view: EtcdView, leaving: EtcdMember): string {
+  const others = view.members.filter((member) => member.id !== leaving.id && isHealthy(view, member));
+  const source = [...others, leaving].flatMap(({ id }) => view.live.get(id)?.address ?? [])[0];
+  if (source === undefined) throw new PreconditionFailed('a live etcd member to take a snapshot from', 'none');
+  return source;
+}
+
+/**
+ * A live member leaves; a dead one is removed by its id. The member list shows whether it worked, not the answer to the
+ * call.
+ */
+async function removeMember(step: Step, view: EtcdView, member: EtcdMember): Promise<void> {
+  const { talos } = step.session;
+  const own = view.live.get(member.id);
+  if (!own) return removeDeadMember(step, view, member);
+  await fenced(step, () => talos.etcdForfeitLeadership(own.address)).catch((error: unknown) => reportCut(step, error));
+  await stopApiServer(step);
+  await fenced(step, () => talos.etcdLeave(own.address)).catch((error: unknown) => reportCut(step, error));
+}
+
+function reportCut(step: Step, error: unknown): void {
+  if (!(error instanceof Error) || error.name !== 'TalosError') throw error;
+  // A member that leaves may stop before it answers. The other members show whether it left.
+  step.report(`talosctl ended with: ${messageOf(error)}`);
+}
+
+/**
+ * Removes a member by its id, through a healthy one. `memberOf` has checked that its name and address are this node's.
+ */
+export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdMember): Promise<void> {
+  const via = view.members.find((other) => other.id !== member.id && isHealthy(view, other));
+  const address = via && view.live.get(via.id)?.address;
+  if (address === undefined)
+    throw new PreconditionFailed('another healthy etcd member, to remove the dead one', 'none');
+  step.report(`its etcd member does not answer: removing member ${member.id}`);
+  try {
+    await fenced(step, () => step.session.talos.etcdRemoveMember(address, member.id));
+  } catch (error) {
+    reportCut(step, error);
+  }
+}
+
+/** Waits until the member is no longer listed and all others are healthy. @throws PreconditionFailed with what is not. */
+export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | undefined): Promise<void> {
+  const look = async (): Promise<Look<void>> => {
+    const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
+    if ('waiting' in view) return view;
+    if (member && view.members.some(({ id }) => id === member.id)) return { waiting: 'its etcd member to be removed' };
+    const wrong = unhealthyMembers(view);
+    return wrong.length === 0 ? { done: undefined } : { waiting: wrong.join('; ') };
+  };
+  const expected = 'etcd to be healthy without this node';
+  await expectWithin(step, { expected, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
+}
+
+/** Waits until the node's member is a healthy voter, and its API server is ready. */
+export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
+  if (step.node.role !== 'controlplane') return { etcd: 'not a control plane' };
+  // A node that is restored on its old machine, while it is still drained.
+  if (pendingRestore && (await hasLeftEtcd(step))) {
+    step.report('its etcd member has left: rebooting the machine, so that it joins again');
+    await rebootMachine(step, step.settings.rebootMode);
+  }
+  const joined = await awaitVoter(step, pendingRestore);
+  await awaitApiServer(step, pendingRestore);
+  if (pendingRestore) await restartWatchers(step);
+  return joined;
+}
+
+/** It must also have caught up with the others. */
+async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
+  let target: number | undefined;
+  const look = async (): Promise<Look<Record<string, string>>> => {
+    const view = await tryReadEtcd(step);
+    if ('waiting' in view) return view;
+    const member = memberOf(view, step.node);
+    if (!member) return { waiting: 'its etcd member to appear' };
+    if (member.learner) return { waiting: 'its etcd member to become a voter (still a learner)' };
+    if (!isHealthy(view, member)) return { waiting: 'its etcd member to be healthy' };
+    target ??= Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
+    const applied = view.live.get(member.id)?.status.raftAppliedIndex ?? 0;
+    if (applied < target) return { waiting: `its etcd member to catch up (${applied} of ${target})` };
+    return { done: { etcd: `voter ${member.id}` } };
+  };
+  const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
+    if (pendingRestore && (await areOthersHealthy(step))) await recordProgress(step, { fault: waiting });
+    const expected = `the etcd member to be a healthy voter within ${seconds} s (rollout.etcdTimeout)`;
+    throw new PreconditionFailed(expected, waiting);
+  };
+  return waitFor(step, { timeout: step.settings.etcdTimeout, look, onTimeout });
+}
+
+/** Without a healthy etcd no member can join. Then it is not the fault of the node, which must not be rolled back for it. */
+async function areOthersHealthy(step: Step): Promise<boolean> {
+  const view = await tryReadEtcd(step);
+  if ('waiting' in view) return false;
+  const own = view.members.find(({ hostname }) => hostname === step.node.name);
+  return unhealthyMembers(view, own).length === 0;
+}
+
+/**
+ * Whether the node's member has left: its etcd is stopped and has no data, and joins again only after a reboot. A node
+ * that is joining has no member either, but its etcd is not stopped.
+ */
+export async function hasLeftEtcd(step: Step): Promise<boolean> {
+  const { session, node } = step;
+  if (node.role !== 'controlplane') return false;
+  if (!(await session.talos.serviceState(node.address, 'etcd').catch(silence)).startsWith('Finished')) return false;
+  const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
+  return !('waiting' in view || memberOf(view, node));
+}
+
+/** If the Talos API does not answer, etcd counts as not stopped. */
+function silence(error: unknown): string {
+  if (!(error instanceof TalosError)) throw error;
+  return messageOf(error);
+}
+
+/** While members join and leave, control planes may briefly disagree or not answer: that is waited for. */
+export async function tryReadEtcd(
+  step: Step,
+  addresses = step.inputs.access.controlPlanes,
+): Promise<EtcdView | { waiting: string }> {
+  try {
+    return await readEtcd(step.session.talos, addresses);
+  } catch (error) {
+    if (error instanceof PreconditionFailed) return { waiting: error.found };
+    throw error;
+  }
+}

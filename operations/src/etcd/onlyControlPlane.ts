@@ -1,0 +1,197 @@
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  assertMayReboot,
+  assertQuorumWithout,
+  isOnlyMember,
+  memberOf,
+  readEtcd,
+  type EtcdView,
+} from '../checks/etcdView.js';
+import type { EtcdMember } from '../clients/talosOutput.js';
+import {
+  StepError,
+  type Clock,
+  type ClusterAccess,
+  type NodeTarget,
+  type Settings,
+  type StepContext,
+} from '../lifecycle/contract.js';
+import { isOfARun } from '../lifecycle/planRefusal.js';
+import type { Environment } from '../lifecycle/runContext.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { realClock } from '../runtime/clock.js';
+import type { Step, StepDeps, StepInputs } from '../lifecycle/step.js';
+import { recoverEtcd, type Recovery } from './recoverEtcd.js';
+import { recordProgress } from '../lease/rolloutLease.js';
+import { takeSnapshot } from './snapshot.js';
+
+/*
+ * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first
+ * step after the next VM is configured restores it. The rollout lease is in the snapshot, so the join continues as for
+ * any other node.
+ */
+
+type Place = Pick<StepInputs, 'node' | 'access' | 'settings'>;
+
+interface Names {
+  node: Pick<NodeTarget, 'name'>;
+  access: Pick<ClusterAccess, 'clusterName'>;
+  settings: Pick<Settings, 'snapshotDirectory'>;
+}
+
+/**
+ * The snapshot for the next VM. The file exists from the last check before the VM is deleted until etcd is restored, so it
+ * also shows an interrupted replacement.
+ */
+export function snapshotForNextVm({ node, access, settings }: Names): string {
+  return join(settings.snapshotDirectory, `etcd-${access.clusterName}-${node.name}-for-next-vm.db`);
+}
+
+/**
+ * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
+ * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
+ */
+export function assertEtcdCanSpare({ node, ctx, deps }: Step, view: EtcdView, member: EtcdMember | undefined): void {
+  const { successor = node, keepsVm = false } = ctx;
+  const isRestored = !keepsVm && successor?.role === 'controlplane' && isOfARun(deps.env);
+  (keepsVm || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
+  if (isRestored && isOnlyMember(view, member)) refuseTemporaryDisk(deps.env);
+}
+
+/** Until the next VM runs, this machine has the only copy of etcd. @throws PreconditionFailed in a CI job or a pod. */
+function refuseTemporaryDisk({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: Environment): void {
+  if (CI === '' && pod === '') return;
+  throw new PreconditionFailed(
+    'a run on a machine that keeps its disk, because etcd of the only control plane is saved there',
+    pod === '' ? 'a CI job' : 'a pod',
+    'run npx prox-ops roll on your own machine',
+  );
+}
+
+/**
+ * Call after the last write to the cluster, because what is written later is lost, and before the VM is shut down.
+ * @returns whether the cluster has no other control plane.
+ */
+export async function saveForNextVm(step: Step): Promise<boolean> {
+  const { node, inputs, session } = step;
+  if (node.role !== 'controlplane' || (await hasOtherMember(inputs, session.talos))) return false;
+  const view = await readEtcd(session.talos, inputs.access.controlPlanes);
+  const member = memberOf(view, node);
+  if (!isOnlyMember(view, member)) return false;
+  assertEtcdCanSpare(step, view, member);
+  await recordProgress(step, { savedBoot: await session.talos.bootId(node.address) });
+  const file = snapshotForNextVm(inputs);
+  await rename(await takeSnapshot(step, node.address), file);
+  step.report(`etcd saved for the next VM, snapshot verified: ${file}`);
+  return true;
+}
+
+/**
+ * The snapshot for the node's next VM. Undefined if there is none, or if another control plane has etcd: then it is left from
+ * a replacement that was finished on another machine, when the cluster had only one. Restored, it would start a second etcd.
+ */
+async function currentSnapshot(inputs: Place, talos: Recovery['talos']): Promise<string | undefined> {
+  const { node } = inputs;
+  const file = snapshotForNextVm(inputs);
+  if (node.role !== 'controlplane' || !existsSync(file)) return undefined;
+  return (await hasOtherMember(inputs, talos)) ? undefined : file;
+}
+
+/** Ask these when the node may have left etcd: Talos then waits for its etcd until the request times out. */
+export function otherControlPlanes({ node, access }: Place): string[] {
+  return access.controlPlanes.filter((address) => address !== node.address);
+}
+
+async function hasOtherMember(inputs: Place, talos: Pick<Recovery['talos'], 'etcdMembers'>): Promise<boolean> {
+  const answers = otherControlPlanes(inputs).map((address) =>
+    talos.etcdMembers(address).then(
+      () => true,
+      () => false,
+    ),
+  );
+  return (await Promise.all(answers)).includes(true);
+}
+
+/**
+ * Whether the VM of the only control plane was deleted after its etcd was saved. Then nothing is left to drain.
+ * @throws StepError if there is no snapshot, or if a VM exists whose etcd does not answer: it may have newer data.
+ */
+export async function isSavedAndDeleted(
+  inputs: Place,
+  { proxmox, talos }: Pick<StepDeps, 'proxmox' | 'talos'>,
+): Promise<boolean> {
+  const { node, access } = inputs;
+  const file = snapshotForNextVm(inputs);
+  const isSaved = (await currentSnapshot(inputs, talos(access))) !== undefined;
+  const isOnly = access.controlPlanes.every((address) => address === node.address);
+  if (node.role !== 'controlplane' || !(isSaved || isOnly)) return false;
+  const api = proxmox(access);
+  // A VM that is not listed may still exist on a host that is offline.
+  const isDeleted = !(await api.vm(node.vmId)) && (await api.hostState(node.host)) !== 'offline';
+  if (isDeleted && !isSaved) throw withoutSnapshot(node, file);
+  if (isDeleted || !isSaved) return isDeleted;
+  try {
+    await talos(access).etcdMembers(node.address);
+    return false;
+  } catch (error) {
+    throw new StepError(node.name, 'etcd', {
+      expected: 'an answer from etcd before the VM is deleted',
+      found: messageOf(error),
+      state: `an earlier run saved etcd in ${file}`,
+      next:
+        `start VM ${node.vmId} in Proxmox if it is off. Only if the interrupted run created it, and its etcd never ran, delete it ` +
+        'there; then npx prox-ops roll',
+    });
+  }
+}
+
+/** Without this error, the next VM would wait for an etcd that never starts. */
+function withoutSnapshot({ name, vmId }: NodeTarget, file: string): StepError {
+  return new StepError(name, 'etcd', {
+    expected: `the snapshot ${file}, because VM ${vmId} had the only copy of etcd`,
+    found: 'no such file',
+    state: 'the cluster has no etcd',
+    next: 'continue on the machine that began the replacement, or copy your latest etcd snapshot to that path; then npx prox-ops roll',
+  });
+}
+
+/** Restores etcd on a new machine if its last VM was the only control plane. Safe to repeat. @throws StepError. */
+export async function restoreSavedEtcd(
+  inputs: Place,
+  { clock = realClock, signal = new AbortController().signal, report }: Partial<StepContext>,
+  { talos }: Pick<StepDeps, 'talos'>,
+): Promise<void> {
+  const { node, access, settings } = inputs;
+  const snapshot = await currentSnapshot(inputs, talos(access));
+  if (snapshot === undefined) return;
+  const { name, address } = node;
+  const log = (line: string): void => report?.(`[${name}] etcd: ${line}`);
+  const timeout = Math.max(settings.etcdTimeout, settings.nodeReadyTimeout);
+  try {
+    await recoverEtcd({ talos: talos(access), name, address, snapshot, timeout, clock, signal, report: log });
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    const { expected, found } = error;
+    const state = `the cluster has no etcd; its data is in ${snapshot}`;
+    throw new StepError(name, 'etcd restore', {
+      expected,
+      found,
+      state,
+      next: 'fix the problem, then npx prox-ops roll',
+    });
+  }
+  await fileSnapshot(inputs, clock);
+}
+
+/**
+ * Keeps the snapshot under the name of any other. Call when etcd runs again, also on the old VM: later, the next VM must not
+ * get such old data.
+ */
+export async function fileSnapshot(inputs: Place, clock: Clock): Promise<void> {
+  const snapshot = snapshotForNextVm(inputs);
+  if (!existsSync(snapshot)) return;
+  const stamp = new Date(clock.now()).toISOString().replaceAll(/[:.]/g, '-');
+  await rename(snapshot, snapshot.replace('for-next-vm', stamp));
+}

@@ -1,0 +1,93 @@
+import { TalosError, type TalosCli } from '../clients/talos.js';
+import { UnexpectedOutput } from '../clients/talosOutput.js';
+import type { Clock } from '../lifecycle/contract.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { until, type Look } from '../runtime/waiting.js';
+
+export interface Recovery {
+  talos: Pick<TalosCli, 'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState'>;
+  /** The first control plane: a new machine that waits for etcd to be bootstrapped. */
+  name: string;
+  address: string;
+  /** Path of a verified snapshot. */
+  snapshot: string;
+  /** Seconds for the machine to accept the snapshot, and again for etcd to run. */
+  timeout: number;
+  clock: Clock;
+  signal: AbortSignal;
+  report: (message: string) => void;
+}
+
+/** Milliseconds between two checks: Talos has no events for etcd. */
+const LOOK_EVERY = 2_000;
+/** Answers of a machine that is still booting, has no synchronized clock, or cannot take a snapshot yet. */
+const TOO_EARLY = /FailedPrecondition|not available yet|not ready for recovery|not in sync yet|not authorized/;
+const HAS_DATA = /AlreadyExists|data directory is not empty/;
+
+/**
+ * Bootstraps etcd from a snapshot, as `talosctl bootstrap --recover-from` does, and waits until its only member
+ * answers. Safe to repeat: Talos refuses when etcd already has data.
+ * @throws PreconditionFailed.
+ */
+export async function recoverEtcd(recovery: Recovery): Promise<void> {
+  const { name, address, snapshot, talos, report } = recovery;
+  const begin = async (): Promise<Look<string>> => {
+    // Check first that the machine answers: the upload of a large snapshot takes long.
+    await talos.machineStatus(address);
+    await talos.recoverEtcd(address, snapshot);
+    return { done: 'accepted the snapshot' };
+  };
+  report(`${name} ${await waitFor(recovery, `${name} to accept the snapshot`, () => begin().catch(notYet))}`);
+  report(`${name}: ${await waitFor(recovery, `etcd to run from the snapshot on ${name}`, () => running(recovery))}`);
+}
+
+function waitFor(recovery: Recovery, expected: string, look: () => Promise<Look<string>>): Promise<string> {
+  const { clock, signal, timeout, report } = recovery;
+  return until({
+    clock,
+    signal,
+    timeout: timeout * 1000,
+    every: LOOK_EVERY,
+    look,
+    onWaiting: (text) => report(`waiting: ${text}`),
+    onTimeout: ({ waiting, seconds }) => {
+      throw new PreconditionFailed(`${expected} within ${seconds} s`, waiting);
+    },
+  });
+}
+
+function notYet(error: unknown): Look<string> {
+  const text = messageOf(error);
+  if (HAS_DATA.test(text)) return { done: 'already has etcd data: an earlier run restored the snapshot' };
+  if (error instanceof UnexpectedOutput) return { waiting: text };
+  if (!(error instanceof TalosError)) throw error;
+  if (error.trouble === 'unreachable' || error.trouble === 'foreign' || TOO_EARLY.test(text)) return { waiting: text };
+  throw new PreconditionFailed('the machine to accept the snapshot', text);
+}
+
+async function running(recovery: Recovery): Promise<Look<string>> {
+  const { talos, address, name } = recovery;
+  try {
+    const members = await talos.etcdMembers(address);
+    const own = members.find(({ hostname, learner }) => hostname === name && !learner);
+    if (own) return { done: `etcd runs from the snapshot, member ${own.id}` };
+    return { waiting: `etcd has ${members.length} member(s), none of them ${name}` };
+  } catch (error) {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    return recovering(recovery);
+  }
+}
+
+/** Only the state of the etcd service shows that the snapshot cannot be used. */
+async function recovering({ talos, address, name, clock, signal }: Recovery): Promise<Look<string>> {
+  const read = (): Promise<string> => talos.serviceState(address, 'etcd').catch(messageOf);
+  let state = await read();
+  // Every bootstrap takes the service through `Failed` for a moment.
+  if (state.startsWith('Failed')) state = await clock.delay(LOOK_EVERY, signal).then(read);
+  if (!state.startsWith('Failed')) return { waiting: `etcd is ${state}` };
+  throw new PreconditionFailed(
+    `etcd to start from the snapshot on ${name}`,
+    state,
+    'prox-ops destroy, then prox-ops rebuild with another snapshot',
+  );
+}

@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import { mkdir, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { writeSnapshot } from './snapshot.js';
+import { memberOf, readEtcd, unhealthyMembers, type EtcdView } from '../checks/etcdView.js';
+import { connect, type Session } from '../clients/session.js';
+import type { EtcdMember } from '../clients/talosOutput.js';
+import type { ClusterAccess, NodeTarget } from '../lifecycle/contract.js';
+import { realClock } from '../runtime/clock.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+
+export interface SavedSnapshot {
+  path: string;
+  bytes: number;
+  /** Of the whole file, in hex. */
+  sha256: string;
+  /** The control plane it was taken from. */
+  from: string;
+  /** Identical on every control plane, before and after the snapshot. */
+  members: EtcdMember[];
+}
+
+export type ControlPlane = Pick<NodeTarget, 'name' | 'address'>;
+
+/**
+ * Saves an etcd snapshot. Changes nothing in the cluster. The file has mode 0600 and is kept only if its checksum
+ * matches.
+ * @throws PreconditionFailed unless the etcd members are exactly the control planes, all healthy.
+ */
+export async function saveSnapshot(
+  access: ClusterAccess,
+  controlPlanes: ControlPlane[],
+  path: string,
+  open: (access: ClusterAccess) => Promise<Pick<Session, 'talos'>> = (of) => connect(of, realClock),
+): Promise<SavedSnapshot> {
+  if (existsSync(path))
+    throw new PreconditionFailed(`no file at ${path}`, 'an existing file, which is not overwritten');
+  const { talos } = await open(access);
+  const addresses = controlPlanes.map(({ address }) => address);
+  const before = await readEtcd(talos, addresses);
+  assertMembers(before, controlPlanes);
+  const source = controlPlanes.find((candidate) => !isLeader(before, candidate)) ?? controlPlanes[0];
+  if (!source) throw new PreconditionFailed('a control plane to take a snapshot from', 'none');
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await writeSnapshot(talos, source.address, path);
+  const after = await readEtcd(talos, addresses);
+  assertMembers(after, controlPlanes);
+  const { size } = await stat(path);
+  return { path, bytes: size, sha256: await sha256Of(path), from: source.name, members: after.members };
+}
+
+/** A snapshot is taken from another member, to keep load off the leader. */
+function isLeader(view: EtcdView, node: ControlPlane): boolean {
+  const member = memberOf(view, node);
+  return member !== undefined && view.live.get(member.id)?.status.leader === member.id;
+}
+
+/** @throws PreconditionFailed unless the members are exactly the control planes, each a healthy voter. */
+function assertMembers(view: EtcdView, controlPlanes: ControlPlane[]): void {
+  const expected = `a healthy etcd member on each of ${controlPlanes.map(({ name }) => name).join(', ')}, and no other`;
+  const missing = controlPlanes
+    .filter((node) => memberOf(view, node) === undefined)
+    .map(({ name }) => `none on ${name}`);
+  const known = controlPlanes.map((node) => memberOf(view, node)?.id);
+  const strange = view.members.filter(({ id }) => !known.includes(id)).map(({ id, hostname }) => `${hostname} (${id})`);
+  const wrong = [...missing, ...strange, ...unhealthyMembers(view)];
+  if (wrong.length > 0) throw new PreconditionFailed(expected, [...wrong, ...view.troubles].join('; '));
+}
+
+async function sha256Of(path: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
+  return hash.digest('hex');
+}

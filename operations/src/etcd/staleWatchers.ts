@@ -1,0 +1,107 @@
+import { KubernetesError } from '../clients/kubernetes.js';
+import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { isLiving, isServing } from '../clients/podLife.js';
+import { TalosError } from '../clients/talos.js';
+import type { Look } from '../runtime/waiting.js';
+import { waitFor, watching, type Step } from '../lifecycle/step.js';
+import { podId } from '../workloads/replicas.js';
+import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+
+/** The label `k8s-app` of the pods that turn Services and Nodes into rules, routes and names. */
+const WATCHERS = ['kube-proxy', 'flannel', 'cilium', 'calico-node', 'kube-router', 'kube-dns'];
+/** Milliseconds until a new kubelet has reported its pods. Until then, they have their old status. */
+const REPORTS_WITHIN = 10_000;
+
+/**
+ * Talos restores etcd without raising its revision. So watches on other nodes resume without a new list: they keep what was
+ * written after the snapshot, and miss changes. This restarts the kubelets and the pods of the network, one at a time.
+ * Does nothing unless the node is the only control plane and was restored. What cannot be restarted is reported.
+ */
+export async function restartWatchers(step: Step): Promise<void> {
+  const { session, node } = step;
+  const { savedBoot } = (await requireLease(step)).progress;
+  if (!savedBoot || savedBoot === (await session.talos.bootId(node.address))) return;
+  const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  const others = nodes.filter(({ metadata }) => metadata.name !== node.name);
+  if (others.length === 0) return;
+  // The pods first: new ones of CoreDNS spread over the nodes, so no single kubelet takes them all out of service.
+  for (const app of WATCHERS) await replacePods(step, app, await serving(step, app));
+  for (const other of others) await restartKubelet(step, other);
+  await recordProgress(step, { savedBoot: '' });
+  step.report(
+    'other controllers on workers may remember what was written after the etcd snapshot. Restart them with kubectl ' +
+      'rollout restart',
+  );
+}
+
+/** Before 1.35, a kubelet that starts reports pods with probes as not Ready. Their replicas must keep serving meanwhile. */
+async function restartKubelet(step: Step, { metadata: { name }, status }: Node): Promise<void> {
+  const { talos } = step.session;
+  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+  if (address === undefined) return;
+  const before = (await probedPods(step, name)).filter(isServing).map(podId);
+  let runsSince: number | undefined;
+  const look = async (): Promise<Look<string>> => {
+    if (!(await talos.machineStatus(address)).ready) return { waiting: `the kubelet of ${name}` };
+    const now = step.ctx.clock.elapsed();
+    runsSince ??= now;
+    const pods = (await probedPods(step, name)).filter((pod) => before.includes(podId(pod)));
+    const back = pods.every((pod) => isServing(pod) && now - runsSince! >= REPORTS_WITHIN);
+    return back ? { done: 'restarted' } : { waiting: `the pods of ${name}` };
+  };
+  try {
+    await fenced(step, () => talos.restartKubelet(address));
+    const state = await waitFor(step, { timeout: step.settings.drainTimeout, look, onTimeout: () => 'not ready yet' });
+    step.report(`kubelet of ${name}: ${state}`);
+  } catch (error) {
+    if (!(error instanceof TalosError)) throw error;
+    step.report(`kubelet of ${name}: ${error.message}. Next: talosctl -n ${address} service kubelet restart`);
+  }
+}
+
+async function probedPods({ session }: Step, node: string): Promise<Pod[]> {
+  const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', { fieldSelector: `spec.nodeName=${node}` })) ?? [];
+  return pods.filter(
+    (pod) => isLiving(pod) && pod.spec?.containers?.some((one) => one.readinessProbe ?? one.startupProbe),
+  );
+}
+
+/** Evicts the next pod only when as many serve as before. */
+async function replacePods(step: Step, app: string, pods: Pod[]): Promise<void> {
+  const left = (why: string): void =>
+    step.report(`${app} was not restarted on all nodes (${why}). Next: kubectl delete pod -A -l k8s-app=${app}`);
+  if (app === 'kube-dns' && pods.length === 1) return left('it has only one pod');
+  const look = async (): Promise<Look<boolean>> =>
+    (await serving(step, app)).length >= pods.length ? { done: true } : { waiting: `the pods of ${app}` };
+  const watch = [watching(step, '/api/v1/pods', selectorOf(app))];
+  for (const pod of pods) {
+    try {
+      await evict(step, pod);
+    } catch (error) {
+      if (!(error instanceof KubernetesError)) throw error;
+      if (error.status !== 404) return left(error.explanation);
+    }
+    if (!(await waitFor(step, { timeout: step.settings.drainTimeout, look, watch, onTimeout: () => false })))
+      return left('a new pod is not ready');
+  }
+  if (pods.length > 0) step.report(`${app}: restarted`);
+}
+
+function evict(step: Step, { metadata: { name, namespace = '' } }: Pod): Promise<unknown> {
+  const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } };
+  return fenced(step, () =>
+    step.session.kubernetes.create(`/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction),
+  );
+}
+
+/** On other nodes, and only those that a controller recreates. */
+async function serving({ session, node }: Step, app: string): Promise<Pod[]> {
+  const pods = (await session.kubernetes.list<Pod>('/api/v1/pods', selectorOf(app))) ?? [];
+  return pods
+    .filter((pod) => isServing(pod) && pod.spec?.nodeName !== node.name)
+    .filter(({ metadata }) => metadata.ownerReferences?.some(({ kind }) => kind !== 'Node'));
+}
+
+function selectorOf(app: string): Record<string, string> {
+  return { labelSelector: `k8s-app=${app}` };
+}

@@ -1,0 +1,219 @@
+import type { Baseline } from '../checks/baseline.js';
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { Lease } from '../clients/kubernetesObjects.js';
+import type { Memberships } from '../clients/proxmoxMemberships.js';
+import { LEASE_NAME } from '../clients/permissions.js';
+import type { Holder } from '../runtime/processes.js';
+import type { HeldSetting } from '../storage/backend.js';
+import type { SeenDisk } from '../storage/dataDisk.js';
+import type { DeletedDisks } from '../storage/longhorn/objects.js';
+import type { EarlierNode } from '../workloads/earlierNodes.js';
+import type { Served } from '../workloads/served.js';
+
+/** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
+export const LEASE_SECONDS = 30;
+
+/** A node that prox-ops is working on, and what is needed to restore it. */
+export interface NodeInProgress {
+  node: string;
+  /** SMBIOS UUID of its VM, for the operator only: the steps ask Proxmox. */
+  vm: string;
+  /** The last step that was started. */
+  step: string;
+  /** Whether LINSTOR was asked to evacuate it. Written before the request, to prove later that the flag is ours. */
+  evacuated: boolean;
+  /** Diskful replicas of each LINSTOR resource before the first change. */
+  places: Record<string, number>;
+  /** LINSTOR snapshots that only this node had, and that its evacuation copies. */
+  snapshots?: string[];
+  /** LINSTOR storage pools whose empty entry was deleted. They must exist again before the join is complete. */
+  pools?: string[];
+  /** Storage systems whose copies on the node stay on its data disk. Absent: not decided, or the disk is not kept. */
+  keeps?: string[];
+  /** Its data disk, as the machine reported it while it ran. `boot`: until it is shut down. */
+  dataDisk?: Pick<SeenDisk, 'paths' | 'contents'> & { boot?: string };
+  /** Settings of storage systems that are changed until the node's copies are complete again. */
+  held?: HeldSetting[];
+  longhornDisks?: DeletedDisks;
+  /** Failures from before the replacement, which its health checks ignore. */
+  before?: Baseline;
+  /** What must be back before the lease is released. Absent in a lease of an earlier release. */
+  served?: Served;
+  /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
+  memberships?: Memberships;
+  /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
+  savedBoot?: string;
+  /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
+  fault?: string;
+}
+
+/** The content of the rollout lease. */
+export interface RolloutLease {
+  /** `user@host:pid`; empty when the lease is free. */
+  holder: string;
+  run: string;
+  process?: Holder;
+  /** Milliseconds since the epoch, by the holder's clock; 0 when never. */
+  renewedAt: number;
+  seconds: number;
+  /** Every node that is out of service. More than one only in a batch. */
+  inProgress: NodeInProgress[];
+  /** The workers that the run replaces as a batch. Absent: one node at a time. */
+  batch?: string[];
+  /** What the nodes served that this rollout has changed. It stays while the lease is free. */
+  earlier?: EarlierNode[];
+  transitions: number;
+  acquiredAt: number;
+  resourceVersion?: string;
+}
+
+const PREFIX = 'prox-ops.io/';
+
+/** Parts of `NodeInProgress` that are annotations with JSON, with the key of the annotation. */
+const PARTS = [
+  ['prox-ops.io/snapshots', 'snapshots'],
+  ['prox-ops.io/pools', 'pools'],
+  ['prox-ops.io/keeps', 'keeps'],
+  ['prox-ops.io/data-disk', 'dataDisk'],
+  ['prox-ops.io/held', 'held'],
+  ['prox-ops.io/longhorn-disks', 'longhornDisks'],
+  ['prox-ops.io/before', 'before'],
+  ['prox-ops.io/saved-boot', 'savedBoot'],
+  ['prox-ops.io/served', 'served'],
+  ['prox-ops.io/memberships', 'memberships'],
+] as const satisfies [string, keyof NodeInProgress][];
+
+/** The record with this node added or updated. */
+export function withNode(record: RolloutLease, node: NodeInProgress): RolloutLease {
+  const { inProgress } = record;
+  const at = inProgress.findIndex((other) => other.node === node.node);
+  return { ...record, inProgress: at < 0 ? [...inProgress, node] : inProgress.with(at, node) };
+}
+
+/** The record when no node is in progress. */
+export function freeRecord(
+  { transitions, seconds, resourceVersion, acquiredAt, earlier }: RolloutLease,
+  renewedAt: number,
+): RolloutLease {
+  return {
+    holder: '',
+    run: '',
+    renewedAt,
+    acquiredAt,
+    seconds,
+    transitions,
+    inProgress: [],
+    ...(earlier && { earlier }),
+    ...(resourceVersion !== undefined && { resourceVersion }),
+  };
+}
+
+/** The rollout lease; undefined before the first rollout. */
+export async function readLeaseRecord(
+  kubernetes: Pick<Kubernetes, 'get'>,
+  namespace: string,
+): Promise<RolloutLease | undefined> {
+  const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}` as const;
+  const lease = await kubernetes.get<Lease>(path);
+  return lease && fromLease(lease);
+}
+
+export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
+  const { annotations = {} } = metadata;
+  const process = parse<Holder>(annotations['prox-ops.io/process']);
+  const first = firstNode(annotations);
+  const others = parse<NodeInProgress[]>(annotations['prox-ops.io/mates']) ?? [];
+  const batch = parse<string[]>(annotations['prox-ops.io/batch']);
+  const earlier = parse<EarlierNode[]>(annotations['prox-ops.io/earlier']);
+  return {
+    holder: spec.holderIdentity ?? '',
+    run: annotations['prox-ops.io/run'] ?? '',
+    renewedAt: spec.renewTime === undefined ? 0 : Date.parse(spec.renewTime),
+    acquiredAt: spec.acquireTime === undefined ? 0 : Date.parse(spec.acquireTime),
+    seconds: spec.leaseDurationSeconds ?? LEASE_SECONDS,
+    transitions: spec.leaseTransitions ?? 0,
+    ...(process && { process }),
+    inProgress: first ? [first, ...others] : [],
+    ...(batch && { batch }),
+    ...(earlier && { earlier }),
+    ...(metadata.resourceVersion !== undefined && { resourceVersion: metadata.resourceVersion }),
+  };
+}
+
+function firstNode(annotations: Record<string, string>): NodeInProgress | undefined {
+  const node = annotations['prox-ops.io/node'];
+  const fault = annotations['prox-ops.io/fault'];
+  if (!node) return undefined;
+  const first: NodeInProgress = {
+    node,
+    vm: annotations['prox-ops.io/vm'] ?? '',
+    step: annotations['prox-ops.io/step'] ?? '',
+    evacuated: annotations['prox-ops.io/evacuation'] === 'asked',
+    places: parse<Record<string, number>>(annotations['prox-ops.io/places']) ?? {},
+    ...(fault && { fault }),
+  };
+  for (const [key, part] of PARTS) {
+    const found = parse<never>(annotations[key]);
+    if (found !== undefined) first[part] = found;
+  }
+  return first;
+}
+
+/** The Lease object for a record. Keeps foreign labels and annotations of `base`. */
+export function toLease(record: RolloutLease, namespace: string, base?: Lease): Lease {
+  const kept = Object.entries(base?.metadata.annotations ?? {}).filter(([key]) => !key.startsWith(PREFIX));
+  return {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: {
+      ...base?.metadata,
+      name: LEASE_NAME,
+      namespace,
+      annotations: { ...Object.fromEntries(kept), ...annotationsOf(record) },
+      ...(record.resourceVersion !== undefined && { resourceVersion: record.resourceVersion }),
+    },
+    spec: {
+      holderIdentity: record.holder,
+      leaseDurationSeconds: record.seconds,
+      leaseTransitions: record.transitions,
+      ...(record.acquiredAt > 0 && { acquireTime: microTime(record.acquiredAt) }),
+      ...(record.renewedAt > 0 && { renewTime: microTime(record.renewedAt) }),
+    },
+  };
+}
+
+/** The first node has its own annotations. `mates` is the earlier name of the others: existing leases have it. */
+function annotationsOf({ run, process, inProgress, batch, earlier = [] }: RolloutLease): Record<string, string> {
+  const [first, ...others] = inProgress;
+  const values: Record<string, string> = {
+    ...(run && { 'prox-ops.io/run': run }),
+    ...(process && { 'prox-ops.io/process': JSON.stringify(process) }),
+    ...(first && {
+      'prox-ops.io/node': first.node,
+      'prox-ops.io/vm': first.vm,
+      'prox-ops.io/step': first.step,
+      'prox-ops.io/places': JSON.stringify(first.places),
+    }),
+    ...(first?.evacuated && { 'prox-ops.io/evacuation': 'asked' }),
+    ...(first?.fault && { 'prox-ops.io/fault': first.fault }),
+    ...(others.length > 0 && { 'prox-ops.io/mates': JSON.stringify(others) }),
+    ...(batch && { 'prox-ops.io/batch': JSON.stringify(batch) }),
+    ...(earlier.length > 0 && { 'prox-ops.io/earlier': JSON.stringify(earlier) }),
+  };
+  for (const [key, part] of PARTS) if (first?.[part] !== undefined) values[key] = JSON.stringify(first[part]);
+  return values;
+}
+
+/** MicroTime needs six digits. */
+function microTime(ms: number): string {
+  return new Date(ms).toISOString().replace('Z', '000Z');
+}
+
+function parse<T>(text: string | undefined): T | undefined {
+  if (text === undefined) return undefined;
+  try {
+    return JSON.parse(text) as T;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,272 @@
+import { KubernetesError } from '../clients/kubernetes.js';
+import type { Lease } from '../clients/kubernetesObjects.js';
+import { LEASE_NAME } from '../clients/permissions.js';
+import type { Session } from '../clients/session.js';
+import { batchOf, opensBatch } from '../lifecycle/batch.js';
+import { LeaseLost, PreconditionFailed } from '../runtime/errors.js';
+import type { Processes } from '../runtime/processes.js';
+import { until } from '../runtime/waiting.js';
+import { watching, type Step } from '../lifecycle/step.js';
+import { fitting, type EarlierNode } from '../workloads/earlierNodes.js';
+import { assertOwnCluster } from '../lifecycle/ownCluster.js';
+import { decideLease, acquiredLease, type LeaseRequest } from './leaseDecision.js';
+import {
+  freeRecord,
+  fromLease,
+  LEASE_SECONDS,
+  readLeaseRecord,
+  toLease,
+  withNode,
+  type NodeInProgress,
+  type RolloutLease,
+} from './leaseRecord.js';
+
+/** Attempts to write a lease that others change at the same time. */
+const WRITE_TRIES = 5;
+
+/** The rollout lease, held by this process for one node. */
+export interface HeldLease {
+  record: RolloutLease;
+  progress: NodeInProgress;
+  /** True when the node was in service before. If the first step fails, the lease is released. */
+  wasInService: boolean;
+}
+
+export async function readRolloutLease(step: Step): Promise<RolloutLease | undefined> {
+  return readLeaseRecord(step.session.kubernetes, step.settings.leaseNamespace);
+}
+
+/**
+ * Takes the rollout lease for the step's node, or resumes it if it is already held for that node.
+ * @throws PreconditionFailed with the holder, or with the other node that is out of service. It does not wait: a
+ * waiting step would block a worker of the engine that the other node needs.
+ */
+export async function acquireLease(step: Step): Promise<HeldLease> {
+  await assertOwnCluster(step);
+  // Kept across attempts: if the answer to a successful write was lost, the next attempt finds the lease already ours.
+  let wasInService = false;
+  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+    const { held, free } = await tryToAcquire(step, await readLease(step));
+    wasInService ||= free;
+    if (!held) continue;
+    heldBefore(step).add(renewalKey(step));
+    return { ...held, wasInService };
+  }
+  throw new PreconditionFailed(
+    'to take the rollout lease',
+    `write conflicts in ${WRITE_TRIES} attempts`,
+    'run the same command again',
+  );
+}
+
+/**
+ * If this process held the lease and it is now free or held by another run, this process was suspended meanwhile, and
+ * the node may have been restored. @throws LeaseLost.
+ */
+export async function assertNotRestored(step: Step): Promise<void> {
+  if (!heldBefore(step).has(renewalKey(step))) return;
+  const record = await readRolloutLease(step);
+  const isOut = record?.inProgress.some(({ node }) => node === step.node.name);
+  if (isOut && record?.run === step.ctx.runId) return;
+  throw new LeaseLost(`another run released or took the lease for ${step.node.name} after this run held it`);
+}
+
+/** Nodes that each process took the lease for and has not released. */
+const held = new WeakMap<Processes, Set<string>>();
+
+function heldBefore({ deps }: Step): Set<string> {
+  const known = held.get(deps.processes) ?? new Set<string>();
+  held.set(deps.processes, known);
+  return known;
+}
+
+interface Try {
+  /** Absent on a write conflict. */
+  held?: Omit<HeldLease, 'wasInService'>;
+  /** Whether the node was in service before. */
+  free: boolean;
+}
+
+async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> {
+  const { node, deps, ctx } = step;
+  const record = lease && fromLease(lease);
+  const { runId: run, holder, clock } = ctx;
+  const asking: LeaseRequest = {
+    node: node.name,
+    run,
+    holder,
+    now: clock.now(),
+    batch: batchOf(step),
+    opens: opensBatch(step),
+  };
+  const decision = await decide(step, record, asking);
+  const progress: NodeInProgress = {
+    ...(decision.progress ?? { evacuated: false, places: {} }),
+    node: node.name,
+    vm: node.uuid,
+    step: step.name,
+  };
+  if (decision.from !== undefined) step.report(`took the lease over from ${decision.from}, which is gone`);
+  const taken = acquiredLease(record, asking, deps.processes.self(), progress, LEASE_SECONDS);
+  if (!deps.processes.engineAlive()) throw new LeaseLost('the engine that started this step is gone');
+  const free = decision.progress === undefined;
+  if (!(await writeLease(step, taken, lease))) return { free };
+  keepRenewing(step);
+  return { held: { record: taken, progress }, free };
+}
+
+async function decide(
+  step: Step,
+  record: RolloutLease | undefined,
+  asking: LeaseRequest,
+): Promise<{ progress: NodeInProgress | undefined; from?: string }> {
+  const decision = decideLease(record, asking, (holder) => step.deps.processes.gone(holder));
+  if (decision.kind === 'refuse')
+    throw new PreconditionFailed('the rollout lease to be free', decision.found, decision.next);
+  if (decision.kind !== 'observe') return decision;
+  await waitUntilHolderGone(step, record as RolloutLease);
+  return { progress: decision.progress, from: decision.holder };
+}
+
+/**
+ * The holder is on another machine, whose clock may be wrong. It counts as gone if it does not renew the lease for its
+ * duration, measured by our own clock. @throws PreconditionFailed when it renews.
+ */
+async function waitUntilHolderGone(step: Step, record: RolloutLease): Promise<void> {
+  const { clock, signal } = step.ctx;
+  const end = clock.elapsed() + record.seconds * 1000;
+  step.report(`${record.holder} seems gone: waiting ${record.seconds} s to see whether it renews the lease`);
+  await until<void>({
+    clock,
+    signal,
+    timeout: record.seconds * 2000,
+    every: (record.seconds * 1000) / 3,
+    watch: [watching(step, leases(step), { fieldSelector: `metadata.name=${LEASE_NAME}` })],
+    look: async () => {
+      const now = await readRolloutLease(step);
+      if (now?.renewedAt !== record.renewedAt || now.holder !== record.holder) {
+        const found = `${now?.holder || 'another run'} holds it and renews it`;
+        throw new PreconditionFailed('the rollout lease to be free', found, 'wait until that run has finished');
+      }
+      return clock.elapsed() >= end ? { done: undefined } : { waiting: `for a renewal by ${record.holder}` };
+    },
+  });
+}
+
+/** The lease that this process holds for its node. @throws LeaseLost when it does not hold it. */
+export async function requireLease(
+  step: Step,
+): Promise<{ record: RolloutLease; progress: NodeInProgress; lease: Lease }> {
+  const { ctx, deps, node } = step;
+  if (!deps.processes.engineAlive()) throw new LeaseLost('the engine that started this step is gone');
+  const lease = await readLease(step);
+  const record = lease && fromLease(lease);
+  if (!record || record.run !== ctx.runId || record.holder !== ctx.holder) {
+    throw new LeaseLost(`the lease is ${record?.holder ? `held by ${record.holder} (run ${record.run})` : 'free'}`);
+  }
+  const progress = record.inProgress.find((other) => other.node === node.name);
+  if (!progress) {
+    const nodes = record.inProgress.map((other) => other.node);
+    throw new LeaseLost(`the lease is held for ${nodes.join(', ') || 'no node'}`);
+  }
+  return { record, progress, lease };
+}
+
+/**
+ * Every write to the cluster goes through here. It is allowed only while the lease has our run id and the engine is
+ * alive, so that remains of an interrupted run cannot interfere with the next one.
+ */
+export async function fenced<T>(step: Step, write: () => Promise<T>): Promise<T> {
+  await requireLease(step);
+  return write();
+}
+
+/** Updates the record of the step's node in the lease. */
+export async function recordProgress(step: Step, change: Partial<NodeInProgress>): Promise<void> {
+  await updateLease(step, (record, progress) => withNode(record, { ...progress, ...change }));
+}
+
+export async function recordEarlier(step: Step, earlier: EarlierNode[]): Promise<void> {
+  await updateLease(step, (record) => ({ ...record, earlier }));
+}
+
+/** Other members of the node's batch that are out of service. Reads nothing when there is no batch. */
+export async function otherMembersOut(step: Step): Promise<string[]> {
+  const batch = batchOf(step);
+  if (batch.length === 0) return [];
+  const out = (await readRolloutLease(step))?.inProgress.map(({ node }) => node) ?? [];
+  return out.filter((name) => name !== step.node.name && batch.includes(name));
+}
+
+/** Releases the lease for this node. It stays held while other members of its batch are out of service. */
+export async function releaseLease(
+  step: Step,
+  earlierOf?: (record: RolloutLease, progress: NodeInProgress) => EarlierNode[],
+): Promise<void> {
+  stopRenewing(step);
+  heldBefore(step).delete(renewalKey(step));
+  await updateLease(step, (found, progress) => {
+    const record = earlierOf ? { ...found, earlier: fitting(earlierOf(found, progress)) } : found;
+    const inProgress = record.inProgress.filter(({ node }) => node !== progress.node);
+    return inProgress.length > 0 ? { ...record, inProgress } : freeRecord(record, step.ctx.clock.now());
+  });
+}
+
+async function updateLease(
+  step: Step,
+  change: (record: RolloutLease, progress: NodeInProgress) => RolloutLease,
+): Promise<void> {
+  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+    const { record, progress, lease } = await requireLease(step);
+    if (await writeLease(step, { ...change(record, progress), renewedAt: step.ctx.clock.now() }, lease)) return;
+  }
+  throw new PreconditionFailed('to update the rollout lease', `write conflicts in ${WRITE_TRIES} attempts`);
+}
+
+/** Functions that stop the renewals of a session, by node and run. */
+const renewals = new WeakMap<Session, Map<string, () => void>>();
+
+/** Renews the lease in the background, until the process ends or no longer holds it. */
+function keepRenewing(step: Step): void {
+  const known = renewals.get(step.session) ?? new Map<string, () => void>();
+  renewals.set(step.session, known);
+  if (known.has(renewalKey(step))) return;
+  const stop = step.deps.every((LEASE_SECONDS * 1000) / 3, () => {
+    updateLease(step, (record) => record).catch((error: unknown) => {
+      // Other errors may be temporary: the next renewal tries again, and every write checks the lease anyway.
+      if (error instanceof LeaseLost) stopRenewing(step);
+    });
+  });
+  known.set(renewalKey(step), stop);
+}
+
+function stopRenewing(step: Step): void {
+  const known = renewals.get(step.session);
+  known?.get(renewalKey(step))?.();
+  known?.delete(renewalKey(step));
+}
+
+function renewalKey({ node, ctx }: Step): string {
+  return `${node.name} ${ctx.runId}`;
+}
+
+function leases({ settings }: Step): `/apis/coordination.k8s.io/v1/namespaces/${string}/leases` {
+  return `/apis/coordination.k8s.io/v1/namespaces/${settings.leaseNamespace}/leases`;
+}
+
+async function readLease(step: Step): Promise<Lease | undefined> {
+  return step.session.kubernetes.get<Lease>(`${leases(step)}/${LEASE_NAME}`);
+}
+
+/** @returns false on a write conflict. */
+async function writeLease(step: Step, record: RolloutLease, base: Lease | undefined): Promise<boolean> {
+  const { kubernetes } = step.session;
+  const lease = toLease(record, step.settings.leaseNamespace, base);
+  try {
+    await (base ? kubernetes.replace(`${leases(step)}/${LEASE_NAME}`, lease) : kubernetes.create(leases(step), lease));
+    return true;
+  } catch (error) {
+    if (error instanceof KubernetesError && error.status === 409) return false;
+    throw error;
+  }
+}

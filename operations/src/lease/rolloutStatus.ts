@@ -1,0 +1,56 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
+import { KubernetesError } from '../clients/kubernetes.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import { STATUS_NAMESPACE } from '../clients/permissions.js';
+
+/**
+ * Label of a node that its own driver will not replace: that driver stopped before it. The driver's pods have an
+ * affinity that keeps them off such a node. The value is the run's id.
+ */
+export const AWAITS_REPLACEMENT = 'prox-ops.io/awaits-turn';
+
+/** Condition type in the status of the driver's namespace. */
+const IN_PROGRESS = 'RolloutInProgress';
+
+export interface RolloutCondition {
+  inProgress: boolean;
+  /** CamelCase, for programs. */
+  reason: string;
+  message: string;
+  /** Milliseconds since the epoch: when the rollout began, or ended. */
+  since: number;
+}
+
+/** Reports the rollout as a condition of the driver's namespace. @returns false when the namespace does not exist. */
+export async function reportRolloutStatus(
+  kubernetes: Kubernetes,
+  { inProgress, since, ...why }: RolloutCondition,
+): Promise<boolean> {
+  const lastTransitionTime = new Date(since).toISOString().replace(/\.\d+Z$/, 'Z');
+  const condition = { type: IN_PROGRESS, status: inProgress ? 'True' : 'False', lastTransitionTime, ...why };
+  try {
+    // Replaces the whole list. Kubernetes itself writes conditions only to a namespace that is being deleted.
+    await kubernetes.patch(`/api/v1/namespaces/${STATUS_NAMESPACE}/status`, { status: { conditions: [condition] } });
+    return true;
+  } catch (error) {
+    if (error instanceof KubernetesError && error.status === 404) return false;
+    throw error;
+  }
+}
+
+/** Keeps drivers off a node until it is replaced. @returns false when the node had the label already. */
+export async function keepDriversOff(kubernetes: Kubernetes, node: string, run: string): Promise<boolean> {
+  const found = await kubernetes.get<Node>(`/api/v1/nodes/${node}`);
+  if (found?.metadata.labels?.[AWAITS_REPLACEMENT] !== undefined) return false;
+  await kubernetes.patch(`/api/v1/nodes/${node}`, { metadata: { labels: { [AWAITS_REPLACEMENT]: run } } });
+  return true;
+}
+
+/** Allows drivers on every node again. @returns the nodes that they were kept off. */
+export async function allowDrivers(kubernetes: Kubernetes): Promise<string[]> {
+  const all = (await kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  const kept = all.filter(({ metadata }) => metadata.labels?.[AWAITS_REPLACEMENT] !== undefined);
+  for (const { metadata } of kept)
+    await kubernetes.patch(`/api/v1/nodes/${metadata.name}`, { metadata: { labels: { [AWAITS_REPLACEMENT]: null } } });
+  return kept.map(({ metadata }) => metadata.name);
+}

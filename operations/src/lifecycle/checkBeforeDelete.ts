@@ -1,0 +1,96 @@
+import { batchOf } from './batch.js';
+import { faults, replicasToMove } from '../storage/linstor/rules.js';
+import { lastSnapshots } from '../storage/linstor/snapshots.js';
+import { guardedPools } from './settings.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Step } from './step.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import { readNode } from '../drain/cordon.js';
+import { drainNode, podsOf } from '../drain/drain.js';
+import { LINSTOR } from '../storage/linstor/linstor.js';
+import { keepsDataDisk, keptSystems, waitUntilDispensable } from '../storage/keptStorage.js';
+import { guardForLeaving } from '../storage/linstor/leave.js';
+import { noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
+import { noteDeletedDisks } from '../storage/longhorn/disks.js';
+import { endMemberships } from '../vm/memberships.js';
+import { saveForNextVm } from '../etcd/onlyControlPlane.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { sortPods } from '../drain/podFilters.js';
+import { refuseLastCopies } from '../storage/storageGuard.js';
+import { requireLease } from '../lease/rolloutLease.js';
+
+/**
+ * The last check before the VM is deleted. Proxmox and Kubernetes must show the planned machine under this id, and it
+ * must hold no replica and no last copy of a volume, except on a data disk that outlives the VM.
+ * @throws PreconditionFailed when one of these is false or cannot be checked.
+ */
+export async function checkBeforeDelete(step: Step): Promise<void> {
+  await requireLease(step);
+  const vm = await plannedVm(step);
+  const node = await readNode(step);
+  const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
+  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
+    const next = `find out whose machine it is; npx prox-ops abort returns ${step.node.name} to service unchanged`;
+    throw new PreconditionFailed(
+      `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`,
+      `it runs on ${uuid}`,
+      next,
+    );
+  }
+  let isOnlyControlPlane = false;
+  if (vm && node) await assertDrained(step, node);
+  if (vm) {
+    // First, because it may take minutes, in which the node can get a volume.
+    if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
+    await Promise.all([assertNoReplica(step), refuseLastCopies(step)]);
+    if (node) await noteDeletedDisks(step, node);
+    await endMemberships(step);
+    // Its kubelet may have registered a deleted node again, which then got pods.
+    const registered = node ? undefined : await readNode(step);
+    if (registered) await assertDrained(step, registered);
+    await noteShutdown(step);
+    isOnlyControlPlane = await saveForNextVm(step);
+    // Checks the lease, then shuts the VM down if it has a data disk.
+    await releaseDataDisk(step);
+  }
+  // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is
+  // off, no API answers, and no other run can take the lease.
+  if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
+  step.report(vm ? 'VM and Kubernetes node are the planned ones: the VM can be deleted' : 'its VM is already gone');
+}
+
+/**
+ * The node may have been uncordoned since the drain, for example while this machine was suspended. Pods that tolerate a
+ * cordon may also have returned: they are evicted again.
+ */
+async function assertDrained(step: Step, node: Node): Promise<void> {
+  const { name } = step.node;
+  if (node.spec?.unschedulable !== true) {
+    const next = `npx prox-ops abort ${name}, then npx prox-ops roll, which drains it first`;
+    throw new PreconditionFailed(`node ${name} cordoned before its VM is deleted`, 'a node that accepts pods', next);
+  }
+  const { evict, refused } = sortPods(await podsOf(step), step.settings);
+  if (evict.length + refused.length > 0) await drainNode(step);
+}
+
+/**
+ * Usually the evacuation has already moved everything. But a rollback after a failed join runs no evacuation, and
+ * LINSTOR may have moved replicas back to the node: this keeps them from being deleted.
+ */
+async function assertNoReplica(step: Step): Promise<void> {
+  const guard = await guardForLeaving(step);
+  if (!guard || (await keptSystems(step)).includes(LINSTOR)) return;
+  const { name } = step.node;
+  const { resources } = guard.view;
+  // Several VMs are deleted at once: an existing fault could then mean data loss.
+  const wrong = batchOf(step).length > 0 ? faults(resources) : [];
+  if (wrong.length > 0)
+    throw new PreconditionFailed('no faults in LINSTOR before several VMs are deleted', listed(wrong));
+  const held = [
+    ...replicasToMove(guard.view, name, guardedPools(step.settings)).map((replica) => replica.name),
+    ...lastSnapshots(guard.view, name).map((snapshot) => `snapshot ${snapshot}`),
+  ];
+  if (held.length === 0) return;
+  const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
+  throw new PreconditionFailed(`no replica left on ${name}`, listed(held), next);
+}

@@ -1,0 +1,98 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { TaintedInputs } from '../node/taints.js';
+import type { LifecycleStep, LifecycleInputs, NodeTarget } from './contract.js';
+import {
+  announceReplacement,
+  noteGuard,
+  refuseOldDelete,
+  refuseOnlyControlPlane,
+  refuseUnguarded,
+} from './planRefusal.js';
+import type { Environment } from './runContext.js';
+import { realProcesses, type Processes } from '../runtime/processes.js';
+import { isTornDown } from './teardown.js';
+
+export interface LifecycleDiff {
+  changes: boolean;
+  replaces: string[];
+  deleteBeforeReplace: boolean;
+}
+
+/** The engine's placeholder for a value that is not known yet. */
+export const UNKNOWN = '04da6b54-80e4-46f7-96ec-b56ff0331ba9';
+
+const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself', 'taints'] as const;
+
+/** Inputs of a node's identity resource, which is never replaced. */
+export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings'> & {
+  macs: string[];
+  /** Only for the next VM, so it is not compared. */
+  pci?: string[];
+};
+
+const COMPARED_OF_IDENTITY = ['node', 'access', 'settings', 'macs'] as const;
+
+/**
+ * A node's identity is never replaced. The engine diffs it before the VM, with the current settings from the stack
+ * file. For the lifecycle steps of a VM that is replaced, the engine passes only the inputs they were created with.
+ */
+export function diffIdentity(
+  olds: IdentityInputs,
+  news: IdentityInputs,
+  processes: Pick<Processes, 'endWithEngine'> = realProcesses,
+): Pick<LifecycleDiff, 'changes'> {
+  processes.endWithEngine();
+  refuseOtherRole(olds.node, news.node);
+  noteGuard(olds.node.name, olds, news);
+  return { changes: differs(olds, news, COMPARED_OF_IDENTITY) };
+}
+
+/** Also compares the provider's code: the state keeps that of an earlier release until the resource is updated. */
+function differs<T extends object>(olds: T, news: T, keys: readonly (keyof T)[]): boolean {
+  return [...keys, '__provider' as keyof T].some((key) => !isDeepStrictEqual(olds[key], news[key]));
+}
+
+/**
+ * A machine takes another role with its next boot. Talos would reboot it at once, with all of its pods, and a control plane
+ * would not leave etcd before: of three, the second one to become a worker ends the quorum.
+ * @throws Error, already in the preview.
+ */
+function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<NodeTarget>): void {
+  // The preview does not know a node whose data disk is replaced.
+  if (wanted === undefined || wanted === role) return;
+  throw new Error(
+    `${name}: expected the role ${role}, which a node keeps, found ${wanted}. Nothing was changed. Next: remove the node from the ` +
+      `stack file, and run npx prox-ops roll; then add it again as ${wanted}, and run npx prox-ops up`,
+  );
+}
+
+/**
+ * A lifecycle resource is replaced only when its VM is. Other changes are stored for a later leave.
+ * @throws Error when one update would change a second node, or delete a node without its LINSTOR guard.
+ */
+export function diffStep(
+  step: LifecycleStep,
+  olds: TaintedInputs,
+  news: TaintedInputs,
+  processes: Pick<Processes, 'endWithEngine' | 'engineDestroys'> = realProcesses,
+  env: Environment = process.env,
+): LifecycleDiff {
+  // In a preview, and in an update that does not change the node, the provider host gets no other call.
+  processes.endWithEngine();
+  if (olds.vm === news.vm) {
+    // Otherwise all adopted machines would get their new kubelet and API server at the same time.
+    if (step === 'turn' && olds.release.kubernetes !== news.release.kubernetes) announceReplacement(olds.node.name);
+    const changes = differs(olds, news, COMPARED);
+    return { changes, replaces: [], deleteBeforeReplace: true };
+  }
+  const replaced = { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
+  // The engine asks this in a destroy, too, to find what depends on a deleted VM. Then all nodes go.
+  if (isTornDown(olds.access.clusterName, env, processes)) return replaced;
+  if (step === 'turn') {
+    announceReplacement(olds.node.name, env);
+    refuseOldDelete(olds, env);
+    refuseOnlyControlPlane(olds, env);
+  }
+  if (step === 'evacuation') refuseUnguarded(olds.node.name, env);
+  return replaced;
+}

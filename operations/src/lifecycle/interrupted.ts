@@ -1,0 +1,97 @@
+import { nodePath } from '../drain/cordon.js';
+import { readLeaseRecord, type NodeInProgress } from '../lease/leaseRecord.js';
+import { connect, type Session } from '../clients/session.js';
+import type { LifecycleInputs } from './contract.js';
+import type { InPlaceOptions } from '../inPlace/inPlace.js';
+import { LIFECYCLE } from './table.js';
+import { isOfARun } from './planRefusal.js';
+import type { Environment } from './runContext.js';
+import { realClock } from '../runtime/clock.js';
+import { type Processes, realProcesses } from '../runtime/processes.js';
+import { OWN_RUN, type StepInputs } from './step.js';
+import { leave } from './steps.js';
+import { isTornDown } from './teardown.js';
+
+/*
+ * The engine repeats the leave steps of an interrupted replacement before it deletes the VM. It does not repeat those of
+ * a node that is removed for good: their resources are no longer in the state. By now, the node may hold data again.
+ */
+
+type Owner = Pick<LifecycleInputs, 'access' | 'settings'>;
+type Open = (access: LifecycleInputs['access']) => Promise<Pick<Session, 'kubernetes'>>;
+
+const openOnce = (access: LifecycleInputs['access']): Promise<Session> =>
+  connect(access, realClock, { patient: false });
+
+/**
+ * The nodes in progress before this update, which is the only one of its provider process. A later read could find the
+ * lease that this update takes itself.
+ */
+const found = new WeakMap<Open, Promise<NodeInProgress[]>>();
+
+/**
+ * Call when the engine diffs any node. That is before it deletes the VM of a removed node.
+ * @throws Error, already in the preview, if a direct `pulumi up` finds a node in progress in the rollout lease.
+ */
+export async function refuseInterrupted(
+  owner: Owner,
+  env: Environment = process.env,
+  open: Open = openOnce,
+  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+): Promise<void> {
+  // In a destroy, the engine diffs nodes, too, to find what depends on them. Then all nodes go.
+  if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
+  const reading = found.get(open) ?? readInterrupted(owner, open);
+  found.set(open, reading);
+  const [interrupted] = await reading.catch(() => {
+    // Without an API server there is no lease to read: the cluster is being built, or it is down and must be repaired.
+    // The next diff tries again, in case only this request failed.
+    found.delete(open);
+    return [];
+  });
+  if (!interrupted) return;
+  throw new Error(
+    `${interrupted.node}: expected a node in service, found that its replacement was interrupted (last step: ${interrupted.step}). ` +
+      'Nothing was changed. Next: npx prox-ops roll, which checks the node again and finishes it',
+  );
+}
+
+/**
+ * Call when the engine diffs a node. If its VM was deleted by hand, a direct `pulumi up` finds nothing to change. After a
+ * `pulumi refresh`, it creates a VM, but does not let it join.
+ * @throws Error, already in the preview.
+ */
+export async function refuseDeletedVm(
+  { node, access }: Pick<LifecycleInputs, 'node' | 'access'>,
+  env: Environment = process.env,
+  open: (access: LifecycleInputs['access']) => Promise<Pick<Session, 'kubernetes' | 'proxmox'>> = openOnce,
+  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+): Promise<void> {
+  if (isOfARun(env) || isTornDown(access.clusterName, env, processes)) return;
+  const isDeleted = async (): Promise<boolean> => {
+    const { kubernetes, proxmox } = await open(access);
+    // A node that has not joined yet is still being built.
+    return (await kubernetes.get(nodePath(node.name))) !== undefined && !(await proxmox.vm(node.vmId));
+  };
+  // Without an answer, nothing is known.
+  if (!(await isDeleted().catch(() => false))) return;
+  throw new Error(
+    `${node.name}: expected VM ${node.vmId}, found that it was deleted in Proxmox. Nothing was changed. ` +
+      `Next: npx prox-ops roll --replace ${node.name}, which creates a new one and lets it join`,
+  );
+}
+
+async function readInterrupted({ access, settings }: Owner, open: Open): Promise<NodeInProgress[]> {
+  const { kubernetes } = await open(access);
+  return (await readLeaseRecord(kubernetes, settings.leaseNamespace))?.inProgress ?? [];
+}
+
+/**
+ * Repeats all leave steps of a node, which is removed for good unless `ctx.successor` is set.
+ * @throws StepError; then its VM must not be touched.
+ */
+export async function repeatLeave(inputs: StepInputs, { ctx, deps }: InPlaceOptions): Promise<void> {
+  for (const { step } of LIFECYCLE)
+    if (step !== 'etcd' || inputs.node.role === 'controlplane')
+      await leave(step, inputs, { successor: null, ...ctx }, { ...OWN_RUN, ...deps });
+}

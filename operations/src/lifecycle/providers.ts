@@ -1,0 +1,71 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { TaintedInputs } from '../node/taints.js';
+import { StepError, type LifecycleStep } from './contract.js';
+import { diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
+import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
+import { join, leave, removeNode, taint } from './steps.js';
+import { noteSuccessor, successorOf } from './successors.js';
+import { refuseBareDestroy } from './teardown.js';
+
+/**
+ * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
+ * is a call of one of these functions. So their names and arguments never change, and old nodes leave with current code.
+ */
+interface Provider<T> {
+  create: (inputs: T) => Promise<{ id: string; outs: object }>;
+  diff: (id: string, olds: T, news: T) => Promise<Pick<LifecycleDiff, 'changes'>>;
+  update: (id: string, olds: T, news: T) => Promise<{ outs: object }>;
+  delete: (id: string, inputs: T) => Promise<void>;
+}
+
+/** Create runs the step's part of joining the cluster, delete that of leaving it. */
+export function lifecycleProvider(step: LifecycleStep): Provider<TaintedInputs> {
+  return {
+    create: async (inputs) => {
+      const found = await join(step, inputs);
+      if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs);
+      return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
+    },
+    diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news)),
+    // Stores the new inputs, for a later delete.
+    update: async (_id, { taints, ...olds }, news) => {
+      if (!isDeepStrictEqual(taints, news.taints)) await withoutTrace(() => taint(news));
+      return { outs: { ...olds, ...news } };
+    },
+    delete: (_id, inputs) =>
+      withoutTrace(() => {
+        refuseBareDestroy(inputs.access.clusterName);
+        return leave(step, inputs, successorOf(inputs.node));
+      }),
+  };
+}
+
+/**
+ * Pulumi prints `ERROR: STACK TRACE` if one of these calls fails, and then the message as the error of the resource. A
+ * refusal or a stopped step is not a fault of the program, so its trace would only hide what to do next.
+ */
+export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
+  try {
+    return await act();
+  } catch (error) {
+    if (error instanceof StepError || (error instanceof Error && error.constructor === Error))
+      Object.assign(error, { toString: () => 'Stopped', stack: 'the error of the resource has the reason' });
+    throw error;
+  }
+}
+
+/** It is deleted only when the node is removed from the stack, after its VM. */
+export function identityProvider(): Provider<IdentityInputs> {
+  return {
+    create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
+    diff: (_id, olds, news) =>
+      withoutTrace(async () => {
+        noteSuccessor(news.node, news.pci);
+        await refuseInterrupted(olds);
+        await refuseDeletedVm(olds);
+        return diffIdentity(olds, news);
+      }),
+    update: (_id, _olds, news) => Promise.resolve({ outs: news }),
+    delete: (_id, inputs) => withoutTrace(() => removeNode(inputs)),
+  };
+}

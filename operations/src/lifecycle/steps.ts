@@ -1,0 +1,450 @@
+import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import { LinstorError } from '../storage/linstor/client.js';
+import { ProxmoxError } from '../clients/proxmox.js';
+import type { Session } from '../clients/session.js';
+import { TalosError } from '../clients/talos.js';
+import { afterChange } from '../checks/workloads.js';
+import { awaitHealthy, CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
+import { rejoinLinstor, undoEvacuation } from '../storage/linstor/join.js';
+import { cordonedByUs } from '../checks/nodes.js';
+import { excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
+import { readNode, uncordon } from '../drain/cordon.js';
+import { drainNode } from '../drain/drain.js';
+import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
+import { declaredByUs, withdraw } from '../drain/outOfService.js';
+import { evacuateNode } from '../storage/linstor/evacuate.js';
+import { joinReady } from '../node/waitUntilReady.js';
+import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
+import { checkBeforeDelete } from './checkBeforeDelete.js';
+import { restoreMemberships } from '../vm/memberships.js';
+import { waitUntilComplete } from '../storage/keptStorage.js';
+import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from '../dataDisk/steps.js';
+import { ownChecksAfter } from '../checks/own/steps.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { renewDisks } from '../storage/longhorn/disks.js';
+import { probeDuringJoin } from '../checks/networkProbes.js';
+import { checkBeforeDrain } from './checkBeforeDrain.js';
+import { forgetRemembered, type Remembered } from '../lease/forgetOrphan.js';
+import { forgetNode } from '../node/removeNode.js';
+import { expectedBack, orAccept, releaseWithRecord } from '../workloads/servedRecords.js';
+import { restoreSettings } from '../storage/storageSettings.js';
+import { setTaints, type TaintedInputs } from '../node/taints.js';
+import { ORPHAN_STEP } from '../lease/leaseDecision.js';
+import {
+  acquireLease,
+  assertNotRestored,
+  type HeldLease,
+  readRolloutLease,
+  recordProgress,
+  releaseLease,
+  requireLease,
+} from '../lease/rolloutLease.js';
+import type { NodeInProgress } from '../lease/leaseRecord.js';
+import { isDeferredToRun } from './batch.js';
+import { type LifecycleInputs, type LifecycleStep, type StepContext, StepError } from './contract.js';
+import { entryOf, LIFECYCLE } from './table.js';
+import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import {
+  openStep,
+  OWN_RUN,
+  realDeps,
+  realReport,
+  type Step,
+  type StepDeps,
+  type StepInputs,
+  waitFor,
+  withStepSettings,
+} from './step.js';
+import { isTornDown } from './teardown.js';
+import { nodeSubject } from '../workloads/accepted.js';
+
+/** What a join found; plain JSON, stored with the resource. */
+export type JoinResult = Record<string, string>;
+
+/** What a caller gives a step instead of the usual context and dependencies. */
+type Run = [ctx?: Partial<StepContext> | undefined, deps?: Partial<StepDeps> | undefined];
+
+interface StepActions {
+  leave: (step: Step, lease: HeldLease) => Promise<void>;
+  /** `pendingRestore`: prox-ops took the node out of service, and it must be restored. */
+  join: (step: Step, pendingRestore: boolean) => Promise<JoinResult>;
+  /** Reverts what this step's own leave did before it failed. @returns the state after that, for the operator. */
+  undo: (step: Step, lease: HeldLease) => Promise<string>;
+}
+
+/** Leaving runs from the top down, joining from the bottom up. */
+const STEPS: Record<LifecycleStep, StepActions> = {
+  turn: {
+    leave: checkBeforeDrain,
+    join: checkHealthThenRelease,
+    undo: async (step, { wasInService }) => {
+      if (!wasInService) return 'the rollout lease is still held for this node';
+      await restoreSettings(step);
+      await releaseLease(step);
+      return 'lease released, nothing was changed';
+    },
+  },
+  drain: { leave: drainNode, join: returnToService, undo: undoDrain },
+  evacuation: { leave: evacuateNode, join: rejoinLinstor, undo: undoEvacuation },
+  etcd: {
+    leave: leaveEtcd,
+    join: rejoinEtcd,
+    undo: () => Promise.resolve('etcd members unchanged; a member that left rejoins when its node does'),
+  },
+  gate: {
+    leave: checkBeforeDelete,
+    join: joinReady,
+    undo: () => Promise.resolve('the VM still exists; its HA and replication settings return with the node'),
+  },
+};
+
+/** After these steps of a join, storage systems and pods use the node's data disk. */
+const USES_DATA: readonly LifecycleStep[] = ['evacuation', 'drain'];
+
+const AFTER_LEAVE =
+  'fix the problem, then npx prox-ops roll; or npx prox-ops abort, which returns the node to service unchanged';
+const AGAIN = 'fix the problem, then run the same command again';
+const FINISH = 'fix the problem, then npx prox-ops roll';
+
+/** What a step does, and how to revert it if it fails. */
+interface Reversible<T> {
+  act: () => Promise<T>;
+  /** @returns the state after that, for the operator. */
+  undo: () => Promise<string>;
+  /** The next command if the action fails and does not name another one. */
+  next?: string;
+}
+
+/** Runs one step of taking a node out of service. Safe to repeat. @throws StepError; then the VM must not be touched. */
+export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run: Run): Promise<void> {
+  const [ctx, deps] = run;
+  if (skipsForDestroy(stepName, inputs, run)) {
+    // The VM is deleted next, and its id may belong to another machine by now.
+    if (stepName === 'gate') await prepareDestroy(inputs, run);
+    return;
+  }
+  const current = withStepSettings(inputs, deps?.env ?? process.env);
+  if (await isSavedAndDeleted(current, { ...realDeps, ...deps }))
+    return reportTo(ctx)(
+      `[${inputs.node.name}] ${entryOf(stepName).leaving}: skipped, its VM was deleted and its etcd is saved`,
+    );
+  await withStepError(entryOf(stepName).leaving, inputs, run, AFTER_LEAVE, async (opened) => {
+    const step = await ofPresentDisk(opened);
+    await assertNotRestored(step);
+    const lease = await acquireLease(step);
+    let steps = [STEPS[lease.wasInService ? 'turn' : stepName]];
+    const act = async (): Promise<void> => {
+      if (lease.wasInService) steps = await stepsUpTo(step, stepName);
+      for (const { leave: next } of steps) await next(step, lease);
+    };
+    return { act, undo: () => undoAll(steps, step, lease) };
+  });
+}
+
+/**
+ * Usually the first step takes the lease. A later step finds it free when the node never finished its join, or when the
+ * node was restored after the first step ran. Then all earlier steps run again before this one.
+ */
+async function stepsUpTo(step: Step, stepName: LifecycleStep): Promise<StepActions[]> {
+  const names = LIFECYCLE.map(({ step: name }) => name);
+  const due = names.slice(0, names.indexOf(stepName) + 1);
+  const { role } = step.node;
+  const registered = (await readNode(step)) !== undefined;
+  return due
+    .filter((name) => name !== 'etcd' || role === 'controlplane')
+    .map((name) => (name === 'turn' && !registered ? { ...STEPS.turn, leave: () => Promise.resolve() } : STEPS[name]));
+}
+
+async function undoAll(steps: StepActions[], step: Step, lease: HeldLease): Promise<string> {
+  const undone: string[] = [];
+  for (const { undo } of [...steps].reverse()) undone.push(await undo(step, lease));
+  return [...new Set(undone)].join('; ');
+}
+
+/** Runs one step of returning a node to service. A node that never left needs no restore. @throws StepError. */
+export async function join(stepName: LifecycleStep, inputs: LifecycleInputs, ...run: Run): Promise<JoinResult> {
+  if (stepName === 'gate') {
+    const [ctx, deps] = run;
+    const current = withStepSettings(inputs, deps?.env ?? process.env);
+    await restoreSavedEtcd(current, { ...ctx, report: reportTo(ctx) }, { ...realDeps, ...deps });
+  }
+  return withStepError(entryOf(stepName).joining, inputs, run, AGAIN, async (step) => {
+    const pendingRestore = await isPendingRestore(step);
+    if (!pendingRestore) return { act: () => STEPS[stepName].join(step, false), undo: nothingToUndo };
+    await acquireLease(step);
+    const act = async (): Promise<JoinResult> => {
+      const boots = await restoreDataDisk(step);
+      if (isDeferredToRun(step, stepName)) {
+        step.report('deferred: the run does this later, one node at a time');
+        return { run: 'left to the run' };
+      }
+      if (USES_DATA.includes(stepName)) await waitForData(step, boots);
+      return STEPS[stepName].join(step, true);
+    };
+    const state = 'the rollout lease is still held for this node, so no other node is replaced';
+    // If its storage does not return, another replacement would only move more data.
+    const next = USES_DATA.includes(stepName) ? FINISH : finishOrRollBack(step);
+    return { act, undo: () => Promise.resolve(state), next };
+  });
+}
+
+/** Gives a worker the taints of its inputs, and removes those of earlier inputs. @throws StepError. */
+export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
+  await withStepError('taints', inputs, run, AGAIN, ({ session, node }) =>
+    Promise.resolve({ act: () => setTaints(session.kubernetes, node.name, inputs.taints ?? []), undo: notBegun }),
+  );
+}
+
+function finishOrRollBack({ node }: Step): string {
+  return `${FINISH}; or npx prox-ops rollback ${node.name}, which replaces it by the previous release`;
+}
+
+/** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
+export async function continueStep<T>(
+  name: string,
+  inputs: StepInputs,
+  next: string,
+  act: (step: Step) => Promise<T>,
+  ...run: Run
+): Promise<T> {
+  return withStepError(name, inputs, run, next, async (step) => {
+    await acquireLease(step);
+    return { act: () => act(step), undo: () => Promise.resolve('the rollout lease is still held for this node') };
+  });
+}
+
+/**
+ * Removes a node from the cluster after it was removed from the program and its VM is gone. Safe to repeat. @throws
+ * StepError.
+ */
+export async function removeNode(inputs: StepInputs, ...run: Run): Promise<void> {
+  if (skipsForDestroy('remove', inputs, run)) return;
+  await withStepError('remove', inputs, run, AGAIN, (step) =>
+    Promise.resolve({
+      act: () => forgetNode(step),
+      undo: () => Promise.resolve('what was already removed stays removed'),
+    }),
+  );
+}
+
+/**
+ * Removes the cluster's records of a machine that no longer exists and that no stack file names, under the rollout
+ * lease. The caller has proved that no host has the machine. Safe to repeat. @throws StepError.
+ */
+export async function forgetOrphan(inputs: StepInputs, remembered: Remembered, ...[ctx, deps]: Run): Promise<void> {
+  const next = 'npx prox-ops orphans';
+  await withStepError(ORPHAN_STEP, inputs, [ctx, { ...OWN_RUN, ...deps }], next, async (step) => {
+    const { wasInService } = await acquireLease(step);
+    const act = async (): Promise<void> => {
+      await forgetRemembered(step, remembered);
+      await releaseLease(step);
+    };
+    const undo = async (): Promise<string> => {
+      if (wasInService) await releaseLease(step);
+      return wasInService ? 'lease released' : 'the rollout lease is still held for this machine';
+    };
+    return { act, undo };
+  });
+}
+
+/** Releases the lease after `forgetOrphan` was killed between its last removal and the release. @throws StepError. */
+export async function releaseOrphanLease(inputs: StepInputs, ...[ctx, deps]: Run): Promise<void> {
+  await continueStep(ORPHAN_STEP, inputs, 'run the same command again', releaseLease, ctx, { ...OWN_RUN, ...deps });
+}
+
+/**
+ * Runs an action and turns any error into a StepError with what was expected, what was found, the state after the undo
+ * and the next command. Secrets are redacted.
+ */
+async function withStepError<T>(
+  name: string,
+  inputs: StepInputs,
+  run: Run,
+  next: string,
+  begin: (step: Step) => Promise<Reversible<T>>,
+): Promise<T> {
+  const step = await openStep(name, inputs, ...run);
+  let begun: Reversible<T> | undefined;
+  try {
+    begun = await begin(step);
+    return await begun.act();
+  } catch (error) {
+    throw stepError(step, error, await runUndo(error, begun?.undo ?? notBegun), begun?.next ?? next);
+  }
+}
+
+async function runUndo(error: unknown, undo: () => Promise<string>): Promise<string> {
+  // Another run may hold the lease now. An undo would interfere with it.
+  if (error instanceof LeaseLost) return 'nothing was undone, because this run no longer holds the rollout lease';
+  try {
+    return await undo();
+  } catch (trouble) {
+    return `undo failed: ${messageOf(trouble)}`;
+  }
+}
+
+function stepError(step: Step, error: unknown, state: string, usual: string): StepError {
+  const stop = error instanceof PreconditionFailed ? error : undefined;
+  // A step uses the API token of the last update.
+  const isOldToken = error instanceof ProxmoxError && error.status === 401;
+  const details = {
+    expected: stop?.expected ?? expectedOf(error),
+    found: stop?.found ?? messageOf(error),
+    state,
+    next: stop?.next ?? (isOldToken ? `npx prox-ops up, which stores the current API token; then ${usual}` : usual),
+  };
+  const clean = Object.entries(details).map(([key, text]) => [key, step.redact(text)]);
+  return new StepError(step.node.name, step.name, Object.fromEntries(clean) as typeof details);
+}
+
+function expectedOf(error: unknown): string {
+  if (error instanceof KubernetesUnreachable) return 'an answer from the Kubernetes API';
+  if (error instanceof ProxmoxError) return 'an answer from Proxmox';
+  if (error instanceof TalosError) return 'an answer from the Talos API';
+  if (error instanceof LinstorError) return 'LINSTOR to accept the request';
+  return 'the step to finish';
+}
+
+/** The destroy of a whole cluster skips the leave steps. */
+function skipsForDestroy(name: string, inputs: StepInputs, [ctx, deps]: Run): boolean {
+  const { clusterName } = inputs.access;
+  if (!isTornDown(clusterName, deps?.env ?? process.env, deps?.processes)) return false;
+  reportTo(ctx)(`[${inputs.node.name}] ${name}: skipped, cluster ${clusterName} is being destroyed`);
+  return true;
+}
+
+function reportTo(ctx: Partial<StepContext> | undefined): StepContext['report'] {
+  return ctx?.report ?? realReport;
+}
+
+/** Asks only Proxmox: during a destroy the rest of the cluster may be down. @throws StepError. */
+async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<void> {
+  const { proxmox } = { ...realDeps, ...deps };
+  const connect: StepDeps['connect'] = (access) => Promise.resolve({ proxmox: proxmox(access) } as Session);
+  const next = 'find out whose machine it is, then run the same destroy again';
+  const check = async (step: Step): Promise<void> => {
+    const { host } = step.node;
+    if ((await step.session.proxmox.hostState(host)) !== 'online')
+      step.report(`skipped: ${host} does not answer, so it cannot delete the VM either`);
+    else if (await plannedVm(step, next)) await saveDataDisk(step);
+  };
+  await withStepError(entryOf('gate').leaving, inputs, [ctx, { ...deps, connect }], next, (step) =>
+    Promise.resolve({ act: () => check(step), undo: nothingToUndo }),
+  );
+}
+
+/**
+ * Whether prox-ops took this node out of service. During a first build the Kubernetes API does not answer yet, so this
+ * waits for it: an API that does not answer must not count as "never left".
+ */
+async function isPendingRestore(step: Step): Promise<boolean> {
+  return waitFor<boolean>(step, {
+    timeout: step.settings.nodeReadyTimeout,
+    look: async () => {
+      try {
+        return { done: (await ownRecord(step)) !== undefined };
+      } catch (error) {
+        if (error instanceof KubernetesUnreachable) return { waiting: 'the Kubernetes API to answer' };
+        throw error;
+      }
+    },
+  });
+}
+
+/** The lease's record of the step's node; undefined when the node is in service. */
+async function ownRecord(step: Step): Promise<NodeInProgress | undefined> {
+  return (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name);
+}
+
+async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+  if (!pendingRestore) {
+    step.report('the node was not replaced: no lease to release');
+    return { checks: 'not due' };
+  }
+  await restoreAbandonedSteps(step);
+  await renewDisks(step);
+  const copied = await waitUntilComplete(step);
+  await restoreSettings(step);
+  const { session, settings, ctx } = step;
+  const { access } = step.inputs;
+  const probe = probeDuringJoin(step);
+  const context = { session, settings, access, clock: ctx.clock, probe, excused: await excusedNodes(step) };
+  const baseline = (await ownRecord(step))?.before;
+  const checks = afterChange(CHECKS, await expectedBack(step));
+  const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });
+  if (!health.ok) await unhealthy(step, health);
+  step.report(health.summary);
+  await ownChecksAfter(step);
+  await fileSnapshot(step.inputs, step.ctx.clock);
+  await releaseWithRecord(step, 'healthy');
+  return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
+}
+
+/**
+ * Records the node's own faults in the lease: a node that is healthy itself is not rolled back. @throws
+ * PreconditionFailed.
+ */
+async function unhealthy(step: Step, health: HealthReport): Promise<never> {
+  const { node, settings } = step;
+  const fault = ownFaults(health, node.name);
+  await recordProgress(step, { fault });
+  const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
+  // The new release may be why a workload is not back. Only a person can decide that.
+  const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
+  const next = mayBeRelease ? finishOrRollBack(step) : `${FINISH}. ${node.name} itself is healthy: do not roll it back`;
+  const broken = (await otherBrokenNodes(step)).map((name) => ({ subject: nodeSubject(name) }));
+  throw new PreconditionFailed(
+    `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
+    health.summary,
+    next + orAccept([...broken, ...failed.flatMap(({ problems = [] }) => problems)]),
+  );
+}
+
+/**
+ * A leave step that was killed has undone nothing. The engine believes that its resource was never deleted, so it does
+ * not run the matching join. This restores what is left of it before the lease is released, in the order of the joins.
+ */
+async function restoreAbandonedSteps(step: Step): Promise<void> {
+  const { progress } = await requireLease(step);
+  if (progress.evacuated) await rejoinLinstor(step, true);
+  if (await hasLeftEtcd(step)) {
+    // The machine will reboot. The node was uncordoned before, so pods may run on it again.
+    await drainNode(step);
+    await rejoinEtcd(step, true);
+  }
+  await uncordonIfOurs(step, true);
+}
+
+async function returnToService(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+  const result = await uncordonIfOurs(step, pendingRestore);
+  if (pendingRestore) await restoreMemberships(step);
+  return result;
+}
+
+/** Our mark on the node proves that prox-ops cordoned it, even when the lease was deleted since. */
+async function uncordonIfOurs(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+  const node = await readNode(step);
+  if (!node || !(cordonedByUs(node) || declaredByUs(node))) return { node: 'not cordoned by prox-ops' };
+  if (!pendingRestore) await acquireLease(step);
+  await withdraw(step, node);
+  const done = await uncordon(step);
+  step.report(done);
+  return { node: done };
+}
+
+async function undoDrain(step: Step): Promise<string> {
+  const node = await readNode(step);
+  if (node) await withdraw(step, node);
+  return uncordon(step);
+}
+
+/** Earlier steps may have drained the node, or removed its etcd member. */
+function notBegun(): Promise<string> {
+  return Promise.resolve(
+    'nothing was changed by this step; npx prox-ops status shows whether a node is out of service',
+  );
+}
+
+function nothingToUndo(): Promise<string> {
+  return Promise.resolve('nothing was changed');
+}

@@ -1,0 +1,25 @@
+import { isBroken } from '../checks/nodes.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { Step } from '../lifecycle/step.js';
+import { isAccepted, nodeSubject } from '../workloads/accepted.js';
+import { otherMembersOut } from '../lease/rolloutLease.js';
+
+/** Names of the broken nodes, except that of the step. */
+export async function otherBrokenNodes({ session, node }: Step): Promise<string[]> {
+  const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  return nodes
+    .filter(isBroken)
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name !== node.name);
+}
+
+/** Those of them that `rollout.acceptMissing` names. Checks of etcd and of copies must not use this. */
+export async function acceptedBrokenNodes(step: Step): Promise<string[]> {
+  if (step.settings.acceptMissing === undefined) return [];
+  return (await otherBrokenNodes(step)).filter((name) => isAccepted(nodeSubject(name), step.settings));
+}
+
+/** The nodes that a change does not wait for once it has begun. */
+export async function excusedNodes(step: Step): Promise<string[]> {
+  return [...(await otherMembersOut(step)), ...(await acceptedBrokenNodes(step))];
+}

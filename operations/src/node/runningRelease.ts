@@ -1,0 +1,32 @@
+import { connect } from '../clients/session.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { Extension } from '../clients/talosOutput.js';
+import type { ClusterAccess, NodeTarget, ReleaseTarget } from '../lifecycle/contract.js';
+import { realClock } from '../runtime/clock.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+
+/**
+ * The release that a machine runs now, as Talos and its kubelet report it. Changes nothing.
+ * @throws PreconditionFailed when its node is not registered or names no schematic; TalosError when its Talos API
+ * does not answer.
+ */
+export async function runningRelease(
+  access: ClusterAccess,
+  { name, address }: Pick<NodeTarget, 'name' | 'address'>,
+): Promise<ReleaseTarget> {
+  const { talos, kubernetes } = await connect(access, realClock);
+  const [version, extensions, node] = await Promise.all([
+    talos.version(address),
+    talos.extensions(address),
+    kubernetes.get<Node>(`/api/v1/nodes/${name}`),
+  ]);
+  const [schematic, kubelet] = [schematicOf(extensions), node?.status?.nodeInfo?.kubeletVersion];
+  if (kubelet === undefined) throw new PreconditionFailed(`${name} registered in Kubernetes`, 'no node of that name');
+  if (schematic === undefined) throw new PreconditionFailed(`the schematic of ${name}`, 'none reported by Talos');
+  return { talos: version, kubernetes: kubelet, schematic };
+}
+
+/** Talos reports the schematic as the version of an extension named `schematic`. */
+export function schematicOf(extensions: Extension[]): string | undefined {
+  return extensions.find(({ name }) => name === 'schematic')?.version;
+}

@@ -1,0 +1,60 @@
+import type { Kubernetes } from '../../clients/kubernetes.js';
+import type { KubeObject, Volume } from '../../clients/kubernetesObjects.js';
+import type { LinstorPool } from './types.js';
+import type { LinstorView } from './placement.js';
+import { sameName } from './rules.js';
+
+export const LINSTOR_DRIVER = 'linstor.csi.linbit.com';
+
+/** Traces of LINSTOR in Kubernetes, regardless of the stack file. */
+export interface LinstorEvidence {
+  /** LINSTOR's names of the PersistentVolumes of its CSI driver. */
+  volumes: string[];
+  /** Names of the Piraeus operator's LinstorSatellites. */
+  satellites: string[];
+}
+
+export async function readEvidence(kubernetes: Kubernetes): Promise<LinstorEvidence> {
+  const [volumes, satellites] = await Promise.all([
+    kubernetes.list<Volume>('/api/v1/persistentvolumes'),
+    kubernetes.list<KubeObject>('/apis/piraeus.io/v1/linstorsatellites'),
+  ]);
+  return evidenceOf(volumes ?? [], satellites ?? []);
+}
+
+export function evidenceOf(volumes: readonly Volume[], satellites: readonly KubeObject[]): LinstorEvidence {
+  const handles = volumes.flatMap(({ spec }) =>
+    spec?.csi?.driver === LINSTOR_DRIVER ? [spec.csi.volumeHandle ?? ''] : [],
+  );
+  return { volumes: handles, satellites: satellites.map(({ metadata }) => metadata.name) };
+}
+
+/** Why the stack file needs a `linstor` section that it does not have; undefined if it needs none. */
+export function missingSection({ volumes, satellites }: LinstorEvidence): string | undefined {
+  const found = [
+    ...(volumes.length > 0 ? [`${volumes.length} PersistentVolumes of ${LINSTOR_DRIVER}`] : []),
+    ...(satellites.length > 0 ? [`${satellites.length} LinstorSatellites`] : []),
+  ];
+  return found.length > 0 ? `${found.join(' and ')}, but no linstor section in the stack file` : undefined;
+}
+
+/**
+ * Why this controller or this pool does not hold the cluster's data, each reason as text. With a wrong name or an empty
+ * database, no replica would be protected, and the last one could be deleted with its VM.
+ */
+export function wrongLinstor(view: LinstorView, { volumes }: LinstorEvidence, pool: string): string[] {
+  const unknown = volumes.filter((handle) => !view.definitions.some(({ name }) => sameName(name, handle)));
+  const pools = poolNames(view.pools);
+  return [
+    ...unknown.map((handle) => `PersistentVolume ${handle} is unknown to LINSTOR`),
+    ...(pools.length === 0 || pools.some((name) => sameName(name, pool))
+      ? []
+      : [`no satellite has the storage pool ${pool} (linstor.storagePool); found: ${pools.join(', ')}`]),
+  ];
+}
+
+/** Names of the pools that can hold data, without duplicates. */
+export function poolNames(pools: readonly LinstorPool[]): string[] {
+  const holding = pools.filter(({ provider_kind: kind }) => kind !== 'DISKLESS');
+  return [...new Set(holding.map((pool) => pool.storage_pool_name))].sort();
+}

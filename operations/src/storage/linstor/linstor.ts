@@ -1,0 +1,245 @@
+import type { LinstorPool, LinstorResource } from './types.js';
+import type { LinstorView } from './placement.js';
+import {
+  connecting,
+  faults,
+  hasFlag,
+  isDiskful,
+  isDrbd,
+  isUpToDate,
+  lastCopies,
+  received,
+  sameName,
+  sizeOf,
+  syncing,
+} from './rules.js';
+import { LINSTOR_DRIVER } from './evidence.js';
+import type {
+  Absence,
+  ClusterObjects,
+  Copy,
+  Departure,
+  LastCopy,
+  Obstacle,
+  Place,
+  Rebuild,
+  Setting,
+  SettingStore,
+  StorageSystem,
+} from '../backend.js';
+import { claimOf, stayingUsers, usersOf } from '../objects.js';
+
+/** Name of the storage system. */
+export const LINSTOR = 'LINSTOR';
+const CONTROLLER = 'controller';
+/** Every hour, LINSTOR deletes replicas above the group's count. While a node is away, that may be the good one. */
+const BALANCE = 'BalanceResourcesEnabled';
+/** After an hour, LINSTOR gives up an offline node and copies its data elsewhere. */
+const EVICT = 'DrbdOptions/AutoEvictAllowEviction';
+const QUORUM = 'DrbdOptions/Resource/quorum';
+/** These pools keep their volumes in a directory, StorPoolName. */
+const IN_FILES = /^FILE/;
+
+/** The two properties that LINSTOR needs while a node is away. Its errors are about single satellites: read again. */
+export const linstorSettings: SettingStore = {
+  name: LINSTOR,
+  readSetting: async ({ linstor }, { object, key }) => {
+    if (!linstor) return undefined;
+    if (object === CONTROLLER) return (await linstor.controllerProperties())[key] ?? null;
+    const node = await linstor.node(object);
+    return node && (node.props?.[key] ?? null);
+  },
+  writeSetting: async ({ linstor }, { object, key }, value) => {
+    const change = value === null ? { delete_props: [key] } : { override_props: { [key]: value } };
+    if (object === CONTROLLER) await linstor?.setControllerProperties(change);
+    else await linstor?.setProperties(object, change);
+  },
+};
+
+/** LINSTOR's answers. @param cluster to name the claims of its volumes. */
+export class LinstorSystem implements StorageSystem {
+  readonly name = LINSTOR;
+  readonly evacuates = true;
+
+  constructor(
+    private readonly view: LinstorView,
+    private readonly cluster: ClusterObjects,
+  ) {}
+
+  copies(node: string): Copy[] {
+    return this.on(node).map((replica) => ({
+      volume: replica.name,
+      bytes: sizeOf(replica),
+      place: placeOfReplica(replica, this.view.pools),
+    }));
+  }
+
+  lastCopies(node: string, away: readonly string[]): LastCopy[] {
+    const { nodes, resources } = this.view;
+    const serving = nodes.filter(({ name }) => !away.some((other) => sameName(other, name)));
+    const last = lastCopies(serving, resources, node);
+    return this.on(node)
+      .filter(({ name }) => last.includes(name))
+      .map((replica) => {
+        const name = this.claimOf(replica.name);
+        return {
+          name,
+          object: `LINSTOR resource ${replica.name}`,
+          usedBy: usersOf(name, this.cluster),
+          why: `no other node has a replica that is UpToDate: its last one is on ${node}`,
+          remedy: 'give it a second replica, and wait until it is UpToDate',
+          place: placeOfReplica(replica, this.view.pools),
+          remote: true,
+        };
+      });
+  }
+
+  /** A node whose satellite is offline is already away: its volumes are as available as they will be. */
+  obstacles(node: string, absence: Absence): Obstacle[] {
+    const satellite = this.view.nodes.find(({ name }) => sameName(name, node));
+    const isAway = satellite?.connection_status !== 'ONLINE';
+    const own = isAway ? [] : this.unavailable(node, absence);
+    return absence.drained ? [...own, ...this.faulty(isAway ? [node, ...absence.others] : absence.others)] : own;
+  }
+
+  /** The VM is not deleted while a replica that stays on its data disk is in use. */
+  refusals(node: string, { keepsDataDisk, keepsVm }: Departure): Obstacle[] {
+    if (!keepsDataDisk || keepsVm) return [];
+    return this.on(node)
+      .filter(({ state }) => state?.in_use)
+      .flatMap(({ name }) =>
+        stayingUsers(this.claimOf(name), node, this.cluster).map((user) => ({
+          object: `LINSTOR resource ${name}`,
+          found: `${user} uses it, so it would still be in use after the drain`,
+          remedy: `stop its pod on ${node} during the rollout`,
+        })),
+      );
+  }
+
+  private unavailable(node: string, { others, drained }: Absence): Obstacle[] {
+    const last = this.lastCopies(node, others).map(({ object }) => object);
+    return this.on(node).flatMap((replica): Obstacle[] => {
+      const object = `LINSTOR resource ${replica.name}`;
+      if (drained && replica.state?.in_use)
+        return [{ object, found: `still in use on ${node}`, remedy: 'wait until its pod has ended', temporary: true }];
+      if (!last.includes(object)) return this.quorumLost(replica, others);
+      const peers = this.peersOf(replica);
+      if (peers.some(isDiskful))
+        return [
+          {
+            object,
+            found: 'its replicas on other nodes are not UpToDate',
+            remedy: 'wait until LINSTOR has synchronised them (linstor resource list)',
+            temporary: true,
+          },
+        ];
+      const user = peers.find(({ state }) => state?.in_use);
+      if (!user) return [];
+      const found = `its only replica is on ${node}, and a pod on ${user.node_name} uses it`;
+      return [{ object, found, remedy: 'stop its workload, or give it a second replica' }];
+    });
+  }
+
+  /** Faults since the preflight, also of volumes that the node has no copy of: two problems at once may be one too many. */
+  private faulty(away: readonly string[]): Obstacle[] {
+    return faults(this.view.resources, away).map((found) => ({
+      object: 'LINSTOR resource',
+      found,
+      remedy: 'repair it (linstor resource list --faulty)',
+      temporary: true,
+    }));
+  }
+
+  settings(node: string, kept: boolean): Setting[] {
+    if (!kept || this.on(node).length === 0) return [];
+    const off = { system: LINSTOR, away: 'false' };
+    return [
+      { ...off, object: CONTROLLER, key: BALANCE },
+      { ...off, object: node, key: EVICT },
+    ];
+  }
+
+  rebuilds(node: string): Rebuild[] {
+    if (this.on(node).length === 0) return [];
+    const satellite = this.view.nodes.find(({ name }) => sameName(name, node));
+    if (satellite?.connection_status !== 'ONLINE')
+      return [{ copy: `satellite ${node}`, state: satellite?.connection_status ?? 'not registered', bytes: 0 }];
+    const empty = this.view.pools
+      .filter(
+        (pool) => sameName(pool.node_name, node) && pool.total_capacity === 0 && pool.provider_kind !== 'DISKLESS',
+      )
+      .map((pool) => ({ copy: `storage pool ${pool.storage_pool_name}`, state: 'has no capacity', bytes: 0 }));
+    return [...empty, ...this.on(node).flatMap(rebuildOf)];
+  }
+
+  /** DRBD stops a volume's IO when too few of its replicas are connected. */
+  private quorumLost(replica: LinstorResource, others: readonly string[]): Obstacle[] {
+    const definition = this.view.definitions.find(({ name }) => sameName(name, replica.name));
+    const quorum = definition?.props?.[QUORUM] ?? 'off';
+    if (quorum === 'off' || !isDrbd(replica)) return [];
+    const peers = this.peersOf(replica);
+    const online = peers.filter(({ node_name: name }) => this.isServing(name, others));
+    const total = 1 + peers.filter(isDiskful).length;
+    const good = online.filter((peer) => isDiskful(peer) && isUpToDate(peer)).length;
+    const witnesses = peers.filter((peer) => !isDiskful(peer)).length;
+    const votes = online.filter((peer) => !isDiskful(peer)).length;
+    if (good > total / 2 || (good === total / 2 && votes > witnesses / 2)) return [];
+    return [
+      {
+        object: `LINSTOR resource ${replica.name}`,
+        found: `${good} of its ${total} replicas stay connected: that is no quorum, and DRBD stops its IO`,
+        remedy: 'give it a tie breaker or another replica',
+      },
+    ];
+  }
+
+  private isServing(node: string, away: readonly string[]): boolean {
+    const isAway = away.some((other) => sameName(other, node));
+    return !isAway && this.view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'ONLINE');
+  }
+
+  private on(node: string): LinstorResource[] {
+    return this.view.resources.filter((replica) => sameName(replica.node_name, node) && isDiskful(replica));
+  }
+
+  private peersOf({ name, node_name: node }: LinstorResource): LinstorResource[] {
+    return this.view.resources.filter((other) => sameName(other.name, name) && !sameName(other.node_name, node));
+  }
+
+  private claimOf(resource: string): string {
+    const volume = this.cluster.volumes.find(
+      ({ spec: { csi } = {} }) => csi?.driver === LINSTOR_DRIVER && sameName(csi.volumeHandle, resource),
+    );
+    return volume ? claimOf(volume) : resource;
+  }
+}
+
+/** Where its data is on its node. */
+export function placeOfReplica({ node_name: node, volumes = [] }: LinstorResource, pools: LinstorPool[]): Place {
+  const places = volumes.map(({ storage_pool_name: name }) =>
+    placeOfPool(pools.find((pool) => sameName(pool.node_name, node) && sameName(pool.storage_pool_name, name))),
+  );
+  return places.find((place) => place !== 'device') ?? 'device';
+}
+
+function placeOfPool(pool: LinstorPool | undefined): Place {
+  if (!pool) return 'unknown';
+  if (!IN_FILES.test(pool.provider_kind)) return 'device';
+  const path = pool.props?.['StorDriver/StorPoolName'];
+  return path === undefined ? 'unknown' : { path };
+}
+
+/** The satellite is ONLINE some seconds before it reports the state of its replicas. */
+function rebuildOf(replica: LinstorResource): Rebuild[] {
+  const { name: copy } = replica;
+  if (hasFlag(replica, 'DELETE')) return [];
+  if (!replica.state) return [{ copy, state: 'not reported by its satellite yet', bytes: 0 }];
+  if (!isDrbd(replica)) return [];
+  const left = received(replica);
+  if (!isUpToDate(replica)) {
+    const state = (replica.volumes ?? []).map((volume) => volume.state?.disk_state ?? 'no disk state').join(', ');
+    return [{ copy, state, bytes: left === undefined ? 0 : Math.round(sizeOf(replica) * (1 - left)) }];
+  }
+  const others = [...syncing(replica), ...connecting(replica)];
+  return others.length > 0 ? [{ copy, state: others.join(', '), bytes: 0 }] : [];
+}

@@ -1,0 +1,123 @@
+import type { Linstor } from './client.js';
+import type {
+  LinstorDefinition,
+  LinstorGroup,
+  LinstorNode,
+  LinstorPool,
+  LinstorResource,
+  LinstorSnapshot,
+} from './types.js';
+import { hasFlag, isDiskful, isDrbd, isUpToDate, replicasToMove, sameName, sizeOf } from './rules.js';
+
+/** Everything that decides where replicas can be placed. */
+export interface LinstorView {
+  nodes: LinstorNode[];
+  resources: LinstorResource[];
+  pools: LinstorPool[];
+  groups: LinstorGroup[];
+  definitions: LinstorDefinition[];
+  snapshots: LinstorSnapshot[];
+  /** Properties of the controller, which apply to everything that does not set them. */
+  props: Record<string, string>;
+  restVersion: string;
+}
+
+export async function readView(linstor: Linstor): Promise<LinstorView> {
+  const [nodes, resources, pools, groups, definitions, snapshots, props, restVersion] = await Promise.all([
+    linstor.nodes(),
+    linstor.resources(),
+    linstor.pools(),
+    linstor.groups(),
+    linstor.definitions(),
+    linstor.snapshots(),
+    linstor.controllerProperties(),
+    linstor.restVersion(),
+  ]);
+  return { nodes, resources, pools, groups, definitions, snapshots, props, restVersion };
+}
+
+interface Room {
+  node: string;
+  pool: string;
+  bytes: number;
+}
+
+/**
+ * Why not all replicas of a node can move to other nodes, each reason as text; empty if they can. This is an estimate
+ * that places the largest replica first, in the emptiest pool. LINSTOR decides itself, and may still refuse.
+ * @param apart nodes that must not receive replicas.
+ */
+export function placementProblems(
+  view: LinstorView,
+  node: string,
+  pools: string[],
+  apart: readonly string[] = [],
+): string[] {
+  return placementTogether(view, [node], pools, apart);
+}
+
+/** The same for several nodes that are evacuated at once, so their replicas compete for space. */
+export function placementTogether(
+  view: LinstorView,
+  nodes: readonly string[],
+  pools: string[],
+  apart: readonly string[] = [],
+): string[] {
+  const rooms = openRooms(view, [...nodes, ...apart]);
+  const replicas = nodes.flatMap((node) => replicasToMove(view, node, pools));
+  replicas.sort((a, b) => sizeOf(b) - sizeOf(a));
+  return replicas.flatMap((replica) => placeOne(view, replica, rooms));
+}
+
+function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): string[] {
+  const group = groupOf(view, replica.name);
+  if (!group) return [`${replica.name}: its resource group is unknown`];
+  const copies = view.resources.filter((other) => sameName(other.name, replica.name) && isDiskful(other));
+  const others = copies.filter((copy) => copy !== replica);
+  // LINSTOR deletes a surplus replica instead of moving it.
+  if (others.filter(isUpToDate).length >= (group.select_filter?.place_count ?? 1)) return [];
+  if (!isDrbd(replica)) return [`${replica.name}: not replicated by DRBD, so LINSTOR cannot move it`];
+  const wanted = group.select_filter?.storage_pool_list ?? [];
+  const fits = rooms
+    .filter((room) => wanted.length === 0 || wanted.some((name) => sameName(name, room.pool)))
+    .filter((room) => !others.some((copy) => sameName(copy.node_name, room.node)))
+    .sort((a, b) => b.bytes - a.bytes)[0];
+  const size = sizeOf(replica);
+  if (!fits) return [`${replica.name}: no other node may take a replica`];
+  if (fits.bytes < size)
+    return [
+      `${replica.name}: needs ${gib(size)}, the emptiest pool (${fits.pool} on ${fits.node}) has ${gib(fits.bytes)}`,
+    ];
+  fits.bytes -= size;
+  return [];
+}
+
+function openRooms({ nodes, pools }: LinstorView, closed: readonly string[]): Room[] {
+  const usable = (name: string): boolean =>
+    nodes.some(
+      (node) =>
+        sameName(node.name, name) &&
+        node.connection_status === 'ONLINE' &&
+        !hasFlag(node, 'EVACUATE', 'EVICTED', 'DELETE'),
+    );
+  const isOpen = (name: string): boolean => !closed.some((other) => sameName(other, name));
+  return pools
+    .filter((pool) => pool.provider_kind !== 'DISKLESS' && isOpen(pool.node_name) && usable(pool.node_name))
+    .map((pool) => ({ node: pool.node_name, pool: pool.storage_pool_name, bytes: (pool.free_capacity ?? 0) * 1024 }));
+}
+
+/** How many diskful replicas a resource should have; undefined if not known. */
+export function wantedPlaces(view: LinstorView, resource: string): number | undefined {
+  return groupOf(view, resource)?.select_filter?.place_count;
+}
+
+function groupOf({ groups, definitions }: LinstorView, resource: string): LinstorGroup | undefined {
+  const definition = definitions.find((candidate) => sameName(candidate.name, resource));
+  return groups.find(
+    (group) => definition?.resource_group_name !== undefined && sameName(group.name, definition.resource_group_name),
+  );
+}
+
+export function gib(bytes: number): string {
+  return `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+}

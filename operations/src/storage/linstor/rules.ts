@@ -1,0 +1,213 @@
+import type { LinstorLayer, LinstorNode, LinstorResource, LinstorVolume } from './types.js';
+import { DEAD_MACHINE } from '../../runtime/runbooks.js';
+
+/** LINSTOR's names are case-insensitive, and some of its properties have them in capitals. */
+export function sameName(a: string, b: string): boolean {
+  return a.toLowerCase() === b.toLowerCase();
+}
+
+const GOOD_DISK_STATES = new Set(['UpToDate', 'Created', 'Attached']);
+const DELETING = ['DELETE', 'DRBD_DELETE'];
+/** States of a running synchronisation. `Established` means that it is finished. */
+const MOVING = /Sync|WFBitMap|Ahead|Behind/;
+
+export function hasFlag(object: { flags?: string[] }, ...flags: string[]): boolean {
+  return object.flags?.some((flag) => flags.includes(flag)) ?? false;
+}
+
+/** Whether it holds data. Diskless clients and tie breakers do not. */
+export function isDiskful(resource: LinstorResource): boolean {
+  return !hasFlag(resource, 'DISKLESS', 'DRBD_DISKLESS', 'TIE_BREAKER');
+}
+
+export function isUpToDate(resource: LinstorResource): boolean {
+  const volumes = resource.volumes ?? [];
+  return volumes.length > 0 && volumes.every((volume) => volume.state?.disk_state === 'UpToDate');
+}
+
+/** Whether DRBD replicates it. There may be a cache above DRBD, and encryption below it. */
+export function isDrbd(resource: LinstorResource): boolean {
+  return drbdLayer(resource.layer_object) !== undefined;
+}
+
+function drbdLayer(layer: LinstorLayer | undefined): LinstorLayer | undefined {
+  if (layer === undefined || layer.type === 'DRBD' || layer.drbd !== undefined) return layer;
+  return layer.children?.map(drbdLayer).find((found) => found !== undefined);
+}
+
+/**
+ * Whether a replica has its data. Only DRBD reports a disk state. Without DRBD, nothing is synchronised, so it is
+ * enough that the satellite reports the volume.
+ */
+export function hasData(resource: LinstorResource): boolean {
+  if (isDrbd(resource)) return isUpToDate(resource);
+  return resource.state !== undefined && (resource.volumes ?? []).length > 0;
+}
+
+/** Replicas on a node that hold data in one of the guarded pools. */
+export function guardedReplicas(resources: LinstorResource[], node: string, pools: string[]): LinstorResource[] {
+  return resources.filter(
+    (resource) =>
+      sameName(resource.node_name, node) &&
+      isDiskful(resource) &&
+      (resource.volumes ?? []).some(({ storage_pool_name: pool }) => pools.some((guarded) => sameName(guarded, pool))),
+  );
+}
+
+/** Replicas that must move before their node is deleted: all replicas in guarded pools, and last copies in any pool. */
+export function replicasToMove(
+  { nodes, resources }: { nodes: LinstorNode[]; resources: LinstorResource[] },
+  node: string,
+  pools: string[],
+): LinstorResource[] {
+  const guarded = guardedReplicas(resources, node, pools);
+  const last = lastCopies(nodes, resources, node);
+  return resources.filter(
+    (replica) =>
+      guarded.includes(replica) ||
+      (sameName(replica.node_name, node) && isDiskful(replica) && last.includes(replica.name)),
+  );
+}
+
+/**
+ * Everything that `linstor resource list --faulty` would show, as text. An offline satellite reports no states. These
+ * replicas count as faulty, too. @param away nodes that are expected to be offline: their replicas do not count.
+ */
+export function faults(resources: LinstorResource[], away: readonly string[] = []): string[] {
+  const isAway = (node: string): boolean => away.some((other) => sameName(other, node));
+  return resources.flatMap((resource) => {
+    if (isAway(resource.node_name)) return [];
+    const why = [...flagFaults(resource), ...connectionFaults(resource, isAway), ...volumeFaults(resource)];
+    return why.length > 0 ? [`${resource.name} on ${resource.node_name}: ${[...new Set(why)].join(', ')}`] : [];
+  });
+}
+
+function flagFaults(resource: LinstorResource): string[] {
+  const why: string[] = [];
+  if (hasFlag(resource, ...DELETING)) why.push('DELETING');
+  if (hasFlag(resource, 'INACTIVE')) why.push('INACTIVE');
+  if (resource.state === undefined) why.push('unknown, because its satellite does not report');
+  return why;
+}
+
+function connectionsOf(resource: LinstorResource): [string, { connected?: boolean; message?: string }][] {
+  return Object.entries(drbdLayer(resource.layer_object)?.drbd?.connections ?? {});
+}
+
+function connectionFaults(resource: LinstorResource, isAway: (node: string) => boolean): string[] {
+  return connectionsOf(resource)
+    .filter(([peer, { connected }]) => connected !== true && !isAway(peer))
+    .map(([peer, { message }]) => `${message ?? 'no connection'} to ${peer}`);
+}
+
+function volumeFaults(resource: LinstorResource): string[] {
+  const skipped = resource.effective_props?.['DrbdOptions/SkipDisk']?.value ?? resource.props?.['DrbdOptions/SkipDisk'];
+  const why = skipped?.toLowerCase() === 'true' ? ['its disk is skipped (SkipDisk)'] : [];
+  // Then the satellite is offline, which flagFaults already reports.
+  if (resource.state === undefined) return why;
+  return [...why, ...(resource.volumes ?? []).flatMap((volume) => diskFault(resource, volume))];
+}
+
+function diskFault(resource: LinstorResource, { state }: LinstorVolume): string[] {
+  const disk = state?.disk_state;
+  if (disk === undefined) return isDrbd(resource) ? ['no disk state'] : [];
+  if (disk === 'Diskless') return isDiskful(resource) ? ['Diskless'] : [];
+  return GOOD_DISK_STATES.has(disk) ? [] : [disk];
+}
+
+/** Replicas that are still connecting, synchronising or being deleted. */
+export function unsettled(resources: LinstorResource[]): string[] {
+  return resources.flatMap((resource) => {
+    const why = [...deletions(resource), ...connecting(resource), ...syncing(resource)];
+    return why.length > 0 ? [`${resource.name} on ${resource.node_name}: ${[...new Set(why)].join(', ')}`] : [];
+  });
+}
+
+function deletions(resource: LinstorResource): string[] {
+  return hasFlag(resource, ...DELETING) ? ['DELETING'] : [];
+}
+
+/** Connections of a replica that are being opened or closed. */
+export function connecting(resource: LinstorResource): string[] {
+  return connectionsOf(resource)
+    .filter(([, { message = '' }]) => ['Connecting', 'Unconnected', 'Disconnecting', 'TearDown'].includes(message))
+    .map(([peer, { message }]) => `${message} to ${peer}`);
+}
+
+/** Running synchronisations, as the replica itself or one of its peers reports them. */
+export function syncing(resource: LinstorResource): string[] {
+  return (resource.volumes ?? []).flatMap(({ state }) => [
+    // A replica that receives data reports e.g. SyncTarget(32.91%) as its disk state.
+    ...(MOVING.test(state?.disk_state ?? '') ? [state?.disk_state ?? ''] : []),
+    ...Object.entries(state?.replication_states ?? {})
+      .filter(([, { replication_state }]) => MOVING.test(replication_state))
+      .map(([peer, { replication_state }]) => `${replication_state} with ${peer}`),
+  ]);
+}
+
+/** The progress of a replica that receives data, from 0 to 1; undefined if it receives none. */
+export function received(resource: LinstorResource): number | undefined {
+  const shares = (resource.volumes ?? []).flatMap(({ state }) => {
+    const percent = /^\w*Sync\w*\(([\d.]+)%\)/.exec(state?.disk_state ?? '')?.[1];
+    return percent === undefined ? [] : [Number(percent) / 100];
+  });
+  return shares.length > 0 ? Math.min(...shares) : undefined;
+}
+
+/** The size of a replica in bytes. */
+export function sizeOf(resource: LinstorResource): number {
+  const kib = (resource.volumes ?? []).reduce((sum, volume) => sum + volumeKib(volume), 0);
+  return kib * 1024;
+}
+
+/** The allocated size; for thick volumes, that is the full size. Some kinds report it only in their layers. */
+function volumeKib(volume: LinstorVolume): number {
+  const layers = (volume.layer_data_list ?? []).map(({ data }) =>
+    Math.max(data?.allocated_size_kib ?? 0, data?.usable_size_kib ?? 0),
+  );
+  return (volume.allocated_size_kib ?? 0) > 0 ? (volume.allocated_size_kib ?? 0) : Math.max(0, ...layers);
+}
+
+/** Number of diskful replicas by resource. */
+export function placeCounts(resources: LinstorResource[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const resource of resources) {
+    if (isDiskful(resource)) counts[resource.name] = (counts[resource.name] ?? 0) + 1;
+  }
+  return counts;
+}
+
+/**
+ * Resources that would lose their last good copy with a node: no other replica is UpToDate on an online satellite.
+ * Resources without DRBD report no state, so their other copies do not count.
+ */
+export function lastCopies(nodes: LinstorNode[], resources: LinstorResource[], node: string): string[] {
+  const online = nodes.filter(({ connection_status }) => connection_status === 'ONLINE').map(({ name }) => name);
+  const isGood = (other: LinstorResource): boolean =>
+    isDiskful(other) && isUpToDate(other) && online.some((name) => sameName(name, other.node_name));
+  const held = resources.filter((resource) => sameName(resource.node_name, node) && isDiskful(resource));
+  return held
+    .filter(
+      ({ name }) =>
+        !resources.some((other) => sameName(other.name, name) && !sameName(other.node_name, node) && isGood(other)),
+    )
+    .map(({ name }) => name);
+}
+
+/** Satellites that are not online or have flags, each as text. Nodes in `except` are ignored. */
+export function nodeFaults(nodes: LinstorNode[], except: string | readonly string[]): string[] {
+  const away = [except].flat();
+  return nodes
+    .filter(({ name, type }) => !away.some((other) => sameName(name, other)) && isSatellite(type))
+    .flatMap((node) => {
+      const flags = (node.flags ?? []).filter((flag) => ['EVACUATE', 'EVICTED', 'DELETE'].includes(flag));
+      const why = [...(node.connection_status === 'ONLINE' ? [] : [node.connection_status]), ...flags];
+      // `linstor node lost` would forget replicas that return on a kept data disk: never suggest it without the runbook.
+      const dead = node.connection_status === 'OFFLINE' ? ` (if its machine is dead: ${DEAD_MACHINE})` : '';
+      return why.length > 0 ? [`satellite ${node.name}: ${why.join(', ')}${dead}`] : [];
+    });
+}
+
+function isSatellite(type: string): boolean {
+  return ['SATELLITE', 'COMBINED'].includes(type.toUpperCase());
+}

@@ -1,0 +1,369 @@
+import type { Kubernetes } from '../../clients/kubernetes.js';
+import type { KubeObject } from '../../clients/kubernetesObjects.js';
+import { listed } from '../../runtime/errors.js';
+import {
+  BACK_UP,
+  type Absence,
+  type ClusterObjects,
+  type Copy,
+  type Departure,
+  type Earlier,
+  type LastCopy,
+  type Notice,
+  type Obstacle,
+  type Rebuild,
+  type Setting,
+  type StorageBackend,
+  type StorageSystem,
+} from '../backend.js';
+import {
+  DRIVER,
+  identify,
+  isGood,
+  LONGHORN_API,
+  placeOfDisk,
+  type Attachment,
+  type Engine,
+  type LonghornNode,
+  type LonghornObjects,
+  type LonghornVolume,
+  type Replica,
+  type SettingObject,
+} from './objects.js';
+import { neverDetached, neverEvicted, neverRebuilt } from './refusals.js';
+import { Replicas } from './replicas.js';
+import { hasData, identityOf, type Identity } from '../objects.js';
+
+const NAME = 'Longhorn';
+
+/** Longhorn makes a new copy on another node after this time; 600 s by default. */
+const REPLENISHMENT = { name: 'replica-replenishment-wait-interval', seconds: 3_600 };
+/**
+ * With Longhorn's default policy, a node cannot be drained that has the only replica of a volume. Other policies copy
+ * replicas to other nodes first. This one allows the drain once no pod uses the replicas.
+ */
+const DRAIN_POLICY = { name: 'node-drain-policy', away: 'allow-if-replica-is-stopped' };
+/** Longhorn deletes a failed replica after this time; 30 in the StorageClass of its chart. */
+const STALE_MINUTES = 2_880;
+
+/** Longhorn's replicas. A failed one is reused when its node returns, and only receives what has changed. */
+export const longhorn: StorageBackend = {
+  name: NAME,
+  read: async (kubernetes, cluster) => {
+    const [replicas = [], nodes = [], volumes = [], engines = [], settings = [], attachments = []] = await Promise.all([
+      kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
+      kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`),
+      kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
+      kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
+      kubernetes.list<SettingObject>(`${LONGHORN_API}/settings`),
+      kubernetes.list<Attachment>(`${LONGHORN_API}/volumeattachments`),
+    ]);
+    return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments });
+  },
+  readSetting: async ({ kubernetes }, { object, key }) => {
+    const [namespace = '', name = ''] = object.split('/');
+    if (key === 'value') return (await kubernetes.get<SettingObject>(settingPath(namespace, name)))?.value;
+    const volume = await kubernetes.get<LonghornVolume>(volumePath(namespace, name));
+    return volume && String(volume.spec?.staleReplicaTimeout ?? 0);
+  },
+  writeSetting: async ({ kubernetes }, { object, key }, value) => {
+    const [namespace = '', name = ''] = object.split('/');
+    if (key === 'value') await kubernetes.patch(settingPath(namespace, name), { value });
+    else await kubernetes.patch(volumePath(namespace, name), { spec: { staleReplicaTimeout: Number(value) } });
+  },
+};
+
+function settingPath(
+  namespace: string,
+  name: string,
+): `${typeof LONGHORN_API}/namespaces/${string}/settings/${string}` {
+  return `${LONGHORN_API}/namespaces/${namespace}/settings/${name}`;
+}
+
+function volumePath(namespace: string, name: string): `${typeof LONGHORN_API}/namespaces/${string}/volumes/${string}` {
+  return `${LONGHORN_API}/namespaces/${namespace}/volumes/${name}`;
+}
+
+class Longhorn implements StorageSystem {
+  readonly name = NAME;
+  private readonly replicas: Replicas;
+
+  constructor(
+    private readonly cluster: ClusterObjects,
+    private readonly objects: LonghornObjects,
+  ) {
+    this.replicas = new Replicas(objects, cluster);
+  }
+
+  copies(node: string): Copy[] {
+    return this.replicas.on(node).map(({ spec }) => ({
+      volume: spec?.volumeName ?? '',
+      bytes: Number(spec?.volumeSize ?? 0),
+      place: placeOfDisk(spec?.diskPath),
+    }));
+  }
+
+  lastCopies(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
+    return [...this.lastReplicas(node, away, earlier), ...withoutReplicas(node, this.objects, this.cluster)];
+  }
+
+  private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
+    // Two replicas of one volume may be on two disks of the node.
+    const volumes = new Map(this.replicas.on(node).map((replica) => [replica.spec?.volumeName ?? '', replica]));
+    // With these policies, Longhorn copies them to other nodes before the drain, or always allows it.
+    const isDrained = this.drainPolicy(/^block-for-eviction|^always-allow/).length > 0;
+    return [...volumes].flatMap(([volume, replica]): LastCopy[] => {
+      const others = this.replicas.good(volume, [node, ...away]);
+      if (!others.every((other) => this.isGivenUp(other, earlier?.get(other.spec?.nodeID ?? '')))) return [];
+      const copy = { ...lastCopy(volume, replica, this.cluster), ...(!isDrained && { remote: true as const }) };
+      if (others.length === 0) return [copy];
+      const nodes = others.map(({ spec }) => spec?.nodeID).join(', ');
+      const why = `this run first deletes its replicas on ${nodes}, and does not wait for new ones: its last good one is then on ${node}`;
+      const remedy = 'start its workload, so that Longhorn rebuilds them, or change fewer nodes in one run (--nodes)';
+      return [{ ...copy, why, remedy }];
+    });
+  }
+
+  /** Whether the replica is deleted with its node's VM, and not rebuilt before the next node leaves. */
+  private isGivenUp({ spec }: Replica, departure: Departure | undefined): boolean {
+    if (!departure?.deletes(placeOfDisk(spec?.diskPath))) return false;
+    // With this policy, Longhorn moves it away during the drain.
+    const isMoved = this.drainPolicy(/^block-for-eviction$/).length > 0;
+    return !isMoved && !(departure.returns && this.replicas.isAttached(spec?.volumeName));
+  }
+
+  /** On a dead node, Longhorn has already given up its volumes and replicas. */
+  refusals(node: string, departure: Departure): Obstacle[] {
+    if (!this.replicas.isReady(node)) return [];
+    // With a kept data disk, the policy is changed while the node is away.
+    const isEvicted = !departure.keepsDataDisk && this.drainPolicy(/^block-for-eviction$/).length > 0;
+    return [
+      ...neverDetached(node, this.objects, this.cluster),
+      ...(isEvicted ? neverEvicted(node, this.replicas) : []),
+      ...(departure.returns && !isEvicted ? neverRebuilt(node, departure, this.replicas) : []),
+    ];
+  }
+
+  notices(node: string, departure: Departure): Notice[] {
+    const volumes = this.replicas
+      .on(node)
+      .filter((replica) => isGood(replica) && this.isGivenUp(replica, departure))
+      .map(({ metadata, spec }) => ({ ...metadata, name: spec?.volumeName ?? '' }))
+      .filter(({ name }) => !this.replicas.isAttached(name) && this.replicas.good(name, [node]).length > 0);
+    if (volumes.length === 0) return [];
+    return [
+      {
+        object: 'detached Longhorn volumes',
+        expected: 'as many replicas afterwards as before',
+        found: `one replica is deleted with the VM: ${listed(volumes.map((volume) => identify(volume, this.cluster).name))}`,
+        remedy: 'Longhorn rebuilds it when a pod uses the volume again',
+      },
+    ];
+  }
+
+  obstacles(node: string, absence: Absence): Obstacle[] {
+    return [...this.unavailable(node, absence), ...this.withOneCopyLeft(node, absence)];
+  }
+
+  /** Volumes that lack a copy now, and would have a single one without the node. */
+  private withOneCopyLeft(node: string, { others }: Absence): Obstacle[] {
+    const held = this.replicas
+      .on(node)
+      .filter(isGood)
+      .map(({ spec }) => spec?.volumeName ?? '');
+    return [...new Set(held)].flatMap((volume): Obstacle[] => {
+      const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
+      // Longhorn completes a volume only while a pod uses it.
+      if (state !== 'attached' || robustness !== 'degraded') return [];
+      if (this.replicas.good(volume, [node, ...others]).length !== 1 || !this.replicas.willGrow(volume)) return [];
+      return [
+        {
+          object: `Longhorn volume ${volume}`,
+          found: `a replica is missing, and only one is healthy on other nodes${this.progressOf(volume)}`,
+          remedy: 'wait until Longhorn has rebuilt it',
+          temporary: true,
+        },
+      ];
+    });
+  }
+
+  private unavailable(node: string, { others }: Absence): Obstacle[] {
+    return this.lastReplicas(node, others).flatMap(({ name, object }): Obstacle[] => {
+      const volume = object.replace(/^Longhorn volume /, '');
+      const { state, currentNodeID: user } = this.replicas.volume(volume)?.status ?? {};
+      const copies = this.replicas.of(volume).filter(({ spec }) => spec?.nodeID !== node);
+      const outdated = copies.filter(({ spec }) => Boolean(spec?.healthyAt) && Boolean(spec?.failedAt));
+      const isRebuilt = state === 'attached' && copies.length > 0 && this.replicas.willGrow(volume);
+      if (!isRebuilt && outdated.length > 0)
+        return [
+          {
+            object: `${name} (${object})`,
+            found: `its replicas on other nodes are outdated, and Longhorn would use them while ${node} is away`,
+            remedy:
+              'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn',
+          },
+        ];
+      if (state !== 'attached') return [];
+      if (isRebuilt)
+        return [
+          {
+            object: `${name} (${object})`,
+            found: `its replicas on other nodes are not healthy yet${this.progressOf(volume)}`,
+            remedy: 'wait until Longhorn has rebuilt them',
+            temporary: true,
+          },
+        ];
+      if (user === undefined || user === '' || user === node) return [];
+      const found = `its only replica is on ${node}, and a pod on ${user} uses it`;
+      return [{ object: `${name} (${object})`, found, remedy: 'stop its workload, or give it a second replica' }];
+    });
+  }
+
+  settings(node: string, kept: boolean): Setting[] {
+    const held = new Set(this.replicas.on(node).map(({ spec }) => spec?.volumeName));
+    if (held.size === 0) return [];
+    if (!kept) return this.lastReplicas(node, []).length > 0 ? this.drainPolicy(/^block-if-/) : [];
+    const interval = this.objects.settings.filter(
+      ({ metadata, value }) => metadata.name === REPLENISHMENT.name && Number(value) < REPLENISHMENT.seconds,
+    );
+    const volumes = this.objects.volumes.filter(
+      ({ metadata, spec }) => held.has(metadata.name) && (spec?.staleReplicaTimeout ?? 0) < STALE_MINUTES,
+    );
+    return [
+      ...interval.map((found) => ({
+        ...about(found),
+        key: 'value',
+        away: String(REPLENISHMENT.seconds),
+      })),
+      ...this.drainPolicy(/^block-/),
+      ...volumes.map((found) => ({
+        ...about(found),
+        key: 'staleReplicaTimeout',
+        away: String(STALE_MINUTES),
+      })),
+    ];
+  }
+
+  /** @param blocking policies to replace */
+  private drainPolicy(blocking: RegExp): Setting[] {
+    return this.objects.settings
+      .filter(({ metadata, value = '' }) => metadata.name === DRAIN_POLICY.name && blocking.test(value))
+      .map((found) => ({ ...about(found), key: 'value', away: DRAIN_POLICY.away }));
+  }
+
+  /**
+   * Longhorn rebuilds replicas of detached volumes only when a pod uses them again, and none of a volume that has got
+   * another one meanwhile. It does not report how many bytes differ.
+   */
+  rebuilds(node: string): Rebuild[] {
+    return this.replicas
+      .on(node)
+      .filter((replica) => !isGood(replica) && this.isIncomplete(replica.spec?.volumeName))
+      .filter(
+        ({ spec }) =>
+          !spec?.failedAt ||
+          !this.replicas.on(node).some((other) => isGood(other) && other.spec?.volumeName === spec.volumeName),
+      )
+      .map(({ spec }) => {
+        const volume = spec?.volumeName ?? '';
+        return { copy: volume, state: `is rebuilt${this.progressOf(volume)}`, bytes: 0 };
+      });
+  }
+
+  private isIncomplete(volume: string | undefined): boolean {
+    const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
+    return state === 'attached' && robustness !== 'healthy';
+  }
+
+  private progressOf(volume: string): string {
+    return percent(progressOf(this.objects.engines, volume));
+  }
+}
+
+/** Percent of the rebuild that has progressed least. */
+function progressOf(engines: Engine[], volume: string): number | undefined {
+  const running = engines
+    .filter(({ spec }) => spec?.volumeName === volume)
+    .flatMap(({ status }) => Object.values(status?.rebuildStatus ?? {}))
+    .filter(({ isRebuilding }) => isRebuilding === true);
+  return running.length > 0 ? Math.min(...running.map(({ progress = 0 }) => progress)) : undefined;
+}
+
+function percent(progress: number | undefined): string {
+  return progress === undefined ? '' : `: ${progress} %`;
+}
+
+/** A volume that a pod uses. */
+export interface UsedVolume {
+  name: string;
+  /** Longhorn's word for its replicas: `healthy`, `degraded` or `faulted`, and the progress of a rebuild. */
+  robustness: string;
+  state: string;
+  /** How many healthy replicas it lacks. */
+  missing: number;
+}
+
+/** @returns undefined without Longhorn. */
+export async function usedVolumes(kubernetes: Kubernetes): Promise<UsedVolume[] | undefined> {
+  const [volumes, engines, replicas = []] = await Promise.all([
+    kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
+    kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
+    kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
+  ]);
+  return volumes
+    ?.filter(({ status }) => status?.state === 'attached')
+    .map(({ metadata: { name }, spec, status: { robustness = 'unknown' } = {} }) => ({
+      name,
+      robustness,
+      missing:
+        (spec?.numberOfReplicas ?? 0) - replicas.filter((one) => one.spec?.volumeName === name && isGood(one)).length,
+      state: `${robustness}${percent(progressOf(engines ?? [], name))}`,
+    }));
+}
+
+function about({ metadata }: KubeObject): Pick<Setting, 'system' | 'object'> {
+  return { system: NAME, object: `${metadata.namespace}/${metadata.name}` };
+}
+
+function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterObjects): LastCopy {
+  return {
+    ...identify({ ...metadata, name: volume }, cluster),
+    object: `Longhorn volume ${volume}`,
+    why: `no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
+    remedy:
+      'give it a second replica (numberOfReplicas), and wait until Longhorn has rebuilt it, which needs a pod that uses it',
+    afterLoss:
+      'Longhorn cannot use the new disk while it lists a lost volume: delete its claim first, or the rollout stops for that',
+    place: placeOfDisk(spec?.diskPath),
+  };
+}
+
+/**
+ * Volumes that may be on any disk of Longhorn. Erasure-coded ones have shards instead of replicas, and during an upgrade
+ * the cluster may not serve Longhorn's API.
+ */
+function withoutReplicas(
+  node: string,
+  { replicas, nodes, volumes }: LonghornObjects,
+  cluster: ClusterObjects,
+): LastCopy[] {
+  const disks = nodes.find(({ metadata }) => metadata.name === node)?.spec?.disks ?? {};
+  if (nodes.length > 0 && Object.keys(disks).length === 0) return [];
+  const located = new Set(replicas.map(({ spec }) => spec?.volumeName));
+  const found = new Map<string, Identity>();
+  for (const { metadata } of volumes)
+    if (!located.has(metadata.name) && metadata.deletionTimestamp === undefined)
+      found.set(metadata.name, identify(metadata, cluster));
+  for (const volume of cluster.volumes.filter(hasData)) {
+    const { csi } = volume.spec ?? {};
+    if (csi?.driver === DRIVER && !located.has(csi.volumeHandle))
+      found.set(csi.volumeHandle, identityOf(volume, cluster));
+  }
+  return [...found].map(([volume, identity]) => ({
+    ...identity,
+    object: `Longhorn volume ${volume}`,
+    why: `Longhorn lists no replica of it, so its data cannot be located: it may be on ${node}`,
+    remedy: `if the volume is gone, delete its PersistentVolume; otherwise repair Longhorn, or ${BACK_UP}`,
+    place: 'unknown',
+  }));
+}

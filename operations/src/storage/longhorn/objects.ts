@@ -1,0 +1,102 @@
+import type { Condition, KubeObject, Metadata } from '../../clients/kubernetesObjects.js';
+import type { ClusterObjects, Place } from '../backend.js';
+import { identityOf, withoutEndSlash, type Identity } from '../objects.js';
+
+export const DRIVER = 'driver.longhorn.io';
+export const LONGHORN_API = '/apis/longhorn.io/v1beta2';
+/** Longhorn's reason if a directory is on another disk than before: it does not use the directory any more. */
+export const DISK_REPLACED = 'DiskFilesystemChanged';
+
+/** A time is an empty string until the event has happened. */
+export interface Replica extends KubeObject {
+  spec?: {
+    volumeName?: string;
+    diskID?: string;
+    /** In bytes. */
+    volumeSize?: string;
+    nodeID?: string;
+    /** The directory of its disk. A block device for version 2 of Longhorn's data engine. */
+    diskPath?: string;
+    healthyAt?: string;
+    failedAt?: string;
+    lastHealthyAt?: string;
+    lastFailedAt?: string;
+  };
+}
+
+export interface LonghornVolume extends KubeObject {
+  spec?: {
+    staleReplicaTimeout?: number;
+    numberOfReplicas?: number;
+    disableFrontend?: boolean;
+    accessMode?: string;
+    replicaSoftAntiAffinity?: string;
+  };
+  status?: { state?: string; robustness?: string; currentNodeID?: string; conditions?: Condition[] };
+}
+
+export interface Engine extends KubeObject {
+  spec?: { volumeName?: string };
+  status?: { rebuildStatus?: Record<string, { isRebuilding?: boolean; progress?: number }> | null };
+}
+
+export interface SettingObject extends KubeObject {
+  value?: string;
+}
+
+export type Attachment = KubeObject<{ attachmentTickets?: Record<string, { type?: string }> | null }>;
+
+export interface LonghornObjects {
+  replicas: Replica[];
+  nodes: LonghornNode[];
+  volumes: LonghornVolume[];
+  engines: Engine[];
+  settings: SettingObject[];
+  attachments: Attachment[];
+}
+
+export interface LonghornNode extends KubeObject {
+  spec?: { allowScheduling?: boolean; disks?: Record<string, LonghornDisk> };
+  status?: { diskStatus?: Record<string, DiskStatus> };
+}
+
+export interface LonghornDisk {
+  path?: string;
+  allowScheduling?: boolean;
+}
+
+export interface DiskStatus {
+  diskUUID?: string;
+  /** Bytes of replicas and backing images. */
+  storageScheduled?: number;
+  conditions?: Condition[];
+}
+
+/** Longhorn's disks that are deleted with the VM of their node. */
+export interface DeletedDisks {
+  /** The machine that had them: Talos creates this id on the system disk. */
+  machineId: string;
+  uuids: string[];
+}
+
+export function placeOfDisk(path: string | undefined): Place {
+  if (path === undefined) return 'unknown';
+  return path.startsWith('/dev/') ? 'device' : { path: withoutEndSlash(path) };
+}
+
+/** Replicas of a volume that was never attached have no data. */
+export function wasUsed({ spec }: Replica): boolean {
+  const { healthyAt, failedAt, lastHealthyAt, lastFailedAt } = spec ?? {};
+  return [healthyAt, failedAt, lastHealthyAt, lastFailedAt].some(Boolean);
+}
+
+/** One that is being rebuilt has no `healthyAt` yet. */
+export function isGood({ metadata, spec }: Replica): boolean {
+  return Boolean(spec?.healthyAt) && !spec?.failedAt && metadata.deletionTimestamp === undefined;
+}
+
+/** A volume by its claim, or by its name in Longhorn if it has no PersistentVolume. */
+export function identify({ namespace, name }: Metadata, cluster: ClusterObjects): Identity {
+  const bound = cluster.volumes.find(({ spec: { csi } = {} }) => csi?.driver === DRIVER && csi.volumeHandle === name);
+  return bound ? identityOf(bound, cluster) : { name: `${namespace}/${name}`, usedBy: [] };
+}

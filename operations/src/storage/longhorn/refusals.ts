@@ -1,0 +1,93 @@
+import type { Pod } from '../../clients/kubernetesObjects.js';
+import { hasEnded } from '../../clients/podLife.js';
+import type { ClusterObjects, Departure, Obstacle } from '../backend.js';
+import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
+import { REBUILD_LIMIT, type Replicas } from './replicas.js';
+import { stayingUsers, uses } from '../objects.js';
+
+/** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
+export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): Obstacle[] {
+  return objects.volumes
+    .filter(({ status }) => status?.state === 'attached' && status.currentNodeID === node)
+    .flatMap((volume): Obstacle[] => {
+      const object = `Longhorn volume ${volume.metadata.name}`;
+      const { name } = identify(volume.metadata, cluster);
+      const stuck = 'so no drain detaches it, and Longhorn does not let the drain end';
+      // A shared volume is attached to the node of its NFS server, which the drain moves.
+      const staying = volume.spec?.accessMode === 'rwx' ? [] : stayingUsers(name, node, cluster);
+      if (staying.length > 0)
+        return [
+          {
+            object,
+            found: `${staying.join(', ')} uses it, ${stuck}`,
+            remedy: `stop its pod on ${node} during the rollout`,
+          },
+        ];
+      if (!isAttachedByHand(volume, name, objects, cluster)) return [];
+      return [
+        {
+          object,
+          found: `it was attached to ${node} by hand, ${stuck}`,
+          remedy: "detach it in Longhorn's web interface",
+        },
+      ];
+    });
+}
+
+/** Backups and clones attach a volume without a pod, too, but only for a while. Its tickets show who has attached it. */
+function isAttachedByHand(
+  { metadata, spec, status }: LonghornVolume,
+  claim: string,
+  { attachments }: LonghornObjects,
+  { pods }: ClusterObjects,
+): boolean {
+  const attachment = attachments.find((one) => one.metadata.name === metadata.name);
+  if (attachment)
+    return Object.values(attachment.spec?.attachmentTickets ?? {}).some(({ type }) => type === 'longhorn-api');
+  if (spec?.disableFrontend === true) return true;
+  const isManager = (pod: Pod): boolean =>
+    pod.metadata.labels?.['longhorn.io/component'] === 'instance-manager' &&
+    pod.spec?.nodeName === status?.currentNodeID;
+  return pods.some(isManager) && !pods.some((pod) => !hasEnded(pod) && uses(pod, claim));
+}
+
+/** Replicas that fail while the node is away, and that Longhorn would not rebuild. The next node waits for that. */
+export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure, replicas: Replicas): Obstacle[] {
+  const failing = replicas.on(node).filter((replica) => {
+    const volume = replica.spec?.volumeName;
+    return isGood(replica) && replicas.isAttached(volume) && replicas.good(volume, [node]).length > 0;
+  });
+  const stay = `its replicas on ${node} would never be rebuilt`;
+  if (failing.length > 0 && replicas.rebuildsAreOff)
+    return [{ object: 'Longhorn', found: `${REBUILD_LIMIT} is 0: ${stay}`, remedy: 'raise this setting of Longhorn' }];
+  return failing.flatMap((replica): Obstacle[] => {
+    const { volumeName = '', diskPath } = replica.spec ?? {};
+    // Longhorn is set to wait for a replica on a kept disk, and creates no other one.
+    const isKept = keepsDataDisk && !deletes(placeOfDisk(diskPath));
+    if (replicas.isReusable(replica) || (!isKept && replicas.hasSpareNode(volumeName))) return [];
+    return [
+      {
+        object: `Longhorn volume ${volumeName}`,
+        found: `scheduling is disabled for its disk or node: ${stay}`,
+        remedy: `enable scheduling for ${node} and its disks in Longhorn, or move the replica to another node`,
+      },
+    ];
+  });
+}
+
+/** With the drain policy block-for-eviction, the drain ends only when every replica has moved to another node. */
+export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
+  const volumes = new Set(
+    replicas
+      .on(node)
+      .filter(isGood)
+      .map(({ spec }) => spec?.volumeName ?? ''),
+  );
+  return [...volumes]
+    .filter((volume) => !replicas.mayShareNodes(volume) && !replicas.hasSpareNode(volume))
+    .map((volume) => ({
+      object: `Longhorn volume ${volume}`,
+      found: `node-drain-policy is block-for-eviction, and no other node can take its replica: the drain would never end`,
+      remedy: "set Longhorn's node-drain-policy to block-if-contains-last-replica, or add a node with a disk",
+    }));
+}

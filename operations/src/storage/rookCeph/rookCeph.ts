@@ -1,0 +1,274 @@
+import {
+  type Claim,
+  type Budget,
+  fullName,
+  type Conditioned,
+  type KubeObject,
+  type Pod,
+} from '../../clients/kubernetesObjects.js';
+import { isServing } from '../../clients/podLife.js';
+import {
+  BACK_UP,
+  type ClusterObjects,
+  type Departure,
+  type LastCopy,
+  type Notice,
+  type Obstacle,
+  type Rebuild,
+  type StorageBackend,
+} from '../backend.js';
+import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
+import { codesOf, DAMAGED, INCOMPLETE, isHarmless, reportedCodes } from './health.js';
+import { hasData, identityOf } from '../objects.js';
+
+interface CephCluster extends Conditioned {
+  spec?: Conditioned['spec'] & { external?: { enable?: boolean }; dataDirHostPath?: string };
+}
+
+interface Pool {
+  /** The name in Ceph, if it differs from the one in Kubernetes. */
+  name?: string;
+  failureDomain?: string;
+  replicated?: { size?: number };
+  erasureCoded?: { codingChunks?: number };
+}
+
+/** CephBlockPool, CephFilesystem or CephObjectStore. */
+type PoolOwner = KubeObject<Pool & { metadataPool?: Pool; dataPool?: Pool; dataPools?: Pool[] }>;
+
+/** Ceph's own statistics: it recreates this pool. */
+const INTERNAL_POOL = '.mgr';
+
+/**
+ * Ceph restores the data of a lost OSD from other hosts. Data is lost only when a pool has one copy or may keep all
+ * copies on one host, when the other copies are incomplete, or when the node runs the only monitor. An OSD whose disk
+ * is kept returns with its data: Rook finds it again, and sets noout while its node is cordoned.
+ */
+export const rookCeph: StorageBackend = {
+  name: 'Rook-Ceph',
+  read: async (kubernetes, cluster, idle) => {
+    const [clusters, budgets, ...owners] = await Promise.all([
+      kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
+      kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephblockpools'),
+      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
+      kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
+    ]);
+    const own = (clusters ?? []).filter(({ spec }) => spec?.external?.enable !== true);
+    const pools = owners.flatMap((found) => found ?? []);
+    return {
+      name: 'Rook-Ceph',
+      copies: (node) =>
+        own.flatMap((ceph) =>
+          new Daemons(OSD, ceph, [node, cluster, []]).here.map((osd) => ({
+            volume: `OSD ${idOf(osd)}`,
+            bytes: 0,
+            place: 'device' as const,
+          })),
+        ),
+      lastCopies: (node, away) => own.flatMap((ceph) => lastCopies(ceph, pools, [node, cluster, away])),
+      obstacles: (node, { others }) => own.flatMap((ceph) => obstacles(ceph, budgets ?? [], [node, cluster, others])),
+      refusals: (node, departure) => own.flatMap((ceph) => refusals(ceph, departure, idle, [node, cluster, []])),
+      notices: (node, departure) => own.flatMap((ceph) => deletedOsds(ceph, departure, [node, cluster, []])),
+      warnings: (clusters ?? []).flatMap(harmlessWarnings),
+      rebuilds: (node) => own.flatMap((ceph) => rebuilds(ceph, [node, cluster, []])),
+    };
+  },
+};
+
+/** Whether Ceph's own daemons keep their data on this claim. */
+export function keepsCephData({ metadata }: Claim): boolean {
+  const { labels = {} } = metadata;
+  return labels['ceph.rook.io/DeviceSet'] !== undefined || labels['app'] === MONITOR;
+}
+
+function lastCopies(
+  ceph: CephCluster,
+  pools: PoolOwner[],
+  asked: [string, ClusterObjects, readonly string[]],
+): LastCopy[] {
+  const [node, cluster] = asked;
+  const osds = new Daemons(OSD, ceph, asked);
+  const monitors = new Daemons(MONITOR, ceph, asked);
+  const about = {
+    name: fullName(ceph),
+    object: `Ceph cluster ${fullName(ceph)}`,
+    usedBy: [],
+    wholeSystem: true as const,
+  };
+  const onlyMonitor = monitors.here.length > 0 && !monitors.elsewhere.some(isServing);
+  const incomplete = osds.here.length > 0 ? whyIncomplete(ceph, osds) : undefined;
+  return [
+    ...(onlyMonitor
+      ? [
+          {
+            ...about,
+            why: `its only working monitor is on ${node}: without the monitor's database no data of this cluster can be read`,
+            remedy: 'run three monitors (spec.mon.count)',
+            place: { path: ceph.spec?.dataDirHostPath ?? '/var/lib/rook' },
+          },
+        ]
+      : []),
+    ...(incomplete === undefined
+      ? []
+      : [
+          {
+            ...about,
+            why: `${node} has OSDs, and the copies on other nodes may be incomplete: ${incomplete}`,
+            remedy: 'wait until Ceph has recovered (HEALTH_OK)',
+            place: 'device' as const,
+          },
+        ]),
+    ...(osds.here.length > 0
+      ? pools
+          .filter(({ metadata }) => metadata.namespace === ceph.metadata.namespace)
+          .flatMap((owner) => unsafePool(node, owner, cluster))
+      : []),
+  ];
+}
+
+/** Only one host may be away. Rook allows no eviction on the others while it drains one, or while data is incomplete. */
+function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle[] {
+  const [node] = asked;
+  const osds = new Daemons(OSD, ceph, asked);
+  const object = `Ceph cluster ${fullName(ceph)}`;
+  const found: Obstacle[] = [];
+  const incomplete = osds.here.length > 0 ? whyIncomplete(ceph, osds) : undefined;
+  if (incomplete !== undefined)
+    found.push({ object, found: incomplete, remedy: 'wait until Ceph has recovered (HEALTH_OK)', temporary: true });
+  found.push(...withoutMajority(ceph, asked));
+  const blocked = budgets.filter(
+    ({ metadata, spec }) =>
+      metadata.namespace === ceph.metadata.namespace &&
+      metadata.name === `rook-ceph-osd-host-${node}` &&
+      spec?.maxUnavailable === 0,
+  );
+  if (osds.here.length > 0 && blocked.length > 0)
+    found.push({ object, found: 'Rook drains another host', remedy: 'wait until Rook has finished', temporary: true });
+  return found;
+}
+
+function withoutMajority(ceph: CephCluster, asked: Asked): Obstacle[] {
+  const { here, elsewhere } = new Daemons(MONITOR, ceph, asked);
+  const working = elsewhere.filter(isServing).length;
+  const all = here.length + elsewhere.length;
+  if (here.length === 0 || all === 1 || working > all / 2) return [];
+  return [
+    {
+      object: `Ceph cluster ${fullName(ceph)}`,
+      found: `${working} of ${all} monitors work without ${asked[0]}: that is no majority`,
+      remedy: 'run three monitors (spec.mon.count), and repair those that do not work',
+    },
+  ];
+}
+
+function refusals(ceph: CephCluster, departure: Departure, idle: readonly Pod[], asked: Asked): Obstacle[] {
+  const [node] = asked;
+  const osds = new Daemons(OSD, ceph, asked);
+  const object = `Ceph cluster ${fullName(ceph)}`;
+  // With a kept data disk, this is one of the obstacles.
+  const found = departure.keepsDataDisk ? [] : withoutMajority(ceph, asked);
+  if (osds.here.length === 0) return found;
+  const crashing = osds.elsewhere.filter(crashes);
+  if (crashing.length > 0)
+    found.push({
+      object,
+      found: `OSD ${crashing.map(idOf).join(', ')} on another node crashes`,
+      remedy: `repair it. Only if its disk is gone: ${purgeCommand(ceph, crashing)}`,
+    });
+  if (departure.deletes('device') && reportedCodes(ceph).includes('PG_AVAILABILITY'))
+    found.push({
+      object,
+      found: `some data is not available (PG_AVAILABILITY): its last copy may be on the disks of ${node}`,
+      remedy: `start the OSDs of ${node} once more, or repair these placement groups (ceph health detail)`,
+    });
+  if (idle.some(({ metadata }) => metadata.labels?.['app'] === 'rook-ceph-operator'))
+    found.push({
+      object,
+      found: "Rook's operator has no pod, so Ceph's status is old and would never show its recovery",
+      remedy: 'scale the Deployment rook-ceph-operator to 1',
+    });
+  return found;
+}
+
+/** Rook does not replace an OSD whose disk is gone. The disk of a portable one is a volume that follows its pod. */
+function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: Asked): Notice[] {
+  const osds = new Daemons(OSD, ceph, asked).here.filter(({ metadata }) => metadata.labels?.['portable'] !== 'true');
+  if (osds.length === 0 || !deletes('device')) return [];
+  const purge = `no other node is changed until you have purged it. When the VM is deleted: ${purgeCommand(ceph, osds)}`;
+  return [
+    {
+      object: `Ceph cluster ${fullName(ceph)}`,
+      expected: 'OSDs that return with their disks',
+      found: `OSD ${osds.map(idOf).join(', ')} loses its disk, and never starts again`,
+      remedy: returns
+        ? `${purge}; then restart Rook's operator, which creates a new OSD, and run prox-ops roll again`
+        : purge,
+    },
+  ];
+}
+
+function harmlessWarnings(ceph: CephCluster): Notice[] {
+  const found = codesOf(ceph, reportedCodes(ceph).filter(isHarmless)).join(', ');
+  if (found === '' || ceph.status?.ceph?.health !== 'HEALTH_WARN') return [];
+  const remedy = 'this is not about its copies, so it does not stop the rollout. To hide it: ceph health mute CODE';
+  return [{ object: `Ceph cluster ${fullName(ceph)}`, expected: 'HEALTH_OK', found, remedy }];
+}
+
+/** Ceph reports its own progress as the share of objects that are degraded. Its status may be a minute old. */
+function rebuilds(ceph: CephCluster, asked: Asked): Rebuild[] {
+  const [, cluster] = asked;
+  const daemons = [OSD, MONITOR].flatMap((app) => new Daemons(app, ceph, asked).here);
+  if (daemons.length === 0) return [];
+  const copy = `Ceph cluster ${fullName(ceph)}`;
+  const down = daemons
+    .filter((pod) => !isServing(pod))
+    .map((pod) => ({ copy, state: `${fullName(pod)} is not Ready` }));
+  const counted = [outdated(ceph, cluster.pods) ?? [], ...codesOf(ceph, [...INCOMPLETE, 'MON_DOWN'])].flat();
+  return [...down, ...counted.map((state) => ({ copy, state }))].map((left) => ({ ...left, bytes: 0 }));
+}
+
+/**
+ * The drain stops this node's OSDs, so Ceph reports degraded data. That is expected while every other OSD works,
+ * because a replacement starts only when no other node's copies are missing.
+ */
+function whyIncomplete(ceph: CephCluster, { here, elsewhere }: Daemons): string | undefined {
+  const down = elsewhere.filter((pod) => !isServing(pod));
+  if (down.length > 0) return `${down.map(fullName).join(', ')} not Ready`;
+  const old = outdated(ceph, [...here, ...elsewhere]);
+  if (old !== undefined) return old;
+  const isDrained = here.some((pod) => !isServing(pod));
+  const counted = codesOf(ceph, isDrained ? DAMAGED : INCOMPLETE);
+  if (counted.length > 0) return counted.join(', ');
+  const health = ceph.status?.ceph?.health ?? 'no health reported';
+  return ['HEALTH_OK', 'HEALTH_WARN'].includes(health) ? undefined : health;
+}
+
+function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjects): LastCopy[] {
+  const { metadataPool, dataPool, dataPools = [], ...own } = owner.spec ?? {};
+  const parts = [metadataPool, dataPool, ...dataPools].filter((pool) => pool !== undefined);
+  const why = (parts.length > 0 ? parts : [own]).map(weakness).find((found) => found !== undefined);
+  if (why === undefined || own.name === INTERNAL_POOL) return [];
+  const about = {
+    object: `Ceph pool ${fullName(owner)}`,
+    why: `${why}, and ${node} has OSDs`,
+    remedy: `give the pool two copies on different hosts, or ${BACK_UP}`,
+    place: 'device' as const,
+  };
+  const names = [owner.metadata.name, own.name];
+  const volumes = cluster.volumes.filter(
+    (volume) => hasData(volume) && names.includes(volume.spec?.csi?.volumeAttributes?.['pool']),
+  );
+  if (volumes.length === 0) {
+    const remedy = `${about.remedy}; to accept the loss of the whole pool, add '${fullName(owner)}' to rollout.expendableVolumes`;
+    return [{ ...about, remedy, name: fullName(owner), usedBy: [], wholeSystem: true }];
+  }
+  return volumes.map((volume) => ({ ...about, ...identityOf(volume, cluster) }));
+}
+
+/** Why a pool may have all copies of an object on one node. */
+function weakness({ replicated, erasureCoded, failureDomain }: Pool): string | undefined {
+  if (failureDomain === 'osd') return 'its failure domain is osd: all copies may be on one node';
+  const spare = Math.max((replicated?.size ?? 1) - 1, erasureCoded?.codingChunks ?? 0);
+  return spare > 0 ? undefined : 'it keeps only one copy of its data';
+}

@@ -1,0 +1,79 @@
+import { ProxmoxClient } from '../clients/proxmox.js';
+import { machines } from '../clients/proxmoxGuests.js';
+import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import type { Clock } from '../lifecycle/contract.js';
+import type { ProxmoxAccess } from './vmGuard.js';
+
+export interface HalfMadeVm extends ProxmoxAccess {
+  vmId: number;
+  /** The name that the interrupted run was giving it. */
+  name: string;
+}
+
+/** Another machine has the VM id. */
+export class ForeignVmError extends Error {}
+
+/**
+ * Removes a VM that a killed run left half made. The caller must have proved from the state that the run was creating
+ * it and had deleted its predecessor. This also checks the name.
+ * @returns what was done, for the log.
+ * @throws ForeignVmError when another machine has the id; it is not touched.
+ */
+export async function removeHalfMadeVm(vm: HalfMadeVm, clock: Clock): Promise<string> {
+  const api = new ProxmoxWriter(vm.endpoint, vm.token, clock);
+  const row = (await machines(api)).find(({ vmid }) => vmid === vm.vmId);
+  if (!row) return `VM ${vm.vmId} (${vm.name}) did not exist yet`;
+  const path = `/nodes/${row.node}/qemu/${vm.vmId}`;
+  const name = await nameOf(api, path);
+  if (name !== vm.name)
+    throw new ForeignVmError(
+      `VM ${vm.vmId} on ${row.node}: expected the half-made ${vm.name}, found ${name ?? 'a VM without a name'}, ` +
+        `which is not ours. Nothing was changed. Next: set another id for ${vm.name} in the stack file, then prox-ops roll`,
+    );
+  await api.untilUnlocked(path);
+  const { status } = await api.call<{ status: string }>('GET', `${path}/status/current`);
+  if (status !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
+  await api.task(row.node, 'DELETE', path);
+  return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, which a killed run had left half made`;
+}
+
+/** Whether a VM with this id and name exists. Waits for a running clone, because Proxmox sets the name at its end. */
+export async function isBegun({ endpoint, token, vmId, name }: HalfMadeVm, clock: Clock): Promise<boolean> {
+  // The listing may still show a VM that was just deleted.
+  if (await new ProxmoxClient(endpoint, token).isIdFree(vmId)) return false;
+  const api = new ProxmoxWriter(endpoint, token, clock);
+  const row = (await machines(api)).find(({ vmid }) => vmid === vmId);
+  return row !== undefined && (await nameOf(api, `/nodes/${row.node}/qemu/${vmId}`)) === name;
+}
+
+/**
+ * The name from the VM's configuration, which is empty until the first disk is copied. The cluster's list cannot be
+ * used: it is up to 10 s old, and shows `VM <id>` during a clone.
+ */
+async function nameOf(api: ProxmoxWriter, path: string): Promise<string | undefined> {
+  const config = () => api.call<{ name?: string; lock?: string }>('GET', `${path}/config`);
+  const { name, lock } = await config();
+  if (name !== undefined || lock === undefined) return name;
+  await api.untilUnlocked(path);
+  return (await config()).name;
+}
+
+/**
+ * Whether a VM with this id and name exists. Also asks its host: the cluster's list omits the names of guests on an
+ * offline host, and the VM would seem to be gone.
+ * @throws ProxmoxError when Proxmox or the VM's host does not answer.
+ */
+export async function vmExists({ endpoint, token, vmId, name }: HalfMadeVm): Promise<boolean> {
+  const found = await new ProxmoxClient(endpoint, token).vm(vmId);
+  return found?.name === name;
+}
+
+/**
+ * Whether the VM was cloned but never configured: the clone sets its name, and the configuration sets the planned
+ * SMBIOS UUID. Such a machine has never run as the node.
+ * @throws ProxmoxError when Proxmox or the VM's host does not answer.
+ */
+export async function isUnconfigured(vm: HalfMadeVm & { uuid: string }): Promise<boolean> {
+  const found = await new ProxmoxClient(vm.endpoint, vm.token).vm(vm.vmId);
+  return found?.name === vm.name && found.uuid !== vm.uuid.toLowerCase();
+}

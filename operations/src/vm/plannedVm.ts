@@ -1,0 +1,35 @@
+import { PreconditionFailed } from '../runtime/errors.js';
+import { DEAD_HOST } from '../runtime/runbooks.js';
+import type { Step } from '../lifecycle/step.js';
+
+/**
+ * @returns false when the VM no longer exists. @throws PreconditionFailed when another machine has its id, or it was
+ * moved.
+ */
+export async function plannedVm(
+  step: Step,
+  next = `find out whose machine it is; npx prox-ops abort returns ${step.node.name} to service unchanged`,
+): Promise<boolean> {
+  const { proxmox } = step.session;
+  const { vmId, host, uuid } = step.node;
+  const name = step.node.vmName ?? step.node.name;
+  const vm = await proxmox.vm(vmId);
+  if (!vm) {
+    // A VM that is not listed may still exist on a host that is offline.
+    if ((await proxmox.hostState(host)) !== 'offline') return false;
+    throw new PreconditionFailed(
+      `VM ${vmId} or an answer from its host ${host}`,
+      `the VM is not listed and ${host} is offline`,
+      `start ${host}; if it never returns: ${DEAD_HOST}`,
+    );
+  }
+  const wanted = `VM ${vmId} named ${name} on ${host} with UUID ${uuid.toLowerCase()}`;
+  const found = `VM ${vmId} named ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}`;
+  const same = vm.name === name && vm.uuid === uuid.toLowerCase();
+  if (same && vm.host === host) return true;
+  throw new PreconditionFailed(
+    wanted,
+    found,
+    same ? `move VM ${vmId} back to ${host} in Proxmox, then run the same command again` : next,
+  );
+}

@@ -1,0 +1,207 @@
+import { ProxmoxClient } from '../clients/proxmox.js';
+import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
+import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
+import { optionParts, sizeInGib, uuidIn } from '../clients/proxmoxOptions.js';
+import type { ProxmoxSite } from '../clients/proxmoxSite.js';
+import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
+import { creationProblems } from '../preflight/creatable.js';
+import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
+import { LOST_STATE } from '../runtime/runbooks.js';
+import { realClock } from '../runtime/clock.js';
+import { messageOf } from '../runtime/errors.js';
+
+export interface ProxmoxAccess {
+  /** https://host:8006 */
+  endpoint: string;
+  /** USER@REALM!ID=UUID */
+  token: string;
+}
+
+/** A VM or template as the program describes it. */
+export interface GuardedVm {
+  vmId: number;
+  name: string;
+  host: string;
+  template: boolean;
+  /** Sizes in GiB. `path`: of an existing disk that belongs to another VM. */
+  disks: { interface: string; size: number; storage: string; path?: string }[];
+  cores: number;
+  /** Absent for a template, which never boots. */
+  cpuType?: string;
+  bridges: string[];
+  /** PCI mappings by name. */
+  pci: string[];
+  /** SMBIOS system UUID, when it is given. */
+  uuid?: string;
+}
+
+/**
+ * Call right before a VM or template is created. The provider does not check the id: it treats "already exists" on its
+ * retry as success, and would then reconfigure and resize the machine that has the id.
+ * @throws Error with the machine that has the id. @throws ProxmoxError when Proxmox does not answer.
+ */
+export async function assertIdIsFree(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  const api = new ProxmoxClient(access.endpoint, access.token);
+  await assertIdIsAllowed((path) => api.get(path), vm.vmId);
+  if (await api.isIdFree(vm.vmId)) return;
+  // The list omits machines that the token may not see, so the holder may be unknown.
+  const holder = (await api.list()).find((row) => row.vmid === vm.vmId);
+  throw taken(vm, holder);
+}
+
+/**
+ * Call right before a VM is created that gets an existing data disk: a person may have attached the disk to another VM.
+ * @throws Error with that VM. @throws ProxmoxError when Proxmox does not answer.
+ */
+export async function assertDisksAreFree({ endpoint, token }: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  const api = new ProxmoxWriter(endpoint, token, realClock);
+  for (const { storage, path = '' } of vm.disks) {
+    const volume = `${storage}:${path}`;
+    const other = path === '' ? undefined : await otherUser(api, await machines(api), vm, volume);
+    if (!other) continue;
+    throw new Error(
+      `${vm.name}: expected no other VM to use its data disk (${volume}), because two running VMs destroy its file system, ` +
+        `found VM ${other.row.vmid} on ${other.row.node}. No VM was created. Next: ${other.detach}; then npx prox-ops roll`,
+    );
+  }
+}
+
+let listing: Promise<ProxmoxRow[]> | undefined;
+
+/**
+ * The same check in a preview, while the VM that will be replaced still has its id. Reads the list once for each preview.
+ * @returns a warning when it could not be checked. @throws Error when another machine has the id.
+ */
+export async function previewIdIsOurs(access: ProxmoxAccess, vm: GuardedVm): Promise<string | undefined> {
+  listing ??= new ProxmoxClient(access.endpoint, access.token).list();
+  let holder: ProxmoxRow | undefined;
+  try {
+    holder = (await listing).find((row) => row.vmid === vm.vmId);
+  } catch (error) {
+    return `could not check whether VM id ${vm.vmId} is free for ${vm.name}: ${messageOf(error)}`;
+  }
+  if (holder !== undefined && !isOurs(vm, holder) && !(await isSameMachine(access, vm))) throw taken(vm, holder);
+  return undefined;
+}
+
+let site: Promise<ProxmoxSite | undefined> | undefined;
+
+/**
+ * Proxmox creates a VM without a bridge or PCI device that it needs, but does not start it. Call this in the preview, while
+ * the old VM still runs. Reads Proxmox once for each preview or update. If any host does not answer, it checks nothing: that
+ * must not stop the creation of a VM on another host.
+ * @throws Error with everything that the host lacks.
+ */
+export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  site ??= new ProxmoxClient(access.endpoint, access.token).site().catch(() => (site = undefined));
+  const known = await site;
+  if (!known) return;
+  const { name, host, pci, disks, cores, bridges } = vm;
+  const missing = [
+    ...hostProblems(known, { name, host, pci, hardware: { disks, cores, bridges } }),
+    ...creationProblems(known, vm),
+  ];
+  if (missing.length === 0) return;
+  const lines = missing.map(
+    ({ object, expected, found, remedy }) => `${object}: expected ${expected}, found ${found}. Next: ${remedy}`,
+  );
+  throw new Error(`${name}: its VM was not created.\n${lines.join('\n')}`);
+}
+
+/** An adopted machine may have another name, so its SMBIOS UUID decides. */
+async function isSameMachine(
+  { endpoint, token }: ProxmoxAccess,
+  { vmId, uuid, template }: GuardedVm,
+): Promise<boolean> {
+  if (uuid === undefined || template) return false;
+  const config = await new ProxmoxClient(endpoint, token).configOf(vmId);
+  return uuidIn(config?.['smbios1']) === uuid.toLowerCase();
+}
+
+/** Guests on an offline host have no name in the list. They count as ours. */
+function isOurs(vm: GuardedVm, holder: ProxmoxRow): boolean {
+  if (holder.name === undefined) return true;
+  if (!vm.template) return holder.name === vm.name;
+  // The template of the previous release, which is deleted before this one is created.
+  return holder.template === 1 && holder.name.startsWith('talos-');
+}
+
+function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
+  const who = holder
+    ? `${holder.name ?? 'a machine without a name'} (${holder.type}${holder.status === undefined ? '' : `, ${holder.status}`}) on ${holder.node}`
+    : 'a machine that the API token may not see';
+  const next =
+    holder?.name === vm.name
+      ? 'Next: if a run was killed, npx prox-ops up, which removes a half-made VM. If the VM is in use, the state was lost: ' +
+        LOST_STATE
+      : `Next: ${vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`}`;
+  return new Error(
+    `VM id ${vm.vmId}: expected it to be free for ${vm.name}, found ${who}. It was not touched. ${next}.`,
+  );
+}
+
+/**
+ * Call right before a VM is changed in place. After a failed creation the state shows the planned VM, not the real one:
+ * the next update would start an unconfigured machine and report success.
+ * @throws Error with what is missing. @throws ProxmoxError when Proxmox does not answer.
+ */
+export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  const config = await new ProxmoxClient(access.endpoint, access.token).configOf(vm.vmId);
+  const missing = config ? missingParts(config, vm) : [];
+  if (missing.length === 0) return;
+  // Never suggest `pulumi up --replace`: no check would keep it from deleting a person's VM that has the id of a template.
+  const next = vm.template
+    ? 'if you do not need this VM, delete it in Proxmox; then npx prox-ops up'
+    : 'npx prox-ops up, which removes a half-made VM; or npx prox-ops roll --replace NODE, which replaces a VM in use';
+  throw new Error(
+    `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed. ` +
+      `Next: ${next}`,
+  );
+}
+
+/**
+ * Call right before disks of a VM are changed in place. The provider then detaches all disks that are not in the program, while
+ * the machine runs: those that a person has attached, and volumes of Proxmox CSI.
+ * @throws Error with these disks. @throws ProxmoxError when Proxmox does not answer.
+ */
+export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  const { vmId, name, disks } = vm;
+  const config = (await new ProxmoxClient(endpoint, token).configOf(vmId)) ?? {};
+  const others = Object.keys(config)
+    .filter((slot) => ATTACHED.test(slot) && !String(config[slot]).includes('media=cdrom'))
+    .filter((slot) => isCsiVolume(config[slot], vmId) || !disks.some((disk) => disk.interface === slot))
+    .map((slot) => `${slot} (${fileIn(config[slot])})`);
+  if (others.length === 0) return;
+  throw new Error(
+    `VM ${vmId} (${name}): expected only the disks of the stack file, because a change of one detaches all others from the ` +
+      `running machine, found also ${others.join(', ')}. The VM was not changed. Next: undo the change of its disks in the ` +
+      `stack file; or npx prox-ops roll --replace ${name}, which drains the node first`,
+  );
+}
+
+/** Planned settings that a VM lacks, usually because its creation failed. */
+function missingParts(config: Record<string, unknown>, vm: GuardedVm): string[] {
+  const missing: string[] = [];
+  if (vm.template && Number(config['template'] ?? 0) !== 1) missing.push('expected a template, found a machine');
+  const uuid = uuidIn(config['smbios1']);
+  if (vm.uuid !== undefined && uuid !== vm.uuid.toLowerCase())
+    missing.push(`expected the UUID ${vm.uuid}, found ${uuid ?? 'none'}`);
+  for (const disk of vm.disks) {
+    const found = sizeIn(config[disk.interface]);
+    if (found === undefined) missing.push(`expected the disk ${disk.interface}, found none`);
+    else if (found < disk.size) missing.push(`expected ${disk.interface} of ${disk.size} GiB, found ${found} GiB`);
+  }
+  return missing;
+}
+
+/** Size in GiB of a disk in a VM's configuration. A disk without a size counts as large enough. */
+export function sizeIn(value: unknown): number | undefined {
+  return typeof value === 'string' ? (sizeInGib(optionParts(value)['size']) ?? Infinity) : undefined;
+}
+
+/** What the VM lacks of its planned parts. Nothing if it does not exist. */
+export async function shortcomings(access: ProxmoxAccess, vm: GuardedVm): Promise<string[]> {
+  const config = await new ProxmoxClient(access.endpoint, access.token).configOf(vm.vmId);
+  return config ? missingParts(config, vm) : [];
+}

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import {
+  announceReplacement,
+  diffBracket,
+  diffIdentity,
+  runEnvironment,
+  UNKNOWN,
+  type LifecycleStep,
+  type LifecycleInputs,
+} from '../../../operations/src/index';
+import { forgetAnnouncements } from '../../../operations/src/lifecycle/planRefusal';
+import { World } from '../support/world';
+
+describe('the diff of a lifecycle resource', () => {
+  const inputs = (node: string, change: Partial<LifecycleInputs> = {}): LifecycleInputs => ({
+    ...new World().inputs(node),
+    ...change,
+  });
+
+  let calls = 0;
+  const processes = { endWithEngine: () => void (calls += 1), engineDestroys: () => false };
+  const diff = (step: LifecycleStep, olds: LifecycleInputs, news: LifecycleInputs) =>
+    diffBracket(step, olds, news, processes);
+
+  beforeEach(forgetAnnouncements);
+
+  it('makes the provider process end with its engine', () => {
+    calls = 0;
+    diff('drain', inputs('w1'), inputs('w1'));
+    assert.equal(calls, 1);
+  });
+
+  it('replaces it only if its VM is replaced', () => {
+    const olds = inputs('w1');
+    assert.deepEqual(diff('drain', olds, { ...olds }), {
+      changes: false,
+      replaces: [],
+      deleteBeforeReplace: true,
+    });
+    const release = { ...olds.release, talos: 'v1.14.0' };
+    assert.deepEqual(diff('drain', olds, { ...olds, release }), {
+      changes: true,
+      replaces: [],
+      deleteBeforeReplace: true,
+    });
+    assert.deepEqual(diff('drain', olds, { ...olds, vm: UNKNOWN }), {
+      changes: true,
+      replaces: ['vm'],
+      deleteBeforeReplace: true,
+    });
+  });
+
+  it('ignores the results of a join', () => {
+    const olds = { ...inputs('w1'), found: { checks: '7/7' } };
+    assert.equal(diff('turn', olds, inputs('w1', { settings: olds.settings })).changes, false);
+  });
+
+  it('refuses the only control plane in an update without prox-ops', () => {
+    const olds = new World(['c1']).inputs('c1');
+    const replace = (env: Record<string, string>) =>
+      diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env).replaces;
+    assert.throws(() => replace({}), /found that it is the only one\. Nothing was changed\. Next: npx prox-ops roll/);
+    assert.deepEqual(replace(runEnvironment({ planOnly: true })), ['vm']);
+  });
+
+  it('refuses a second node in one update, with the next command', () => {
+    const turn = (node: string): unknown => diff('turn', inputs(node), inputs(node, { vm: UNKNOWN }));
+    turn('w1');
+    turn('w1');
+    assert.throws(() => turn('w2'), /expected only w1, found also w2.*npx prox-ops roll/);
+  });
+
+  it('refuses another Kubernetes version for a second node in one update', () => {
+    const olds = inputs('w1');
+    const turn = (node: string): unknown =>
+      diff('turn', inputs(node), inputs(node, { release: { ...olds.release, kubernetes: 'v1.36.4' } }));
+    turn('w1');
+    assert.throws(() => turn('w2'), /expected only w1, found also w2.*npx prox-ops roll/);
+  });
+
+  it('checks this only for the first step of a node', () => {
+    for (const node of ['w1', 'w2']) diff('drain', inputs(node), inputs(node, { vm: UNKNOWN }));
+  });
+
+  it('refuses a node that would be deleted without the LINSTOR guard', () => {
+    const guarded = { ...inputs('w1'), macs: [] };
+    const unguarded = { ...guarded, settings: { ...guarded.settings, linstorGuardEnabled: false } };
+    const replaced = (olds: LifecycleInputs) => diff('evacuation', olds, { ...olds, vm: UNKNOWN });
+    assert.equal(diffIdentity(guarded, guarded, processes).changes, false);
+    replaced(guarded);
+    assert.equal(diffIdentity(unguarded, guarded, processes).changes, true);
+    assert.equal(diff('evacuation', unguarded, guarded).changes, true);
+    assert.throws(() => replaced(unguarded), /w1: .*the node joined without it.*npx prox-ops roll/);
+    replaced(inputs('w2'));
+  });
+
+  it('refuses a direct update that would also destroy unreferenced disks', () => {
+    const old = inputs('w1');
+    delete old.deletesOnlyItself;
+    assert.throws(
+      () => diff('turn', old, { ...old, vm: UNKNOWN }),
+      /w1: expected a VM whose deletion destroys only its own disks/,
+    );
+    assert.equal(diff('turn', old, { ...old, deletesOnlyItself: true }).changes, true, 'an update in place stores it');
+  });
+
+  it('refuses another role, for which Talos would reboot the machine at once', () => {
+    const worker = { ...inputs('w1'), macs: [] };
+    const promoted = { ...worker, node: { ...worker.node, role: 'controlplane' as const } };
+    assert.throws(
+      () => diffIdentity(worker, promoted, processes),
+      /w1: expected the role worker, .*found controlplane\. Nothing was changed\. Next: remove the node/,
+    );
+    assert.equal(diffIdentity(worker, { ...worker, node: UNKNOWN as never }, processes).changes, true);
+  });
+
+  it('allows several nodes in the preview for a plan', () => {
+    announceReplacement('w1', runEnvironment({ planOnly: true }));
+    announceReplacement('w2', runEnvironment({ planOnly: true }));
+  });
+
+  it('allows every node in the destroy of the whole cluster', () => {
+    const destroys = { ...processes, engineDestroys: () => true };
+    const env = { PROX_OPS_TEARDOWN: 'test' };
+    const deleted = (node: string) =>
+      diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), destroys, env).replaces;
+    for (const node of ['w1', 'w2']) assert.deepEqual(deleted(node), ['vm']);
+    assert.throws(() => {
+      for (const node of ['w1', 'w2']) diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), processes, env);
+    }, /expected only w1/);
+  });
+
+  it('refuses a second node even if the variable of a destroy is still set in the shell', () => {
+    const env = { PROX_OPS_TEARDOWN: 'test' };
+    announceReplacement('w1', env);
+    assert.throws(() => announceReplacement('w2', env), /expected only w1/);
+  });
+});

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { leave, repeatLeave, runEnvironment, TEARDOWN } from '../../../operations/src/index';
+import { refuseDeletedVm, refuseInterrupted } from '../../../operations/src/lifecycle/interrupted';
+import { expectStepError } from '../support/expectStepError';
+import { World } from '../support/world';
+
+describe('operations/interrupted', () => {
+  let world: World;
+
+  beforeEach(() => {
+    world = new World();
+  });
+
+  it('refuses a direct update while any node is in progress, because the engine may delete its VM unchecked', async () => {
+    const { ctx, deps } = world.run('killed');
+    await leave('turn', world.inputs('w1'), ctx, deps);
+    const open = () => Promise.resolve({ kubernetes: world.kubernetes });
+    for (const node of ['w1', 'w2'])
+      await assert.rejects(
+        refuseInterrupted(world.inputs(node), {}, open),
+        /^Error: w1: .*last step: preflight.*prox-ops roll/,
+      );
+    await refuseInterrupted(world.inputs('w1'), runEnvironment({ planOnly: true }), open);
+  });
+
+  it('does not refuse to destroy the whole cluster while a node is in progress', async () => {
+    const { ctx, deps } = world.run('killed');
+    await leave('turn', world.inputs('w1'), ctx, deps);
+    const open = () => Promise.resolve({ kubernetes: world.kubernetes });
+    const inputs = world.inputs('w1');
+    const env = { [TEARDOWN]: inputs.access.clusterName };
+    await refuseInterrupted(inputs, env, open, { engineDestroys: () => true });
+    // The variable was left behind in a shell.
+    await assert.rejects(refuseInterrupted(inputs, env, open, { engineDestroys: () => false }), /prox-ops roll/);
+  });
+
+  it('reads the lease once for all nodes, so that it does not find the one of this update', async () => {
+    const open = () => Promise.resolve({ kubernetes: world.kubernetes });
+    await refuseInterrupted(world.inputs('w1'), {}, open);
+    const { ctx, deps } = world.run('this update');
+    await leave('turn', world.inputs('w1'), ctx, deps);
+    await refuseInterrupted(world.inputs('w2'), {}, open);
+  });
+
+  it('reads the lease again for the next node if the API server did not answer', async () => {
+    const { ctx, deps } = world.run('killed');
+    await leave('turn', world.inputs('w1'), ctx, deps);
+    let answers = false;
+    const open = () =>
+      answers ? Promise.resolve({ kubernetes: world.kubernetes }) : Promise.reject(new Error('connection refused'));
+    await refuseInterrupted(world.inputs('w1'), {}, open);
+    answers = true;
+    await assert.rejects(refuseInterrupted(world.inputs('w2'), {}, open), /last step: preflight/);
+  });
+
+  it('does not block an update that builds or repairs a cluster without an API server', async () => {
+    const open = () => Promise.reject(new Error('connection refused'));
+    await refuseInterrupted(world.inputs('w1'), {}, open);
+  });
+
+  it('refuses a direct update if the VM of a node was deleted by hand, because a new VM would not join', async () => {
+    const open = () => Promise.resolve(world);
+    const refuse = (env = {}) => refuseDeletedVm(world.inputs('w1'), env, open);
+    await refuse();
+    world.proxmox.vms.delete(8011);
+    await assert.rejects(
+      refuse(),
+      /^Error: w1: expected VM 8011, found that it was deleted.*prox-ops roll --replace w1/,
+    );
+    await refuse(runEnvironment({ planOnly: true }));
+    // An interrupted first build has not created the VM yet.
+    world.kubernetes.remove('/api/v1/nodes/w1');
+    await refuse();
+  });
+
+  describe('a removal that was killed after its last check', () => {
+    beforeEach(async () => {
+      const killed = world.run('run-1');
+      for (const step of ['turn', 'drain', 'evacuation', 'gate'] as const)
+        await world.clock.run(leave(step, world.inputs('w1'), killed.ctx, killed.deps));
+      world.proofs.set('run-1', true);
+    });
+
+    const repeat = (): Promise<void> => world.clock.run(repeatLeave(world.inputs('w1'), world.run('run-2')));
+
+    it('moves a replica that the node got since, before the VM is deleted', async () => {
+      world.linstor.replica('pvc-9', 'w1');
+      await repeat();
+      assert.deepEqual(world.linstor.on('w1'), []);
+      assert.equal(world.lease()?.metadata.annotations['prox-ops.io/run'], 'run-2');
+    });
+
+    it('drains the node again if it was uncordoned', async () => {
+      world.node('w1').spec = {};
+      world.pod('web', 'w1');
+      await repeat();
+      assert.equal(world.kubernetes.at('/api/v1/namespaces/default/pods/web'), undefined);
+      assert.equal(world.node('w1').spec?.unschedulable, true);
+    });
+
+    it('does not delete the VM if its id belongs to another machine now', async () => {
+      Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
+      await expectStepError(repeat(), /VM 8011 named nas/);
+    });
+  });
+});

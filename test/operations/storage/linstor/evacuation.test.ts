@@ -1,0 +1,308 @@
+import assert from 'node:assert/strict';
+import { join, leave } from '../../../../operations/src/index';
+import { expectStepError } from '../../support/expectStepError';
+import { entry } from '../../support/fakeLinstor';
+import { LEASE, World, type Run } from '../../support/world';
+
+describe('evacuation of LINSTOR replicas', () => {
+  let world: World;
+  let run: Run;
+
+  beforeEach(async () => {
+    world = new World();
+    run = world.run('run-1');
+    await world.opened('w1', run);
+    world.linstor.replica('pvc-1', 'w1', 10);
+    world.linstor.replica('pvc-1', 'w2', 10);
+    world.linstor.replica('pvc-2', 'w2', 5);
+    world.linstor.replica('pvc-2', 'w3', 5);
+  });
+
+  const evacuate = (node = 'w1'): Promise<void> =>
+    world.clock.run(leave('evacuation', world.inputs(node), run.ctx, run.deps));
+  const rejoin = (node = 'w1'): Promise<unknown> =>
+    world.clock.run(join('evacuation', world.inputs(node), run.ctx, run.deps));
+  const flags = (node = 'w1'): string[] => world.linstor.find(node).flags ?? [];
+  const asked = (): string[] => world.linstor.writes;
+
+  it('sends one request, reports progress, and returns when no replica is left', async () => {
+    await evacuate();
+    assert.deepEqual(world.linstor.on('w1'), []);
+    assert.deepEqual(world.linstor.on('w3'), ['pvc-2', 'pvc-1']);
+    assert.deepEqual(asked(), ['evacuate w1']);
+    assert.deepEqual(flags(), ['EVACUATE'], 'no new replicas may be placed here before the VM is deleted');
+    assert.match(world.log, /1 replicas to move: 10 % of 10\.0 GiB done \(pvc-1\)/);
+    assert.match(world.log, /no replica left in lvm-thick, no last copy in any pool, no faults/);
+  });
+
+  it('keeps waiting if LINSTOR answers before it moves any replica', async () => {
+    world.linstor.startTime = 15_000;
+    const start = world.clock.now();
+    await evacuate();
+    assert.ok(world.clock.now() - start >= 25_000);
+  });
+
+  it('fails before the request if LINSTOR has a faulty resource', async () => {
+    world.linstor.replica('pvc-3', 'w2', 1).layer_object = {
+      type: 'DRBD',
+      drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } },
+    };
+    await expectStepError(
+      evacuate(),
+      /no faults in LINSTOR before/,
+      /pvc-3 on w2: StandAlone to w3/,
+      /LINSTOR unchanged/,
+    );
+    assert.deepEqual(asked(), []);
+  });
+
+  it('fails if a satellite is offline, because its replicas have no state', async () => {
+    const replica = world.linstor.list.find(({ name, node_name }) => name === 'pvc-2' && node_name === 'w3');
+    delete replica?.state;
+    delete replica?.volumes?.[0]?.state;
+    await expectStepError(evacuate(), /pvc-2 on w3: unknown, because its satellite does not report/);
+  });
+
+  it('fails before the request if no other node has enough space, and reports the free space', async () => {
+    world.linstor.free.set('w3', 1024);
+    await expectStepError(
+      evacuate(),
+      /pvc-1: needs 10\.0 GiB, the emptiest pool \(lvm-thick on w3\) has 0\.0 GiB/,
+      /LINSTOR unchanged/,
+    );
+    assert.deepEqual(asked(), []);
+  });
+
+  it('fails if every other node already has a copy', async () => {
+    world.linstor.replica('pvc-1', 'w3', 10);
+    world.linstor.groupsList = [{ name: 'replicated', select_filter: { place_count: 3 } }];
+    await expectStepError(evacuate(), /pvc-1: no other node may take a replica/);
+  });
+
+  it('does not need space for a surplus replica', async () => {
+    world.linstor.replica('pvc-1', 'w3', 10);
+    world.linstor.free.set('w2', 0).set('w3', 0);
+    world.linstor.syncTime = 0;
+    world.clock.after(3_000, () => {
+      world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name !== 'w1');
+    });
+    await evacuate();
+  });
+
+  it('moves a single replica to another node', async () => {
+    world.linstor.replica('sole', 'w1', 1);
+    await evacuate();
+    assert.deepEqual(world.linstor.list.filter(({ name }) => name === 'sole').length, 1);
+  });
+
+  it('fails for a replica without DRBD', async () => {
+    world.linstor.replica('plain', 'w1', 1, { layer_object: { type: 'STORAGE' } });
+    await expectStepError(evacuate(), /plain: not replicated by DRBD/);
+  });
+
+  it('leaves a replica in an unguarded pool if another node has a good copy', async () => {
+    for (const node of ['w1', 'w2']) {
+      const other = world.linstor.replica('scratch', node, 1);
+      Object.assign(other.volumes?.[0] ?? {}, { storage_pool_name: 'scratch' });
+    }
+    world.linstor.answers = [[entry('warning', 1020, "Resource 'scratch' cannot be evacuated")]];
+    world.clock.after(5_000, () => {
+      world.linstor.list = world.linstor.list.filter(
+        (replica) => replica.name !== 'pvc-1' || replica.node_name !== 'w1',
+      );
+    });
+    await evacuate();
+    assert.match(world.log, /unguarded replicas stay on the node/);
+  });
+
+  it('fails and clears the flag after warning 1020 (not evacuating)', async () => {
+    world.linstor.answers = [
+      [entry('warning', 1020, "Resource 'pvc-1' cannot be evacuated as no available storage pool was found")],
+    ];
+    await expectStepError(evacuate(), /no available storage pool was found/, /LINSTOR node restored/);
+    assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
+    assert.deepEqual(flags(), []);
+  });
+
+  it('repeats the request after error 997 (in use), because LINSTOR only sets the flag', async () => {
+    world.linstor.answers = [[entry('error', 997, "Resource 'pvc-1' is still in use.")]];
+    await evacuate();
+    assert.deepEqual(asked(), ['evacuate w1', 'evacuate w1']);
+    assert.deepEqual(world.linstor.on('w1'), []);
+  });
+
+  it('fails and clears the flag if a replica stays in use', async () => {
+    const busy = entry('error', 997, "Resource 'pvc-1' is still in use.");
+    world.linstor.answers = [[busy], [busy], [busy]];
+    await expectStepError(evacuate(), /pvc-1' is still in use/, /LINSTOR node restored/);
+    assert.deepEqual(flags(), []);
+  });
+
+  it('waits until replicas are released before it sends the request', async () => {
+    const replica = world.linstor.list[0];
+    if (replica) replica.state = { in_use: true };
+    world.clock.after(8_000, () => replica && (replica.state = { in_use: false }));
+    await evacuate();
+    assert.match(world.log, /replicas in use on the node: pvc-1/);
+  });
+
+  it('fails and clears the flag after any other error', async () => {
+    world.linstor.answers = [[entry('error', 300, 'database trouble')]];
+    await expectStepError(evacuate(), /database trouble/, /LINSTOR node restored/);
+  });
+
+  it('fails and clears the flag after linstorEvacuationTimeout if the synchronisation is stuck', async () => {
+    world.linstor.syncTime = Infinity;
+    const start = world.clock.now();
+    await expectStepError(
+      evacuate(),
+      /no replica left on the node within 2700 s \(linstor\.evacuationTimeout\)/,
+      /pvc-1/,
+      /LINSTOR node restored/,
+    );
+    assert.ok(world.clock.now() - start >= 2_700_000);
+    assert.deepEqual(flags(), []);
+  });
+
+  it('reports that the node may still have the flag if restoring it has no effect', async () => {
+    world.linstor.answers = [[entry('warning', 1020, "Resource 'pvc-1' cannot be evacuated")]];
+    world.linstor.restores = false;
+    await expectStepError(evacuate(), /may still be flagged EVACUATE/);
+  });
+
+  it('repeats the request if nothing moves although no replica is in use', async () => {
+    world.linstor.answers = [[]];
+    await evacuate();
+    assert.deepEqual(asked(), ['evacuate w1', 'evacuate w1']);
+    assert.match(world.log, /no replica moves: asking LINSTOR again to evacuate the node/);
+  });
+
+  it('continues when the Piraeus operator clears the flag while replicas move', async () => {
+    world.linstor.syncTime = 100_000;
+    world.clock.after(3_000, () => delete world.linstor.find('w1').flags);
+    await evacuate();
+    assert.deepEqual(world.linstor.on('w1'), []);
+    assert.deepEqual(asked(), ['evacuate w1']);
+    assert.match(world.log, /the flag EVACUATE was cleared, as the Piraeus operator does/);
+  });
+
+  it('keeps new replicas off the node until it returns, even after the Piraeus operator has cleared the flag', async () => {
+    await evacuate();
+    delete world.linstor.find('w1').flags;
+    const target = (): string | undefined => world.linstor.find('w1').props?.['AutoplaceTarget'];
+    assert.equal(target(), 'False');
+    await rejoin();
+    assert.deepEqual(world.linstor.find('w1').props, {});
+    world.linstor.find('w2').props = { AutoplaceTarget: 'true' };
+    world.kubernetes.remove(LEASE);
+    await world.opened('w2', run);
+    await evacuate('w2');
+    assert.deepEqual(world.linstor.find('w2').props, { AutoplaceTarget: 'true' }, 'an existing value is not changed');
+  });
+
+  it('resumes after a killed run, even if the Piraeus operator has cleared the flag', async () => {
+    world.linstor.syncTime = 100_000;
+    const killed = leave('evacuation', world.inputs('w1'), run.ctx, run.deps);
+    killed.catch(() => undefined);
+    await world.clock.pass(20_000);
+    delete world.linstor.find('w1').flags;
+    world.proofs.set('run-1', true);
+    run = world.run('run-2');
+    await evacuate();
+    assert.deepEqual(asked(), ['evacuate w1']);
+    assert.deepEqual(world.linstor.on('w1'), []);
+  });
+
+  it('keeps watching the replicas when the request gets no answer in time', async () => {
+    world.linstor.answerTime = 400_000;
+    world.linstor.syncTime = 350_000;
+    await evacuate();
+    assert.deepEqual(world.linstor.on('w1'), []);
+    assert.deepEqual(asked(), ['evacuate w1']);
+    assert.match(world.log, /no answer within 300 s; it may have accepted the request/);
+  });
+
+  describe('with an extra node, where an unnecessary request would create an unnecessary copy', () => {
+    beforeEach(() => world.linstor.satellite('w4'));
+    const copies = (): number => world.linstor.list.filter(({ name }) => name === 'pvc-1').length;
+
+    it('does not repeat the request while LINSTOR deletes the old replicas', async () => {
+      world.linstor.deleteTime = 90_000;
+      await evacuate();
+      assert.deepEqual(asked(), ['evacuate w1']);
+      assert.equal(copies(), 2);
+    });
+
+    it('measures a stall from the answer to the last request', async () => {
+      world.linstor.answers = [[]];
+      world.linstor.answerTime = 30_000;
+      world.linstor.startTime = 35_000;
+      await evacuate();
+      assert.deepEqual(asked(), ['evacuate w1', 'evacuate w1']);
+      assert.equal(copies(), 2);
+    });
+  });
+
+  it('fails if the controller does not answer', async () => {
+    world.linstor.down = true;
+    await expectStepError(evacuate(), /without which no node is safe to delete/, /connection refused, for 120 s/);
+    assert.deepEqual(asked(), []);
+  });
+
+  it('waits for a controller whose pod the drain has just moved', async () => {
+    world.linstor.down = true;
+    world.clock.after(60_000, () => void (world.linstor.down = false));
+    await evacuate();
+    assert.deepEqual(world.linstor.on('w1'), []);
+  });
+
+  it('tolerates a controller that does not answer for a while', async () => {
+    world.clock.after(2_000, () => void (world.linstor.down = true));
+    world.clock.after(30_000, () => void (world.linstor.down = false));
+    await evacuate();
+    assert.deepEqual(world.linstor.on('w1'), []);
+  });
+
+  it('fails if the controller stops answering, and reports that the node may still have the flag', async () => {
+    world.clock.after(2_000, () => void (world.linstor.down = true));
+    const start = world.clock.now();
+    await expectStepError(evacuate(), /without which no node is safe to delete/, /w1 may still be flagged EVACUATE/);
+    assert.ok(world.clock.now() - start < 200_000);
+  });
+
+  it('does nothing for a dead node that LINSTOR does not list', async () => {
+    world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
+    world.ready('w1', false);
+    await evacuate();
+    assert.match(world.log, /the node is not registered in LINSTOR/);
+  });
+
+  it('reports that the guard is switched off, but not that there is no LINSTOR', async () => {
+    world.set({ linstorGuardEnabled: false });
+    await evacuate();
+    assert.match(world.log, /the LINSTOR guard is switched off \(linstor\.guardEnabled\)/);
+    world.withoutLinstor = true;
+    run = world.run('run-1');
+    await evacuate();
+    assert.doesNotMatch(world.log, /this cluster has no LINSTOR/);
+    assert.deepEqual(asked(), []);
+  });
+
+  it('fails for a node that is evacuated by someone else, or that LINSTOR has evicted', async () => {
+    world.linstor.find('w1').flags = ['EVACUATE'];
+    await expectStepError(evacuate(), /flag EVACUATE, not set by this rollout/, /LINSTOR unchanged/);
+    world.linstor.find('w1').flags = ['DELETE', 'EVICTED'];
+    await expectStepError(evacuate(), /not evicted/, /linstor node restore w1/);
+    assert.deepEqual(asked(), []);
+  });
+
+  it('resumes a running evacuation after a killed run, without a second request', async () => {
+    await evacuate();
+    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/evacuation'], 'asked');
+    world.proofs.set('run-1', true);
+    run = world.run('run-2');
+    await evacuate();
+    assert.deepEqual(asked(), ['evacuate w1']);
+    assert.match(world.log, /this rollout already started the evacuation/);
+  });
+});

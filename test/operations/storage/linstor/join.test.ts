@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import { join, leave } from '../../../../operations/src/index';
+import { expectStepError } from '../../support/expectStepError';
+import { World, type Run } from '../../support/world';
+
+describe('LINSTOR after a replacement', () => {
+  let world: World;
+  let run: Run;
+
+  beforeEach(async () => {
+    world = new World();
+    run = world.run('run-1');
+    await world.opened('w1', run);
+    world.linstor.replica('pvc-1', 'w1', 10);
+    world.linstor.replica('pvc-1', 'w2', 10);
+    world.linstor.replica('pvc-2', 'w2', 5);
+    world.linstor.replica('pvc-2', 'w3', 5);
+  });
+
+  const evacuate = (node = 'w1'): Promise<void> =>
+    world.clock.run(leave('evacuation', world.inputs(node), run.ctx, run.deps));
+  const rejoin = (node = 'w1'): Promise<unknown> =>
+    world.clock.run(join('evacuation', world.inputs(node), run.ctx, run.deps));
+  const flags = (node = 'w1'): string[] => world.linstor.find(node).flags ?? [];
+  const asked = (): string[] => world.linstor.writes;
+
+  it('restores the node, waits for LINSTOR, and checks the number of replicas', async () => {
+    await evacuate();
+    assert.deepEqual(await rejoin(), { linstor: 'restored' });
+    assert.deepEqual(flags(), []);
+    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/evacuation'], undefined);
+  });
+
+  it('deletes the empty storage pool of the old disks, and waits until the operator has recreated it', async () => {
+    await evacuate();
+    world.linstor.blankDisks.add('w1');
+    const start = world.clock.now();
+    await rejoin();
+    assert.deepEqual(asked(), ['evacuate w1', 'restore w1', 'delete pool lvm-thick of w1']);
+    assert.ok(world.clock.now() - start >= 60_000);
+    assert.ok((await world.linstor.pools()).every(({ total_capacity: total }) => total !== 0));
+  });
+
+  it('waits for the storage pool again if the first run was killed after it deleted the empty one', async () => {
+    await evacuate();
+    world.linstor.blankDisks.add('w1');
+    join('evacuation', world.inputs('w1'), run.ctx, run.deps).catch(() => undefined);
+    await world.clock.pass(20_000);
+    world.proofs.set('run-1', true);
+    run = world.run('run-2');
+    await rejoin();
+    assert.ok(world.linstor.free.has('w1'));
+    assert.equal(asked().filter((write) => write.startsWith('delete pool')).length, 1);
+  });
+
+  it('does not delete a pool that no operator would recreate, and reports what to do', async () => {
+    await evacuate();
+    world.linstor.operator = false;
+    world.linstor.blankDisks.add('w1');
+    await expectStepError(rejoin(), /storage pools without capacity: lvm-thick/, /create the pool in LINSTOR/);
+    assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
+  });
+
+  it('waits for running synchronisations after an interrupted evacuation', async () => {
+    world.set({ linstorEvacuationTimeout: 2 });
+    await expectStepError(evacuate(), /linstor\.evacuationTimeout/);
+    const start = world.clock.now();
+    await rejoin();
+    assert.ok(world.clock.now() - start >= 5_000);
+    assert.match(world.log, /still moving: pvc-1 on w3: SyncTarget/);
+  });
+
+  it('waits for the satellite', async () => {
+    await evacuate();
+    world.linstor.find('w1').connection_status = 'OFFLINE';
+    world.clock.after(30_000, () => void (world.linstor.find('w1').connection_status = 'ONLINE'));
+    await rejoin();
+    assert.match(world.log, /its satellite: OFFLINE/);
+  });
+
+  it('fails after linstorSettleTimeout if the satellite never returns', async () => {
+    await evacuate();
+    world.linstor.find('w1').connection_status = 'OFFLINE';
+    await expectStepError(
+      rejoin(),
+      /satellite to be ONLINE within 1800 s \(linstor\.settleTimeout\)/,
+      /OFFLINE/,
+      /Next: fix the problem, then npx prox-ops roll$/,
+    );
+  });
+
+  it('fails if restoring the node has no effect', async () => {
+    await evacuate();
+    world.linstor.restores = false;
+    await expectStepError(rejoin(), /the node without EVACUATE after a restore/, /linstor node restore w1/);
+  });
+
+  it('fails and reports the replicas if the synchronisation never ends', async () => {
+    await evacuate();
+    world.linstor.list.forEach((replica) => {
+      const volume = replica.volumes?.[0];
+      if (volume) volume.state = { disk_state: 'SyncTarget(5.00%)' };
+    });
+    await expectStepError(
+      rejoin(),
+      /LINSTOR to finish moving data after the node came back within 1800 s/,
+      /still moving/,
+    );
+  });
+
+  it('fails within minutes if there are faults, but no synchronisation', async () => {
+    await evacuate();
+    world.linstor.replica('bad', 'w2', 1, { flags: ['INACTIVE'] });
+    const start = world.clock.now();
+    await expectStepError(rejoin(), /no faults in LINSTOR after the node came back/, /bad on w2: INACTIVE/);
+    assert.ok(world.clock.now() - start < 120_000);
+  });
+
+  it('fails if a replica was lost', async () => {
+    await evacuate();
+    world.linstor.list = world.linstor.list.filter(({ name, node_name }) => name !== 'pvc-1' || node_name !== 'w3');
+    await expectStepError(rejoin(), /as many replicas as before/, /pvc-1: 1 of 2 replicas/);
+  });
+
+  it('only waits for the satellite if the node never left', async () => {
+    world = new World();
+    run = world.run('run-1');
+    world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
+    world.clock.after(20_000, () => void world.linstor.satellite('w1'));
+    assert.deepEqual(await rejoin(), { linstor: 'online' });
+    assert.match(world.log, /its satellite to be registered/);
+    assert.deepEqual(asked(), []);
+    assert.deepEqual(world.kubernetes.writes, []);
+  });
+
+  it('does not wait for a node that has no satellite', async () => {
+    assert.deepEqual(await rejoin('c1'), { linstor: 'no satellite' });
+  });
+
+  it('does not cancel an evacuation that prox-ops did not start', async () => {
+    world.linstor.find('w1').flags = ['EVACUATE'];
+    await rejoin();
+    assert.deepEqual(asked(), []);
+    assert.match(world.log, /not for this rollout: left unchanged/);
+  });
+
+  it('fails if the controller does not answer', async () => {
+    world.linstor.down = true;
+    await expectStepError(rejoin('c1'), /without which no node is safe to delete/);
+  });
+});

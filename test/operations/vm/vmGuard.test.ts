@@ -1,0 +1,235 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { assertImageExists, removeStaleImage } from '../../../operations/src/vm/staleImage';
+import {
+  assertComplete,
+  assertDisksAreFree,
+  assertHostHasParts,
+  assertIdIsFree,
+  assertNoOtherDisks,
+  type GuardedVm,
+} from '../../../operations/src/vm/vmGuard';
+
+const NODE: GuardedVm = {
+  vmId: 8004,
+  name: 'k8s-work-1',
+  host: 'thor',
+  template: false,
+  disks: [
+    { interface: 'scsi0', size: 100, storage: 'vms-ceph' },
+    { interface: 'scsi1', size: 200, storage: 'local-lvm' },
+  ],
+  cores: 4,
+  bridges: ['vmbr1'],
+  pci: [],
+  uuid: 'aaaaaaaa-0000-8000-8000-000000000001',
+};
+const WHOLE = {
+  name: 'k8s-work-1',
+  smbios1: 'base64=1,uuid=AAAAAAAA-0000-8000-8000-000000000001',
+  scsi0: 'vms-ceph:vm-8004-disk-0,size=100G',
+  scsi1: 'local-lvm:vm-8004-disk-0,size=204804M',
+};
+
+describe('checks before a VM is created or changed', () => {
+  let server: Server;
+  let access: { endpoint: string; token: string };
+  let rows: object[];
+  let config: Record<string, unknown>;
+  let files: string[];
+  let asked: string[];
+
+  before(async () => {
+    server = createServer((request, response) => {
+      const { method = '', url = '' } = request;
+      asked.push(`${method} ${url}`);
+      const path = url.replace('/api2/json', '');
+      if (path === '/image/misspelt')
+        return void response.writeHead(400).end('official extension "x/y" is not available\n');
+      const taken = rows.length > 0 || config['hidden'] === true;
+      const answer = (status: number, data: unknown): void => {
+        response.writeHead(status).end(JSON.stringify({ data }));
+      };
+      if (path.startsWith('/cluster/nextid')) return taken ? answer(400, null) : answer(200, '8004');
+      if (path === '/cluster/options') return answer(200, { 'next-id': config['next-id'] });
+      if (path.startsWith('/cluster/resources')) return answer(200, rows);
+      if (/^\/nodes\/\w+\/(qemu|lxc)$/.test(path)) return answer(200, rows);
+      if (path.endsWith('/config')) return answer(200, config);
+      if (path.endsWith('/network?type=any_bridge')) return answer(200, [{ iface: 'vmbr0' }, { iface: 'vmbr1' }]);
+      if (method === 'DELETE') {
+        files = [];
+        return answer(200, 'UPID:thor:00000001:00000001:00000001:imgdel:x:root@pam:');
+      }
+      if (path.includes('/tasks/')) return answer(200, { status: 'stopped', exitstatus: 'OK' });
+      return answer(
+        200,
+        files.map((volid) => ({ volid })),
+      );
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    access = { endpoint: `http://127.0.0.1:${port}`, token: 'a@pve!b=c' };
+  });
+
+  beforeEach(() => {
+    [rows, config, files, asked] = [[], {}, [], []];
+  });
+
+  after(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+
+  it('accept an unused id', async () => {
+    await assertIdIsFree(access, NODE);
+  });
+
+  it('refuse the id of a foreign machine, and report its name', async () => {
+    rows = [{ vmid: 8004, name: 'accounting-db', node: 'odin', type: 'lxc', status: 'running' }];
+    await assert.rejects(
+      assertIdIsFree(access, NODE),
+      /VM id 8004: expected it to be free for k8s-work-1, found accounting-db \(lxc, running\) on odin\. It was not touched\. Next: set another vmId/,
+    );
+    await assert.rejects(assertIdIsFree(access, { ...NODE, template: true }), /Next: set proxmox\.templateIds/);
+    assert.ok(asked.every((request) => request.startsWith('GET ')));
+  });
+
+  it('name the datacenter option that forbids an id', async () => {
+    config = { hidden: true, 'next-id': 'enforce=1,unique=1' };
+    await assert.rejects(assertIdIsFree(access, NODE), /next-id, which enforces unique ids/);
+    config = { 'next-id': { unique: 1, upper: 200 } };
+    await assertIdIsFree(access, NODE);
+  });
+
+  it('refuse the id of a machine that the token cannot see', async () => {
+    config = { hidden: true };
+    await assert.rejects(assertIdIsFree(access, NODE), /a machine that the API token may not see/);
+  });
+
+  it('refuse an id with our own name, and suggest the command for a killed run', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    await assert.rejects(
+      assertIdIsFree(access, NODE),
+      /npx prox-ops up, which removes a half-made VM\. If the VM is in use, the state was lost/,
+    );
+  });
+
+  it('refuse a data disk that another VM uses, because two running VMs destroy its file system', async () => {
+    rows = [{ vmid: 300, name: 'nas', node: 'thor', type: 'qemu' }];
+    const disk = { interface: 'scsi1', size: 200, storage: 'local-lvm', path: 'vm-1008004-disk-0' };
+    await assertDisksAreFree(access, { ...NODE, disks: [disk] });
+    config = { sata2: 'local-lvm:vm-1008004-disk-0,size=200G' };
+    await assert.rejects(
+      assertDisksAreFree(access, { ...NODE, disks: [disk] }),
+      /found VM 300 on thor\. No VM was created\. Next: shut VM 300 down and detach the disk: qm set 300 --delete sata2/,
+    );
+  });
+
+  it('fail if Proxmox does not answer', async () => {
+    await assert.rejects(assertIdIsFree({ ...access, endpoint: 'http://127.0.0.1:1' }, NODE), /did not answer/);
+  });
+
+  it('allow a new VM although a host does not answer, which may be another one', async () => {
+    await assertHostHasParts({ ...access, endpoint: 'http://127.0.0.1:1' }, NODE);
+  });
+
+  it('refuse a VM that could not start on its host, with everything that the host lacks', async () => {
+    const storage = { type: 'storage', node: 'thor', status: 'available', content: 'images,rootdir' };
+    rows = [
+      { type: 'node', node: 'thor', status: 'online', maxcpu: 8 },
+      { ...storage, storage: 'vms-ceph' },
+      { ...storage, storage: 'local-lvm' },
+    ];
+    await assertHostHasParts(access, NODE);
+    const wrong = {
+      ...NODE,
+      cores: 12,
+      bridges: ['vmbr1', 'vmbr7'],
+      pci: ['gpu'],
+      disks: [{ ...NODE.disks[0]!, storage: 'ssd' }],
+    };
+    await assert.rejects(assertHostHasParts(access, wrong), ({ message }: Error) => {
+      assert.match(message, /^k8s-work-1: its VM was not created\.\n/);
+      assert.match(message, /storage ssd on thor: .*found the host has no such storage/);
+      assert.match(message, /cores of host thor: expected at least the 12 cores .*found 8/);
+      assert.match(message, /bridge vmbr7 on thor: .*found only vmbr0, vmbr1\. Next: create the bridge/);
+      assert.match(message, /PCI mapping gpu: .*found no such mapping/);
+      return true;
+    });
+  });
+
+  it('accept changes of a complete VM', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    config = WHOLE;
+    await assertComplete(access, NODE);
+  });
+
+  it('refuse changes of an incomplete VM', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    config = { scsi0: 'vms-ceph:vm-8004-disk-0,size=10G', smbios1: 'uuid=bbbbbbbb-0000-4000-8000-000000000002' };
+    await assert.rejects(assertComplete(access, NODE), (error: Error) => {
+      assert.match(error.message, /expected the UUID aaaaaaaa.*, found bbbbbbbb/);
+      assert.match(error.message, /expected scsi0 of 100 GiB, found 10 GiB/);
+      assert.match(error.message, /expected the disk scsi1, found none/);
+      assert.match(error.message, /Next: npx prox-ops up/);
+      return true;
+    });
+  });
+
+  it('refuse a change of a disk while others have attached one, because it would be detached', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    config = { ...WHOLE, ide2: 'vms-ceph:vm-8004-cloudinit,media=cdrom', ide3: 'none,media=cdrom' };
+    await assertNoOtherDisks(access, NODE);
+    config = { ...config, scsi2: 'local-lvm:vm-9999-pvc-1,size=10G', sata0: '/dev/disk/by-id/ata-1' };
+    await assert.rejects(
+      assertNoOtherDisks(access, NODE),
+      /found also scsi2 \(local-lvm:vm-9999-pvc-1\), sata0 \(\/dev\/disk\/by-id\/ata-1\)\. The VM was not changed/,
+    );
+  });
+
+  it('refuse to attach a data disk in the slot of a volume of Proxmox CSI', async () => {
+    rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
+    config = { ...WHOLE, scsi1: 'local-lvm:vm-9999-pvc-1,size=10G' };
+    await assert.rejects(assertNoOtherDisks(access, NODE), /found also scsi1 \(local-lvm:vm-9999-pvc-1\)/);
+  });
+
+  it('refuse a machine instead of a template, and never suggest to replace it, because it may be in use', async () => {
+    rows = [{ vmid: 8004, name: 'nas', node: 'thor', type: 'qemu' }];
+    config = { name: 'nas', scsi0: 'vms-ceph:base-9000-disk-0,size=100G', template: 0 };
+    const template: GuardedVm = { ...NODE, template: true, disks: NODE.disks.slice(0, 1) };
+    delete template.uuid;
+    await assert.rejects(assertComplete(access, template), (error: Error) => {
+      assert.match(
+        error.message,
+        /VM 8004 \(nas\) .*: expected a template, found a machine.*if you do not need this VM/,
+      );
+      assert.doesNotMatch(error.message, /--replace/);
+      return true;
+    });
+    config = { ...config, template: 1 };
+    await assertComplete(access, template);
+  });
+
+  it('report why the image factory refuses an image, and let Proxmox try if there is no answer', async () => {
+    await assert.rejects(
+      assertImageExists(`${access.endpoint}/image/misspelt`),
+      /expected an image, found: official extension "x\/y" is not available\. Next: correct talos\.extensions/,
+    );
+    await assertImageExists(`${access.endpoint}/image/known`);
+    await assertImageExists('http://127.0.0.1:1/image');
+  });
+
+  it('remove an image that is missing in the state before it is downloaded again', async () => {
+    const image = { host: 'thor', storage: 'local', file: 'talos-v1.11.3-abc.raw' };
+    files = ['local:import/other.raw'];
+    await removeStaleImage(access, image);
+    assert.ok(!asked.some((request) => request.startsWith('DELETE')));
+    files = ['local:import/talos-v1.11.3-abc.raw'];
+    await removeStaleImage(access, image);
+    const [removed, awaited] = asked.slice(-2);
+    assert.match(removed ?? '', /DELETE .*\/content\/local%3Aimport%2Ftalos-v1\.11\.3-abc\.raw$/);
+    assert.match(awaited ?? '', /GET .*\/tasks\//);
+  });
+});

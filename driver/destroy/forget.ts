@@ -1,10 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { Deployment } from '../engine/deployment';
 import { destroy } from '../engine/engine';
-import { changeState } from '../engine/stateChange';
-import { SECRETS_TYPE } from '../engine/stateEntries';
+import { unprotectSecrets } from '../engine/repairs/repairs';
 import { CommandError } from '../run/exit';
 import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
@@ -37,13 +35,7 @@ export function shouldDeleteSecrets(
 
 /** Deletes the Talos secrets from the state. Call it only after everything that uses them was destroyed. */
 export async function deleteSecrets(stack: Stack, report: (what: string) => void): Promise<void> {
-  await changeState(stack, { report }, (exported: Deployment) => {
-    const { resources = [] } = exported.deployment;
-    const unprotected = resources.map((resource) =>
-      resource.type === SECRETS_TYPE ? { ...resource, protect: false } : resource,
-    );
-    return { ...exported, deployment: { ...exported.deployment, resources: unprotected } };
-  });
+  await unprotectSecrets(stack, { report });
   await destroy(stack, { message: 'prox-ops destroy: the Talos secrets' }, report);
 }
 

@@ -12,8 +12,7 @@ import type { StackConfig } from '../../config/schema';
 import { proxmoxToken } from '../engine/access';
 import { dependenciesOf, plain, type StateEntry } from '../engine/deployment';
 import { destroy } from '../engine/engine';
-import { StackState } from '../engine/state';
-import { changeState } from '../engine/stateChange';
+import { recordDeleted } from '../engine/repairs/repairs';
 import { SECRETS_TYPE } from '../engine/stateEntries';
 import { ClusterProgress } from '../rollout/clusterProgress';
 import { reconcile } from '../rollout/reconcile';
@@ -116,11 +115,7 @@ export async function tearDown(stack: Stack, config: StackConfig, session: Sessi
 async function recordDeletedVms(stack: Stack, machines: Machine[], report: (what: string) => void): Promise<void> {
   const gone = machines.filter(({ found }) => found === 'gone');
   if (gone.length === 0) return;
-  await changeState(stack, { report }, (exported) => {
-    const state = new StackState(exported);
-    for (const { urn } of gone) state.markDeleted(urn);
-    return state.withoutPending();
-  });
+  await recordDeleted(stack, gone, { report });
   for (const { vmId, name, evidence } of gone) report(`VM ${vmId} (${name}) no longer exists: ${evidence}`);
 }
 

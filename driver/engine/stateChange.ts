@@ -6,7 +6,7 @@ import { lockStore, type StackLock, type StackLocks } from './locks/store';
 import { requireCurrentLayout, writeState } from './stateFile';
 import { unreadableState } from './unreadableState';
 
-interface ChangeOptions {
+export interface ChangeOptions {
   /** Gets a message when it waits, and when it clears a lock. */
   report: (what: string) => void;
   signal?: AbortSignal | undefined;
@@ -27,7 +27,8 @@ export async function changeState(
   await requireCurrentLayout(store.files);
   const release = await takeLock(store);
   try {
-    const changed = await change(await exportState(stack));
+    // What is written back comes from the CLI: a mistake in directRead.ts must never reach the state.
+    const changed = await change(await exportWithCli(stack));
     if (changed) await writeState(store.files, stack, changed);
   } finally {
     await release();
@@ -36,8 +37,12 @@ export async function changeState(
 
 /** The state as it is now. Contains secrets in plain text. @throws CommandError. */
 export async function exportState(stack: Stack): Promise<Deployment> {
+  return (await stateWithoutCli(stack)) ?? exportWithCli(stack);
+}
+
+async function exportWithCli(stack: Stack): Promise<Deployment> {
   try {
-    return (await stateWithoutCli(stack)) ?? (await stack.exportStack());
+    return await stack.exportStack();
   } catch (error) {
     throw unreadableState(stack.name, error, ExitCode.blocked);
   }

@@ -6,6 +6,7 @@ import { inputsAfter, type PlannedResource } from './enginePlan';
 
 export const SECRETS_TYPE = 'talos:machine/secrets:Secrets';
 export const KUBECONFIG_TYPE = 'talos:cluster/kubeconfig:Kubeconfig';
+export const PROXMOX_PROVIDER = 'pulumi:providers:proxmoxve';
 const DYNAMIC = 'pulumi-nodejs:dynamic/prox-ops:';
 
 /** Whether the provider can import the resource. All others need a `writtenEntry`. */

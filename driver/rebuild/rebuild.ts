@@ -25,7 +25,8 @@ import { fingerprint } from '../secrets/bundle';
 import type { HeldSecrets } from '../secrets/held';
 import { type IdentityCheck, identityChecks, type OldAccess } from './identity';
 import type { RebuildRecord, RecordFile } from './record';
-import { recordBootstrap, recoverCluster } from './recovery';
+import { recordBootstrap } from '../engine/repairs/repairs';
+import { recoverCluster } from './recovery';
 import { type ChosenSnapshot, describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 
@@ -166,7 +167,7 @@ async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: 
   const members = await new TalosCli(await talosAccess(stack)).etcdMembers(first.address).catch(() => []);
   if (members.length === 0) return;
   report(`a killed run already bootstrapped etcd on ${first.name}: added to the state`);
-  await recordBootstrap(stack, first, report);
+  await recordBootstrap(stack, first, { report: report });
 }
 
 /** Checks the identity, health and volumes of the rebuilt cluster. Runs all checks, also after a failure. */

@@ -1,9 +1,8 @@
 import { repeatLeave, StepError, type NodeTarget } from '@prox-ops/operations';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
-import { IDENTITY_TYPE, NODE_READY_TYPE, readState, StackState, VM_TYPE } from '../engine/state';
-import { changeState } from '../engine/stateChange';
+import { IDENTITY_TYPE, NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../engine/state';
+import { recordLeft } from '../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../run/exit';
-import { STEP_TYPES } from '../run/phases';
 import { stackConfig } from '../stack/stackFile';
 import type { ReplacementOptions } from './update';
 
@@ -29,11 +28,7 @@ export async function leaveWithoutVm(options: ReplacementOptions, name: string):
   const joined = resources.some(({ type, urn }) => type === NODE_READY_TYPE && state.exists(urn));
   if (!joined || resources.some(({ type }) => type === VM_TYPE)) return;
   await repeatSteps(options, name, state, identityOf(state, name) ?? null);
-  await changeState(stack, { report: log.reconciled, signal }, (exported) => {
-    const changed = new StackState(exported);
-    for (const { type, urn } of changed.ofNode(name)) if (STEP_TYPES.has(type)) changed.markDeleted(urn);
-    return changed.withoutPending();
-  });
+  await recordLeft(stack, name, { report: log.reconciled, signal });
 }
 
 function identityOf(state: StackState, name: string): NodeTarget | undefined {

@@ -1,11 +1,9 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { plain, type Deployment, type StateEntry } from '../engine/deployment';
-import { KUBECONFIG_TYPE, SECRETS_TYPE } from '../engine/stateEntries';
+import { KUBECONFIG_TYPE, PROXMOX_PROVIDER, SECRETS_TYPE } from '../engine/stateEntries';
 import { secrets } from '../run/secretFilter';
 import { bundleOf, bundleText, type SecretsBundle } from './bundle';
 import { exportState } from '../engine/stateChange';
-
-const PROXMOX_PROVIDER = 'pulumi:providers:proxmoxve';
 
 /** The Talos secrets in the stack's state. */
 export interface HeldSecrets {
@@ -60,14 +58,6 @@ function tokenOf(entries: StateEntry[]): Pick<HeldSecrets, 'tokenSince'> {
   const provider = entries.find(({ type }) => type === PROXMOX_PROVIDER);
   const since = provider?.modified ?? provider?.created;
   return typeof since === 'string' ? { tokenSince: new Date(since) } : {};
-}
-
-/** The same state with another time at which the Proxmox provider got its token. */
-export function withTokenSince(state: Deployment, when: Date): Deployment {
-  const resources = (state.deployment.resources ?? []).map((entry) =>
-    entry.type === PROXMOX_PROVIDER ? { ...entry, modified: when.toISOString() } : entry,
-  );
-  return { ...state, deployment: { ...state.deployment, resources } };
 }
 
 /** Every resource of the state. Contains secrets in plain text, which must not be logged. */

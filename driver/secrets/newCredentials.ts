@@ -3,7 +3,7 @@ import { Blocked, type CommandError, messageOf } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';
 import { kubeconfigClient, talosClient } from '../engine/stateEntries';
-import { type Credentials } from './stateCredentials';
+import { type Credentials } from '../engine/repairs/credentials';
 
 /**
  * Creates client credentials from the same authorities and tests them: a control plane must accept the talosconfig and

@@ -9,16 +9,16 @@ import { splitUrn } from '../run/urn';
 import { update } from '../engine/engine';
 import { Blocked, CommandError } from '../run/exit';
 import { planRoll, type RollPlan } from '../plan/plan';
-import { changeState } from '../engine/stateChange';
+import { recordNewToken, restoreCredentials, rotateCredentials } from '../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../engine/stackSecrets';
 import { contextOf } from '../rollout/update';
 import type { Session } from '../run/session';
 import { differences } from './bundle';
 import { mustBeSame } from './copy';
-import { heldSecrets, type HeldSecrets, stateEntries, withTokenSince } from './held';
+import { heldSecrets, type HeldSecrets, stateEntries } from './held';
 import { newCredentials } from './newCredentials';
 import { TOKEN_KEY, type TokenChange } from './proxmoxToken';
-import { credentialsIn, withCredentials, withCredentialsOf } from './stateCredentials';
+import { credentialsIn } from '../engine/repairs/credentials';
 
 export interface Rotation {
   stack: Stack;
@@ -71,12 +71,11 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
       throw new Blocked(`Expected only updates in place, found ${listed(more)}. Nothing was changed.`);
   } catch (error) {
     if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.from);
-    if (before) await changeState(stack, { report }, (state) => withCredentialsOf(before, state));
+    if (before) await restoreCredentials(stack, before, { report });
     throw error;
   }
   // The engine does not count a new token as a change of the provider, so it would keep the old time.
-  if (token && token.from !== token.to)
-    await changeState(stack, { report }, (state) => withTokenSince(state, new Date()));
+  if (token && token.from !== token.to) await recordNewToken(stack, { report });
   await updateUsers(stack, session);
   forgetOutputs(stack);
   const after = await heldSecrets(stack);
@@ -109,13 +108,7 @@ async function putIntoState(
   const addresses = planCluster(config).controlPlanes.map(({ address }) => address);
   const credentials = await newCredentials(held.bundle, addresses);
   report('created new client certificates: a control plane and the Kubernetes API accept them');
-  let before: Deployment | undefined;
-  await changeState(stack, { report }, (state) => {
-    const changed = withCredentials(state, credentials);
-    assertOnlyCredentials(state, changed);
-    before = state;
-    return changed;
-  });
+  const before = await rotateCredentials(stack, credentials, assertOnlyCredentials, { report });
   report('they are in the state: updating everything that uses the old ones');
   return before;
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { nearExpiry } from '../../driver/engine/expiry';
 import { plain, type Deployment } from '../../driver/engine/deployment';
 import { kubeconfigClient, SECRETS_TYPE, talosClient } from '../../driver/engine/stateEntries';
-import type { Credentials } from '../../driver/secrets/stateCredentials';
+import type { Credentials } from '../../driver/engine/repairs/credentials';
 import { issue, loadAuthority } from '../../lab/world/certificates';
 import { editStack, generations, release, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';

@@ -41,6 +41,14 @@ describe("an edit of the stack's state", () => {
     await assertBothChangesKept(stack, 'prox-ops');
   });
 
+  it("is made on the CLI's export", async () => {
+    const exported = await stack.exportStack();
+    const watched = Object.assign(Object.create(stack) as Stack, { exportStack: async () => exported });
+    let edited: unknown;
+    await changeState(watched, { report: () => undefined }, (state) => void (edited = state));
+    assert.equal(edited, exported);
+  });
+
   it('is refused in a backend whose layout has the locks in another place', async () => {
     const folder = join(root, 'state/.pulumi');
     rmSync(join(folder, 'meta.yaml'));

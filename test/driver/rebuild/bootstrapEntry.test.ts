@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Deployment, plain, secret, type StateEntry } from '../../../driver/engine/deployment';
-import { withBootstrap } from '../../../driver/rebuild/recovery';
+import { withBootstrap } from '../../../driver/engine/repairs/bootstrap';
 
 const BASE = 'urn:pulumi:prod::prox-ops::prox-ops:cluster:Cluster';
 const CONTROL_PLANE = `${BASE}$prox-ops:cluster:ControlPlane::home`;

@@ -6,7 +6,7 @@ import { differences } from '../../../driver/secrets/bundle';
 import type { HeldSecrets } from '../../../driver/secrets/held';
 import { lacking } from '../../../driver/secrets/proxmoxToken';
 import { rotationText } from '../../../driver/secrets/rotationView';
-import { credentialsIn, withCredentials, withCredentialsOf } from '../../../driver/secrets/stateCredentials';
+import { credentialsIn, withCredentials, withCredentialsOf } from '../../../driver/engine/repairs/credentials';
 import { someSecrets } from '../../support/secrets-bundle';
 
 const TALOSCONFIG = 'context: c\ncontexts: {c: {ca: newca, crt: newcrt, key: newkey}}\n';

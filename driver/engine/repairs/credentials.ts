@@ -1,5 +1,12 @@
-import { plain, secret, type Deployment, type StateEntry } from '../engine/deployment';
-import { kubeconfigClient, KUBECONFIG_TYPE, talosClient, type TalosClient, SECRETS_TYPE } from '../engine/stateEntries';
+import { plain, secret, type Deployment, type StateEntry } from '../deployment';
+import {
+  kubeconfigClient,
+  KUBECONFIG_TYPE,
+  talosClient,
+  type TalosClient,
+  SECRETS_TYPE,
+  PROXMOX_PROVIDER,
+} from '../stateEntries';
 
 /** Credentials of an administrator. They are secrets and must never be logged. */
 export interface Credentials {
@@ -68,4 +75,32 @@ function withSameSecrecy(old: unknown, value: unknown): unknown {
 
 function isSecret(value: unknown): boolean {
   return typeof value === 'object' && value !== null && plain(value) !== value && 'plaintext' in value;
+}
+
+/** The same state with another time at which the Proxmox provider got its token. */
+export function withTokenSince(state: Deployment, when: Date): Deployment {
+  const resources = (state.deployment.resources ?? []).map((entry) =>
+    entry.type === PROXMOX_PROVIDER ? { ...entry, modified: when.toISOString() } : entry,
+  );
+  return { ...state, deployment: { ...state.deployment, resources } };
+}
+
+/**
+ * The decrypted state with other client certificates and keys in every resource and output, so that no update is left to
+ * do. They are in base64, which is the same text in YAML and in nested JSON.
+ */
+export function withRenewed(state: Deployment, old: Credentials, renewed: Credentials): Deployment {
+  const next = partsOf(renewed);
+  const text = partsOf(old).reduce(
+    (all, part, index) => all.replaceAll(part, next[index] ?? part),
+    JSON.stringify(state),
+  );
+  return JSON.parse(text) as Deployment;
+}
+
+function partsOf({ talosconfig, kubeconfig }: Credentials): string[] {
+  const clients = [talosClient(talosconfig), kubeconfigClient(kubeconfig).client];
+  const parts = clients.flatMap(({ clientCertificate, clientKey }) => [clientCertificate, clientKey]);
+  if (parts.every((part) => /^[A-Za-z0-9+/=]{64,}$/.test(part))) return parts;
+  throw new Error('expected client certificates and keys in base64, found another form');
 }

@@ -6,7 +6,7 @@ import * as talos from '@pulumiverse/talos';
 import { contractOf } from '../config/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
-import { machinePatches } from './machinePatches';
+import { machinePatches } from '../config/machinePatches';
 import type { NodeTemplates } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
 

@@ -34,7 +34,7 @@ const WITHOUT_REBOOT = {
 
 /**
  * Digest of the settings in the stack file's patches that need a reboot; undefined if there are none. The patches of
- * `components/machinePatches.ts` have no such settings.
+ * `config/machinePatches.ts` have no such settings.
  */
 export function bootConfiguration(
   config: Pick<StackConfig, 'talos'>,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../config/plan';
-import { machinePatches } from '../../components/machinePatches';
+import { machinePatches } from '../../config/machinePatches';
 import { markNodes } from '../../config/marks';
 import { phaseOf } from '../../driver/run/phases';
 import { phasesOf, SUBJECTS } from '../support/rollout-cluster';

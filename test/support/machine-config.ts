@@ -1,4 +1,4 @@
-import { machinePatches } from '../../components/machinePatches';
+import { machinePatches } from '../../config/machinePatches';
 import { contractOf } from '../../config/contract';
 import { installerImage, planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

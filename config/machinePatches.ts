@@ -1,10 +1,10 @@
 import { stringify } from 'yaml';
-import { hasNvidia } from '../config/conditions';
-import { contractOf, hasHostnameDocument } from '../config/contract';
-import { familyOf } from '../config/ip';
-import type { NodePlan } from '../config/plan';
-import type { StackConfig } from '../config/schema';
-import { taintsOf } from '../config/taints';
+import { hasNvidia } from './conditions';
+import { contractOf, hasHostnameDocument } from './contract';
+import { familyOf } from './ip';
+import type { NodePlan } from './plan';
+import type { StackConfig } from './schema';
+import { taintsOf } from './taints';
 
 /**
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack

@@ -152,7 +152,7 @@ function networkDevice({ bridge, mac, vlan, trunks }: NicPlan): proxmox.types.in
 }
 
 function disks(
-  { proxmox: { storage, dataStorage } }: StackConfig,
+  { proxmox: { storage, dataStorage, backupDataDisks = false } }: StackConfig,
   { hardware }: NodePlan,
   dataDisk: pulumi.Output<string> = pulumi.output(''),
 ) {
@@ -163,8 +163,7 @@ function disks(
   const place = dataDisk.apply((volume) => {
     if (volume === '') return { ...data, datastoreId: dataStorage };
     const [datastoreId = '', pathInDatastore = ''] = volume.split(/:(.*)/);
-    // A restored backup would be a second disk with the same contents.
-    return { ...data, datastoreId, pathInDatastore, serial: 'data', backup: false };
+    return { ...data, datastoreId, pathInDatastore, serial: 'data', backup: backupDataDisks };
   });
   return [system, place];
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { adopted } from './shapes/adopted';
 import { automation } from './shapes/automation';
+import { backup } from './shapes/backup';
 import { cilium } from './shapes/cilium';
 import { addons, cluster, networks } from './shapes/cluster';
 import { gitops } from './shapes/gitops';
@@ -25,6 +26,7 @@ export const stackShape = z.strictObject({
   nodes,
   linstor: linstor.optional(),
   rollout: rollout.prefault({}),
+  backup: backup.optional(),
   addons: addons.prefault({}),
   automation: automation.prefault({}),
   adopted: adopted.prefault({}),

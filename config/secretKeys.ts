@@ -2,6 +2,7 @@
 export const SECRET_KEYS = {
   proxmoxToken: 'API token of Proxmox, USER@REALM!ID=UUID.',
   gitopsKey: 'Token or private deploy key that may read the repository in prox-ops:gitops.',
+  backupPassphrase: 'Passphrase of the archives of `prox-ops backup`. Keep it in another place, too.',
   discordWebhook: 'URL of a Discord webhook for the messages of a run.',
   webhook: 'URL that receives the messages of a run as JSON.',
 } as const;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { cpuType } from './cpuType';
-import { form, proxmoxUrl, vmId, whole } from './scalars';
+import { flag, form, proxmoxUrl, vmId, whole } from './scalars';
 
 /** The names that Proxmox accepts. */
 const hostName = form(/^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$/, 'a host name of Proxmox (letters, digits, hyphens)');
@@ -34,6 +34,9 @@ export const proxmox = z
     trunkBridge: bridge.optional().describe('Bridge with the VLANs, for all further NICs.'),
     storage: storage.describe('Storage of system disks and templates.'),
     dataStorage: storage.describe('Storage of data disks.'),
+    backupDataDisks: flag
+      .optional()
+      .describe("Whether Proxmox's backups of a node's VM include its data disks. Absent: no. `init` sets it."),
     imageStorage: storage.describe(
       'Storage of imported images, with the content type `import`. Not one that several hosts share.',
     ),

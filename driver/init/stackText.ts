@@ -58,6 +58,8 @@ ${hosts.map(hostText).join('\n')}
     bridge: ${network.bridge}
     storage: ${disks}
     dataStorage: ${disks}
+    # A backup job of Proxmox for a node's VM includes its data disks.
+    backupDataDisks: true
     imageStorage: ${images}
     # First VM id of the templates of each release slot, with two ids per host.
     templateIds: { a: ${ids.templates[0]}, b: ${ids.templates[1]} }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import * as pulumi from '@pulumi/pulumi';
 import { nodeVmArgs } from '../../components/nodeVm';
+import { planCluster } from '../../config/plan';
 import { configuration, Recording } from './support/recording';
 
 describe('the resource of a data disk', () => {
@@ -24,5 +25,13 @@ describe('the resource of a data disk', () => {
       [data.datastoreId, data.pathInDatastore, data.serial, data.backup],
       ['local-lvm', 'vm-1008004-disk-0', 'data', false],
     );
+  });
+
+  it("is in Proxmox's backups if the stack file says so", async () => {
+    const config = configuration();
+    config.proxmox.backupDataDisks = true;
+    const node = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
+    const { disks } = nodeVmArgs(config, node, pulumi.output('schematic'), pulumi.output('lvm:vm-1008004-disk-0'));
+    assert.equal(await new Promise((resolve) => pulumi.output(disks).apply((all) => resolve(all?.[1]?.backup))), true);
   });
 });

@@ -107,7 +107,7 @@ export { TOPICS, type Finding } from './preflight/finding.js';
 export { isHeld } from './preflight/lease.js';
 export type { PreflightRequest, PreparedTemplate, NodeChange } from './preflight/request.js';
 export type { Snapshot } from './preflight/snapshot.js';
-export type { Replicas } from './preflight/storage.js';
+export type { Replicas } from './storage/backend.js';
 export type { NodeStorage } from './preflight/nodeStorage.js';
 export { machines, type ProxmoxRow, type ResourceRow } from './clients/proxmoxGuests.js';
 export { idProblem, type IdRules } from './clients/proxmoxIds.js';

@@ -79,7 +79,7 @@ const CASES: Case[] = [
     moves: true,
     at: 'drain',
     code: 4,
-    says: /no faults in LINSTOR before an evacuation/,
+    says: /evacuate stopped.*no faulty resources/,
   },
   {
     fault: 'resource-faulty',

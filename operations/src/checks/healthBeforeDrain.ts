@@ -58,7 +58,7 @@ function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
   });
 }
 
-export function inWords(failures: readonly Failure[]): string[] {
+function inWords(failures: readonly Failure[]): string[] {
   return failures.map(({ id, found, remedy }) => `${id}: ${found}${remedy && ` (${remedy})`}`);
 }
 

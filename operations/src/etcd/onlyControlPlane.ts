@@ -1,14 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  assertMayReboot,
-  assertQuorumWithout,
-  isOnlyMember,
-  memberOf,
-  readEtcd,
-  type EtcdView,
-} from '../checks/etcdView.js';
+import { isOnlyMember, memberOf, readEtcd, type EtcdView } from '../checks/etcdView.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import {
   StepError,
@@ -18,14 +11,14 @@ import {
   type Settings,
   type StepContext,
 } from '../lifecycle/contract.js';
-import { isOfARun } from '../lifecycle/planRefusal.js';
-import type { Environment } from '../lifecycle/runContext.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { realClock } from '../runtime/clock.js';
 import type { Step, StepDeps, StepInputs } from '../lifecycle/step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
 import { recordProgress } from '../lease/rolloutLease.js';
 import { takeSnapshot } from './snapshot.js';
+import { changeOf, runnerOf } from '../lifecycle/ownChange.js';
+import { assertCanSpare } from './spare.js';
 
 /*
  * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first
@@ -49,25 +42,9 @@ export function snapshotForNextVm({ node, access, settings }: Names): string {
   return join(settings.snapshotDirectory, `etcd-${access.clusterName}-${node.name}-for-next-vm.db`);
 }
 
-/**
- * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
- * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
- */
-export function assertEtcdCanSpare({ node, ctx, deps }: Step, view: EtcdView, member: EtcdMember | undefined): void {
-  const { successor = node, keepsVm = false } = ctx;
-  const isRestored = !keepsVm && successor?.role === 'controlplane' && isOfARun(deps.env);
-  (keepsVm || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
-  if (isRestored && isOnlyMember(view, member)) refuseTemporaryDisk(deps.env);
-}
-
-/** Until the next VM runs, this machine has the only copy of etcd. @throws PreconditionFailed in a CI job or a pod. */
-function refuseTemporaryDisk({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: Environment): void {
-  if (CI === '' && pod === '') return;
-  throw new PreconditionFailed(
-    'a run on a machine that keeps its disk, because etcd of the only control plane is saved there',
-    pod === '' ? 'a CI job' : 'a pod',
-    'run npx prox-ops roll on your own machine',
-  );
+/** @throws PreconditionFailed, see `assertCanSpare`. */
+export function assertEtcdCanSpare(step: Step, view: EtcdView, member: EtcdMember | undefined): void {
+  assertCanSpare(view, member, changeOf(step), runnerOf(step));
 }
 
 /**

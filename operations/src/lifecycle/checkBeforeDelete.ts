@@ -1,22 +1,17 @@
-import { batchOf } from './batch.js';
-import { faults, replicasToMove } from '../storage/linstor/rules.js';
-import { lastSnapshots } from '../storage/linstor/snapshots.js';
-import { guardedPools } from './settings.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from './step.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { readNode } from '../drain/cordon.js';
 import { drainNode, podsOf } from '../drain/drain.js';
-import { LINSTOR } from '../storage/linstor/linstor.js';
-import { keepsDataDisk, keptSystems, waitUntilDispensable } from '../storage/keptStorage.js';
-import { guardForLeaving } from '../storage/linstor/leave.js';
+import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
 import { noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
 import { noteDeletedDisks } from '../storage/longhorn/disks.js';
 import { endMemberships } from '../vm/memberships.js';
 import { saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { sortPods } from '../drain/podFilters.js';
-import { refuseLastCopies } from '../storage/storageGuard.js';
+import { trustedStorage } from '../storage/stepStorage.js';
+import { assertEvacuated, refuseLastCopies } from '../storage/storageGuard.js';
 import { requireLease } from '../lease/rolloutLease.js';
 
 /**
@@ -42,7 +37,8 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   if (vm) {
     // First, because it may take minutes, in which the node can get a volume.
     if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
-    await Promise.all([assertNoReplica(step), refuseLastCopies(step)]);
+    const storage = await trustedStorage(step);
+    await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage)]);
     if (node) await noteDeletedDisks(step, node);
     await endMemberships(step);
     // Its kubelet may have registered a deleted node again, which then got pods.
@@ -71,26 +67,4 @@ async function assertDrained(step: Step, node: Node): Promise<void> {
   }
   const { evict, refused } = sortPods(await podsOf(step), step.settings);
   if (evict.length + refused.length > 0) await drainNode(step);
-}
-
-/**
- * Usually the evacuation has already moved everything. But a rollback after a failed join runs no evacuation, and
- * LINSTOR may have moved replicas back to the node: this keeps them from being deleted.
- */
-async function assertNoReplica(step: Step): Promise<void> {
-  const guard = await guardForLeaving(step);
-  if (!guard || (await keptSystems(step)).includes(LINSTOR)) return;
-  const { name } = step.node;
-  const { resources } = guard.view;
-  // Several VMs are deleted at once: an existing fault could then mean data loss.
-  const wrong = batchOf(step).length > 0 ? faults(resources) : [];
-  if (wrong.length > 0)
-    throw new PreconditionFailed('no faults in LINSTOR before several VMs are deleted', listed(wrong));
-  const held = [
-    ...replicasToMove(guard.view, name, guardedPools(step.settings)).map((replica) => replica.name),
-    ...lastSnapshots(guard.view, name).map((snapshot) => `snapshot ${snapshot}`),
-  ];
-  if (held.length === 0) return;
-  const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
-  throw new PreconditionFailed(`no replica left on ${name}`, listed(held), next);
 }

@@ -14,7 +14,7 @@ export async function otherBrokenNodes({ session, node }: Step): Promise<string[
 }
 
 /** Those of them that `rollout.acceptMissing` names. Checks of etcd and of copies must not use this. */
-export async function acceptedBrokenNodes(step: Step): Promise<string[]> {
+async function acceptedBrokenNodes(step: Step): Promise<string[]> {
   if (step.settings.acceptMissing === undefined) return [];
   return (await otherBrokenNodes(step)).filter((name) => isAccepted(nodeSubject(name), step.settings));
 }

@@ -1,11 +1,11 @@
 import type { Problem } from '../checks/check.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { blocksRollout } from './nodes.js';
-import type { NodeChange } from './request.js';
+import type { Change } from './change.js';
 
 const { blocker, warning } = findingsAbout('node');
 
-export function apiServerFindings(problems: Problem[], changes: NodeChange[]): Finding[] {
+export function apiServerFindings(problems: Problem[], changes: Change[]): Finding[] {
   return problems.map(({ node = '', text }) => {
     const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
     return (blocksRollout(node, changes) ? blocker : warning)({

@@ -1,17 +1,13 @@
 import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
-import { evidenceOf } from '../storage/linstor/evidence.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
 import { connect } from '../clients/session.js';
 import type { ClusterAccess } from '../lifecycle/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
-import { apiServerFindings } from './apiServers.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding } from './finding.js';
-import { healthFindings } from './health.js';
 import { isHeld, leaseFindings } from './lease.js';
-import { acceptedNodes, etcdFindings, nodeFindings } from './nodes.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
 import { podWarnings } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
@@ -20,8 +16,20 @@ import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
 import { Scene } from './scheduler/scene.js';
 import { takeSnapshot, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
-import { nodeStorageFindings, stays, storageOf, storageWarnings, systemsOf, type NodeStorage } from './nodeStorage.js';
-import { replicasOf, storageFindings, unguardedFindings, type Replicas } from './storage.js';
+import {
+  evacuationFindings,
+  movedReplicas,
+  nodeStorageFindings,
+  stays,
+  storageOf,
+  storageWarnings,
+  systemsOf,
+  type NodeStorage,
+} from './nodeStorage.js';
+import { preconditions } from './preconditions.js';
+import { temporaryHost } from '../etcd/spare.js';
+import { realDeps } from '../lifecycle/step.js';
+import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
 
 const { blocker } = findingsAbout('reachability');
@@ -29,7 +37,7 @@ const { blocker } = findingsAbout('reachability');
 export interface Preflight {
   /** Blockers first. */
   findings: Finding[];
-  /** What LINSTOR must move, by node; empty if not known. */
+  /** What evacuations must move, by node; empty if not known. */
   replicas: Record<string, Replicas>;
   /** What each storage system keeps on each node that leaves. */
   storage: Record<string, NodeStorage[]>;
@@ -43,7 +51,7 @@ export async function readCluster(access: ClusterAccess, settings: PreflightRequ
     takeSnapshot(session, settings, access.controlPlanes, realClock.now()),
     healthBeforeDrain({ session, settings, access, clock: realClock }),
   ]);
-  return { ...snapshot, ownChecks: own, health };
+  return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(realDeps.env) };
 }
 
 /** All problems that the replacements would have, from one snapshot of the cluster. Pure. */
@@ -53,35 +61,11 @@ export function findProblems(
   controlPlanes: string[],
   gone: Processes['gone'] = (holder) => realProcesses.gone(holder),
 ): Preflight {
-  const { kubernetes, etcd, proxmox, linstor, health, at } = snapshot;
+  const { kubernetes, proxmox, at } = snapshot;
   const { changes, settings, prepare } = request;
-  const state = valueOf(kubernetes);
-  const evidence = state && evidenceOf(state.volumes, state.satellites);
-  const lease = state?.lease;
+  const lease = valueOf(kubernetes)?.lease;
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
-  const storage = linstor && valueOf(linstor);
-  const linstorSystem = systemsOf(snapshot).find(({ evacuates }) => evacuates);
-  const evacuated = changes.filter((change) => !linstorSystem || !stays(linstorSystem, change, snapshot));
-  const nodeProblems = ask(kubernetes, (state) =>
-    nodeFindings(state.nodes, request, valueOf(proxmox)?.guests, valueOf(etcd)),
-  );
-  const accepted = acceptedNodes(state?.nodes ?? [], request);
-  // If no node changes, the cluster does not need to be healthy.
-  const clusterProblems =
-    changes.length === 0
-      ? nodeProblems
-      : [
-          nodeProblems,
-          'value' in kubernetes ? apiServerFindings(snapshot.apiServers ?? [], changes) : [],
-          ask(kubernetes, (state) => earlierNodeFindings(state, request, at)),
-          ask(etcd, (view) => etcdFindings(view, controlPlanes, changes)),
-          linstor ? ask(linstor, (view) => storageFindings(view, request, evidence, evacuated, accepted)) : [],
-          !linstor && settings.linstorGuardEnabled && evidence ? unguardedFindings(evidence) : [],
-          // If the Kubernetes API does not answer, that is already reported.
-          health && 'value' in kubernetes ? healthFindings(health, changes[0]?.name) : [],
-          storageWarnings(snapshot),
-          ownCheckFindings(snapshot, changes),
-        ].flat();
+  const clusterProblems = clusterFindings(snapshot, request, controlPlanes);
   const interrupted =
     isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
   const findings = [
@@ -93,19 +77,41 @@ export function findProblems(
       ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request)),
     ]),
   ];
-  const replicas = storage
-    ? Object.fromEntries(
-        leaving(changes).map((change) => [
-          change.name,
-          evacuated.includes(change) ? replicasOf(change, storage, settings) : { count: 0, bytes: 0 },
-        ]),
-      )
-    : {};
   return {
     findings: [...bySeverity(findings, 'blocker'), ...dataFirst(bySeverity(findings, 'warning'))],
-    replicas,
+    replicas: movedReplicas(leaving(changes), snapshot, settings),
     storage: Object.fromEntries(leaving(changes).map((change) => [change.name, storageOf(change, snapshot)])),
   };
+}
+
+function clusterFindings(snapshot: Snapshot, request: PreflightRequest, controlPlanes: string[]): Finding[] {
+  const { changes, settings } = request;
+  const [first] = changes;
+  const state = valueOf(snapshot.kubernetes);
+  const facts = {
+    nodes: state?.nodes,
+    etcd: valueOf(snapshot.etcd),
+    controlPlanes,
+    storage: systemsOf(snapshot),
+    guests: valueOf(snapshot.proxmox)?.guests,
+    // If the Kubernetes API does not answer, that is already reported.
+    apiServers: (state && snapshot.apiServers) ?? [],
+    health: state && snapshot.health,
+  };
+  const found = preconditions(facts, {
+    changes,
+    settings,
+    runner: { isDirect: false, temporaryHost: snapshot.temporaryHost },
+    keeps: (system) => first !== undefined && stays(system, first, snapshot),
+  });
+  if (!first) return found;
+  return [
+    ...found,
+    ...(state ? earlierNodeFindings(state, request, snapshot.at) : []),
+    ...evacuationFindings(leaving(changes), snapshot, settings),
+    ...storageWarnings(snapshot),
+    ...ownCheckFindings(snapshot, changes),
+  ];
 }
 
 function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: PreflightRequest): Finding[] {

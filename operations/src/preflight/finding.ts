@@ -1,3 +1,5 @@
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+
 export const TOPICS = [
   'reachability',
   'lock',
@@ -39,4 +41,24 @@ export function findingsAbout(topic: Topic) {
     (severity: Finding['severity']) =>
     (details: Details): Finding => ({ severity, topic, ...details });
   return { blocker: make('blocker'), warning: make('warning') };
+}
+
+/** Each finding once: a rule about the whole cluster may be asked for several nodes. */
+export function distinct(findings: readonly Finding[]): Finding[] {
+  return [...new Map(findings.map((finding) => [JSON.stringify(finding), finding])).values()];
+}
+
+/**
+ * Stops a step at what blocks a plan. @param then the command after the remedies.
+ * @throws PreconditionFailed if there are blockers.
+ */
+export function refuseBlockers(findings: readonly Finding[], then?: string): void {
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  if (blockers.length === 0) return;
+  const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
+  throw new PreconditionFailed(
+    all(({ expected }) => expected),
+    all(({ object, found }) => `${object}: ${found}`),
+    all(({ remedy }) => remedy) + (then === undefined ? '' : `; then ${then}`),
+  );
 }

@@ -1,16 +1,17 @@
 import { hasEnded } from '../clients/podLife.js';
 import { listed } from '../runtime/errors.js';
 import { isAccepted } from '../storage/acceptance.js';
-import type { Departure, LastCopy, StorageSystem } from '../storage/backend.js';
+import type { Departure, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
 import { uses } from '../storage/objects.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { distinct, findingsAbout, type Finding } from './finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { lossFindings } from './losses.js';
 import type { NodeChange, PreflightRequest } from './request.js';
-import { withLinstor, type Snapshot } from './snapshot.js';
+import type { Snapshot } from './snapshot.js';
+import type { Settings } from '../lifecycle/contract.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -28,8 +29,8 @@ export interface NodeStorage {
 }
 
 /** Every storage system of the cluster; none if it could not be read. */
-export function systemsOf({ kubernetes, linstor }: Snapshot): StorageSystem[] {
-  return 'value' in kubernetes ? withLinstor(kubernetes.value.storage, linstor) : [];
+export function systemsOf({ kubernetes }: Snapshot): StorageSystem[] {
+  return 'value' in kubernetes ? kubernetes.value.storage.systems : [];
 }
 
 export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[] {
@@ -43,7 +44,7 @@ export function storageOf(change: NodeChange, snapshot: Snapshot): NodeStorage[]
 
 function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): NodeStorage['fate'] {
   if (stays(system, change, snapshot)) return 'stays';
-  if (system.evacuates) return 'moved';
+  if (system.evacuation) return 'moved';
   if (change.keepsVm) return 'stays';
   return system.rebuilds ? 'rebuilt' : 'lost';
 }
@@ -66,7 +67,7 @@ export function nodeStorageFindings(
 ): Finding[] {
   const { name: node, keepsVm, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
-  const others = systems.filter((system) => !system.evacuates || stays(system, change, snapshot));
+  const others = systems.filter((system) => !system.evacuation || stays(system, change, snapshot));
   const before = changes
     .slice(0, changes.indexOf(change))
     .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
@@ -122,6 +123,32 @@ export function nodeStorageFindings(
 function directoriesOn(node: string, systems: readonly StorageSystem[]): Set<string> {
   const copies = systems.filter(({ rebuilds }) => !rebuilds).flatMap((system) => system.copies(node));
   return new Set(copies.filter(({ place }) => typeof place !== 'string').map(({ volume }) => volume));
+}
+
+/** What the evacuations of these nodes would meet. */
+export function evacuationFindings(changes: NodeChange[], snapshot: Snapshot, settings: Settings): Finding[] {
+  return distinct(
+    systemsOf(snapshot).flatMap((system) =>
+      changes.flatMap(
+        (change) => system.evacuation?.findings(change.name, settings, stays(system, change, snapshot)) ?? [],
+      ),
+    ),
+  );
+}
+
+/** What their evacuations move, by node. Empty without a system that evacuates. */
+export function movedReplicas(changes: NodeChange[], snapshot: Snapshot, settings: Settings): Record<string, Replicas> {
+  const moved: Record<string, Replicas> = {};
+  for (const system of systemsOf(snapshot)) {
+    if (!system.evacuation) continue;
+    for (const change of changes) {
+      const sum = (moved[change.name] ??= { count: 0, bytes: 0 });
+      if (stays(system, change, snapshot)) continue;
+      const { count, bytes } = system.evacuation.replicas(change.name, settings);
+      moved[change.name] = { count: sum.count + count, bytes: sum.bytes + bytes };
+    }
+  }
+  return moved;
 }
 
 /** About whole storage systems. */

@@ -19,12 +19,11 @@ import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
-import type { StorageSystem } from '../storage/backend.js';
+import type { StorageSource } from '../storage/backend.js';
 import { dataDiskPaths } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { workloadOf } from '../storage/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
-import { LinstorSystem } from '../storage/linstor/linstor.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from './scheduler/scene.js';
 
@@ -36,10 +35,8 @@ export interface KubernetesState extends SceneObjects {
   controllers: Controllers;
   attachments: VolumeAttachment[];
   removedKinds: RemovedKinds;
-  /** What each node keeps on its disks, for all storage except LINSTOR. */
+  /** What each node keeps on its disks. */
   storage: StorageSnapshot;
-  /** The Piraeus operator's LinstorSatellites. */
-  satellites: KubeObject[];
   lease?: RolloutLease;
 }
 
@@ -60,6 +57,8 @@ export interface Snapshot {
   health?: HealthReport;
   /** The same for `rollout.checks`. */
   ownChecks?: HealthReport;
+  /** See `temporaryHost`. */
+  temporaryHost?: string | undefined;
 }
 
 /** Only reads, and never throws: an error becomes part of the snapshot. */
@@ -70,29 +69,29 @@ export async function takeSnapshot(
   now: number,
 ): Promise<Snapshot> {
   const { linstor } = session;
+  const view = linstor && settings.linstorGuardEnabled ? read(() => readView(linstor)) : undefined;
+  const source: StorageSource = {
+    kubernetes: session.kubernetes,
+    linstor: async () => {
+      if (!view) return settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
+      const answer = await view;
+      return 'value' in answer ? answer.value : 'ignored';
+    },
+  };
   const [kubernetes, etcd, proxmox, storage] = await Promise.all([
-    read(() => readKubernetes(session, settings.leaseNamespace)),
+    read(() => readKubernetes(source, settings.leaseNamespace)),
     read(() => readEtcd(session.talos, controlPlanes)),
     read(() => session.proxmox.site()),
-    linstor && settings.linstorGuardEnabled ? read(() => readView(linstor)) : undefined,
+    view,
   ]);
-  const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value, storage) : {};
+  const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value) : {};
   const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
   return { at: now, kubernetes, etcd, apiServers, proxmox, ...(storage && { linstor: storage }), dataDisks };
 }
 
-/** Every storage system that could be read. */
-export function withLinstor({ systems, cluster }: StorageSnapshot, linstor: Snapshot['linstor']): StorageSystem[] {
-  return linstor && 'value' in linstor ? [new LinstorSystem(linstor.value, cluster), ...systems] : systems;
-}
-
 /** A machine that does not answer is left out: then its volumes count as lost with its VM. */
-async function readDataDisks(
-  talos: Session['talos'],
-  state: KubernetesState,
-  linstor: Snapshot['linstor'],
-): Promise<Record<string, string[]>> {
-  const systems = withLinstor(state.storage, linstor);
+async function readDataDisks(talos: Session['talos'], state: KubernetesState): Promise<Record<string, string[]>> {
+  const { systems } = state.storage;
   const found = state.nodes.map(async ({ metadata: { name }, status }): Promise<[string, string[]][]> => {
     const places = systems
       .flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])])
@@ -113,9 +112,10 @@ async function read<T>(ask: () => Promise<T>): Promise<Read<T>> {
   }
 }
 
-async function readKubernetes({ kubernetes }: Session, leaseNamespace: string): Promise<KubernetesState> {
-  const [nodes, pods, namespaces, claims, volumes, classes, csiNodes, budgets, satellites, removedKinds, lease] =
-    await Promise.all([
+async function readKubernetes(source: StorageSource, leaseNamespace: string): Promise<KubernetesState> {
+  const { kubernetes } = source;
+  const [nodes, pods, namespaces, claims, volumes, classes, csiNodes, budgets, removedKinds, lease] = await Promise.all(
+    [
       kubernetes.list<Node>('/api/v1/nodes'),
       kubernetes.list<Pod>('/api/v1/pods'),
       kubernetes.list<KubeObject>('/api/v1/namespaces'),
@@ -124,10 +124,10 @@ async function readKubernetes({ kubernetes }: Session, leaseNamespace: string): 
       kubernetes.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
       kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-      kubernetes.list<KubeObject>('/apis/piraeus.io/v1/linstorsatellites'),
       countRemovedKinds(kubernetes),
       readLeaseRecord(kubernetes, leaseNamespace),
-    ]);
+    ],
+  );
   const cluster = { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
   const [controllers, attachments = []] = await Promise.all([
     readControllers(kubernetes, [
@@ -140,13 +140,12 @@ async function readKubernetes({ kubernetes }: Session, leaseNamespace: string): 
     ...cluster,
     controllers,
     attachments,
-    storage: await readStorage(kubernetes, cluster),
+    storage: await readStorage(source, cluster),
     namespaces: namespaces ?? [],
     classes: classes ?? [],
     csiNodes: csiNodes ?? [],
     budgets: budgets ?? [],
     removedKinds,
-    satellites: satellites ?? [],
     ...(lease && { lease }),
   };
 }

@@ -1,6 +1,9 @@
 import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
+import type { NodeTarget, Settings } from '../lifecycle/contract.js';
+import type { Finding } from '../preflight/finding.js';
+import type { LinstorView } from './linstor/placement.js';
 
 /** Cluster objects that all backends use. */
 export interface ClusterObjects {
@@ -106,11 +109,40 @@ export interface Absence {
   drained: boolean;
 }
 
+/** The node that leaves next, and what is expected to be missing. */
+export interface NextAbsence {
+  node: string;
+  /** Other nodes that may be offline. */
+  excused: readonly string[];
+  /** Its copies return with it. */
+  kept: boolean;
+  /** This rollout has already moved or disconnected its copies. */
+  begun: boolean;
+}
+
+/** Replicas that an evacuation of one node moves. */
+export interface Replicas {
+  count: number;
+  bytes: number;
+}
+
+/** How a system moves its copies to other nodes before a VM is deleted with its disks. */
+export interface Evacuation {
+  replicas: (node: string, settings: Settings) => Replicas;
+  /** What the evacuation step would meet. @param kept the node's copies stay on its data disk. */
+  findings: (node: string, settings: Settings, kept: boolean) => Finding[];
+  /** What must still be moved before the VM is deleted. */
+  left: (node: string, settings: Settings) => string[];
+}
+
 /** One storage system as it is now. All answers are about one node. Pure, because a plan asks about many nodes. */
 export interface StorageSystem {
   name: string;
-  /** It moves its last copies to other nodes before a VM is deleted with its disks. */
-  evacuates?: true;
+  evacuation?: Evacuation;
+  /** Why its other answers cannot be trusted: Kubernetes shows data that it does not list. */
+  doubts?: (node: Pick<NodeTarget, 'name' | 'satellite'>, settings: Settings) => Finding[];
+  /** What is broken in it, so that no node may leave. */
+  faults?: (next: NextAbsence) => Finding[];
   copies: (node: string) => Copy[];
   lastCopies: (node: string, away: readonly string[], earlier?: Earlier) => LastCopy[];
   /** Why the change of a node that is in service could not end, whatever happens to its disks. */
@@ -139,14 +171,24 @@ export interface SettingStore {
 
 export type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
 
+/** Where backends read from. */
+export interface StorageSource {
+  kubernetes: Kubernetes;
+  /**
+   * Asks LINSTOR's controller: a step waits for its answer, and a plan reports that there is none. `ignored`: so it is
+   * reported, or the guard is off. `unconfigured`: the stack file has no such section.
+   */
+  linstor: () => Promise<LinstorView | 'ignored' | 'unconfigured'>;
+}
+
 /** One kind of storage. To support another one, add a file here and name it in `guard.ts`. */
 export interface StorageBackend extends Partial<SettingStore> {
   name: string;
   /**
-   * Reads what only this backend needs. @param idle see `readIdlePods`.
+   * Reads what only this backend needs. @param idle see `readIdlePods`. @returns undefined if it is not in use.
    * @throws when the API does not answer: unknown counts as unsafe.
    */
-  read: (kubernetes: Kubernetes, cluster: ClusterObjects, idle: readonly Pod[]) => Promise<StorageSystem>;
+  read: (source: StorageSource, cluster: ClusterObjects, idle: readonly Pod[]) => Promise<StorageSystem | undefined>;
 }
 
 export const BACK_UP = 'back it up, or move it to storage that other nodes have a copy of';

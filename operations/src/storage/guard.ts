@@ -1,8 +1,16 @@
 import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
-import type { ClusterObjects, LastCopy, Setting, SettingStore, StorageBackend, StorageSystem } from './backend.js';
+import type {
+  ClusterObjects,
+  LastCopy,
+  Setting,
+  SettingStore,
+  StorageBackend,
+  StorageSource,
+  StorageSystem,
+} from './backend.js';
 import { hostPaths } from './local/hostPaths.js';
-import { linstorSettings } from './linstor/linstor.js';
+import { linstor } from './linstor/linstor.js';
 import { localVolumes } from './local/localVolumes.js';
 import { longhorn } from './longhorn/longhorn.js';
 import { mayastor } from './mayastor.js';
@@ -10,30 +18,40 @@ import { rookCeph } from './rookCeph/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
 import { readIdlePods } from './local/writers.js';
 
-/** LINSTOR has its own API: `LinstorSystem` answers for it. */
-const BACKENDS: readonly StorageBackend[] = [longhorn, rookCeph, mayastor, localVolumes, hostPaths, unknownDrivers];
+const BACKENDS: readonly StorageBackend[] = [
+  linstor,
+  longhorn,
+  rookCeph,
+  mayastor,
+  localVolumes,
+  hostPaths,
+  unknownDrivers,
+];
 
 /** All storage in the cluster as it is now, to check any number of nodes. */
 export interface StorageSnapshot {
   systems: StorageSystem[];
   cluster: ClusterObjects;
-  /** Data outside LINSTOR that is lost with all disks of the node. `away`: other nodes that are out of service. */
+  /** Data that is lost with all disks of the node, even after evacuations. `away`: other nodes that are out of service. */
   lastCopies: (node: string, away?: readonly string[]) => LastCopy[];
 }
 
 /** Sends only reads. @param known objects that the caller has already read. @throws when the API does not answer. */
-export async function readStorage(kubernetes: Kubernetes, known?: ClusterObjects): Promise<StorageSnapshot> {
+export async function readStorage(source: StorageSource, known?: ClusterObjects): Promise<StorageSnapshot> {
+  const { kubernetes } = source;
   const cluster = known ?? (await readObjects(kubernetes));
   const idle = await readIdlePods(kubernetes, cluster);
-  const systems = await Promise.all(BACKENDS.map((backend) => backend.read(kubernetes, cluster, idle)));
+  const read = await Promise.all(BACKENDS.map((backend) => backend.read(source, cluster, idle)));
+  const systems = read.filter((system) => system !== undefined);
   return {
     cluster,
     systems,
-    lastCopies: (node, away = []) => systems.flatMap((system) => system.lastCopies(node, away)),
+    lastCopies: (node, away = []) =>
+      systems.flatMap((system) => (system.evacuation ? [] : system.lastCopies(node, away))),
   };
 }
 
-async function readObjects(kubernetes: Kubernetes): Promise<ClusterObjects> {
+export async function readObjects(kubernetes: Kubernetes): Promise<ClusterObjects> {
   const [nodes, pods, claims, volumes] = await Promise.all([
     kubernetes.list<Node>('/api/v1/nodes'),
     kubernetes.list<Pod>('/api/v1/pods'),
@@ -45,7 +63,7 @@ async function readObjects(kubernetes: Kubernetes): Promise<ClusterObjects> {
 
 /** Reads and writes a setting. @throws Error for a lease that a newer release has written. */
 export function storeOf({ system }: Setting): SettingStore {
-  const found = [linstorSettings, ...BACKENDS].find(({ name }) => name === system);
+  const found = BACKENDS.find(({ name }) => name === system);
   if (found?.readSetting && found.writeSetting) return found as SettingStore;
   throw new Error(`expected a storage system whose settings prox-ops can restore, found ${system}`);
 }

@@ -1,18 +1,15 @@
-import { gib, readView } from './linstor/placement.js';
+import { gib } from './linstor/placement.js';
 import { TalosError } from '../clients/talos.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import type { Obstacle, Rebuild, StorageSystem } from './backend.js';
 import { seenDataDisk, staysOnDataDisk } from './dataDisk.js';
 import { departureOf, obstaclesToLeaving } from './departure.js';
-import { readStorage } from './guard.js';
-import { LinstorSystem } from './linstor/linstor.js';
 import { waitFor, type Step } from '../lifecycle/step.js';
 import { readNode } from '../drain/cordon.js';
-import { guardedLinstor, reach, reachTimeout } from './linstor/guard.js';
-import { guardForLeaving } from './linstor/leave.js';
 import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { holdSettings } from './storageSettings.js';
+import { storageNow, trustedStorage } from './stepStorage.js';
 
 /*
  * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
@@ -60,10 +57,10 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
   if (!keepsDataDisk(step)) return [];
   const { progress } = await requireLease(step);
   if (progress.keeps && !again) return progress.keeps;
-  const [systems, paths] = await Promise.all([systemsBefore(step), keptPaths(step)]);
+  const [{ systems }, paths] = await Promise.all([trustedStorage(step), keptPaths(step)]);
   const { name } = step.node;
   const keeps = systems
-    .filter(({ evacuates }) => !(evacuates && progress.evacuated))
+    .filter(({ evacuation }) => !(evacuation && progress.evacuated))
     // An in-place change keeps all disks.
     .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, paths))
     .map((system) => system.name);
@@ -85,7 +82,8 @@ function describeKept(system: StorageSystem, node: string): string {
  */
 export async function prepareAbsence(step: Step, waits: boolean): Promise<void> {
   if (!keepsDataDisk(step)) await forgetDataDisk(step);
-  const systems = await (waits && !step.ctx.keepsRunning ? waitUntilItMayLeave(step) : systemsBefore(step));
+  const systems =
+    waits && !step.ctx.keepsRunning ? await waitUntilItMayLeave(step) : (await trustedStorage(step)).systems;
   const keeps = await keptSystems(step, true);
   await holdSettings(
     step,
@@ -126,7 +124,7 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
 async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
   let systems: StorageSystem[] = [];
   await waitWhileMoving(step, 'every volume to be available without this node', async () => {
-    systems = await systemsBefore(step);
+    systems = (await trustedStorage(step)).systems;
     const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
     if (lasting.length === 0) return obstacles.map(describeObstacle);
@@ -143,12 +141,6 @@ function describeObstacle({ object, found }: Obstacle): string {
   return `${object}: ${found}`;
 }
 
-/** The storage systems before the node leaves. */
-async function systemsBefore(step: Step): Promise<StorageSystem[]> {
-  const [storage, guard] = await Promise.all([readStorage(step.session.kubernetes), guardForLeaving(step)]);
-  return [...(guard ? [new LinstorSystem(guard.view, storage.cluster)] : []), ...storage.systems];
-}
-
 /**
  * Waits until the copies on the returned node are complete. There is no time limit while they make progress, however
  * long that takes. @returns the bytes that were copied to the node.
@@ -158,20 +150,11 @@ export async function waitUntilComplete(step: Step): Promise<number> {
   if (keeps.length === 0) return 0;
   const progress = new Progress();
   await waitWhileMoving(step, `complete copies on ${step.node.name}`, async () => {
-    const systems = (await systemsAfter(step)).filter(({ name }) => keeps.includes(name));
+    const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
     return progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? []));
   });
   step.report(`all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`);
   return progress.copied;
-}
-
-async function systemsAfter(step: Step): Promise<StorageSystem[]> {
-  const linstor = guardedLinstor(step);
-  const [storage, view] = await Promise.all([
-    readStorage(step.session.kubernetes),
-    linstor && reach(step, reachTimeout(step), () => readView(linstor)),
-  ]);
-  return [...(view ? [new LinstorSystem(view, storage.cluster)] : []), ...storage.systems];
 }
 
 /** What copies were missing at most, and what is left of it. */

@@ -1,20 +1,21 @@
-import { PreconditionFailed } from '../runtime/errors.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../lifecycle/step.js';
 import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from './acceptance.js';
 import type { LastCopy } from './backend.js';
 import { mayBeOnDataDisk, sortLastCopies } from './dataDisk.js';
-import { describeCopy, readStorage } from './guard.js';
-import { keepsDataDisk, keptPaths } from './keptStorage.js';
+import { describeCopy, type StorageSnapshot } from './guard.js';
+import { keepsDataDisk, keptPaths, keptSystems } from './keptStorage.js';
 import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
+import { batchOf } from '../lifecycle/batch.js';
+import { refuseBlockers } from '../preflight/finding.js';
 
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
  * @throws PreconditionFailed with every volume whose last copy would be lost, unless the stack file accepts that.
  */
-export async function refuseLastCopies(step: Step): Promise<void> {
-  const { session, settings, node } = step;
-  const [storage, away] = await Promise.all([readStorage(session.kubernetes), otherMembersOut(step)]);
-  const copies = storage.lastCopies(node.name, away);
+export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Promise<void> {
+  const { settings, node } = step;
+  const copies = storage.lastCopies(node.name, await otherMembersOut(step));
   const kept = keepsDataDisk(step) && copies.length > 0;
   const sorted = kept ? sortLastCopies(copies, await keptPaths(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isAccepted(copy, settings));
@@ -30,6 +31,23 @@ export async function refuseLastCopies(step: Step): Promise<void> {
     lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
     isSilent ? wayOutOfSilence(lost) : `npx prox-ops roll, after one of these: ${waysOut(lost)}`,
   );
+}
+
+/**
+ * Usually the evacuation has already moved everything. But a rollback after a failed join runs no evacuation, and
+ * replicas may have been moved back to the node. @throws PreconditionFailed to keep them from being deleted.
+ */
+export async function assertEvacuated(step: Step, { systems, cluster }: StorageSnapshot): Promise<void> {
+  const { name: node } = step.node;
+  for (const system of systems) {
+    if (!system.evacuation || (await keptSystems(step)).includes(system.name)) continue;
+    // Several VMs are deleted at once: a faulty copy could then mean data loss. An offline node without copies cannot.
+    const excused = [...batchOf(step), ...cluster.nodes.map(({ metadata }) => metadata.name)];
+    if (batchOf(step).length > 0) refuseBlockers(system.faults?.({ node, excused, kept: false, begun: false }) ?? []);
+    const left = system.evacuation.left(node, step.settings);
+    const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
+    if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), next);
+  }
 }
 
 function reportLosses({ settings: { expendableVolumes = [] }, report }: Step, copies: readonly LastCopy[]): void {

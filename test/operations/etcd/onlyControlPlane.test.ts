@@ -136,7 +136,7 @@ describe('replacing the only control plane', () => {
       ['KUBERNETES_SERVICE_HOST', 'a pod'],
     ] as const) {
       run = { ...run, deps: { ...run.deps, env: { ...env, [variable]: '1' } } };
-      await expectStepError(take('turn'), new RegExp(`Found: ${found}\\. State: lease released`), /your own machine/);
+      await expectStepError(take('turn'), new RegExp(`runs in ${found}.* State: lease released`), /your own machine/);
     }
   });
 

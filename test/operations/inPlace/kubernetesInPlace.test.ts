@@ -81,7 +81,7 @@ describe('a Kubernetes update on a running machine', () => {
     world.ready('w3', false);
     const { outcome, why } = await change('w1', 'kubelet', () => assert.fail('applied'));
     assert.equal(outcome, 'restored');
-    assert.match(why ?? '', /node w3 is not Ready/);
+    assert.match(why ?? '', /node w3: not Ready/);
     assert.deepEqual(phases, []);
     assert.ok(free());
   });

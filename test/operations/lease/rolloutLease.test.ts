@@ -132,7 +132,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       // The first request succeeded, but the connection broke. So the client's retry finds the new lease.
       return create(path, body);
     };
-    await expectStepError(leaveTurn('w1'), /node w3 is not Ready/, /lease released/);
+    await expectStepError(leaveTurn('w1'), /node w3: not Ready/, /lease released/);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
   });
 
@@ -145,7 +145,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
   describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
-      await expectStepError(leaveTurn('w1'), /node c2 is not Ready/, /lease released, nothing was changed/);
+      await expectStepError(leaveTurn('w1'), /node c2: not Ready/, /lease released, nothing was changed/);
       assert.equal(world.lease()?.spec['holderIdentity'], '');
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
@@ -215,12 +215,12 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if any other node is cordoned', async () => {
       const node = world.kubernetes.at('/api/v1/nodes/w2');
       world.kubernetes.put('/api/v1/nodes/w2', { ...node, spec: { unschedulable: true } });
-      await expectStepError(leaveTurn('w1'), /node w2 is cordoned, not by prox-ops/);
+      await expectStepError(leaveTurn('w1'), /node w2: not cordoned by prox-ops/);
       world.kubernetes.put('/api/v1/nodes/w2', {
         ...node,
         metadata: { ...node.metadata, annotations: { 'prox-ops.io/cordoned-by': 'x' } },
       });
-      await expectStepError(leaveTurn('w1'), /node w2 is still cordoned by prox-ops/);
+      await expectStepError(leaveTurn('w1'), /node w2: still cordoned by prox-ops/);
     });
 
     it('fails if etcd would lose its quorum', async () => {

@@ -205,7 +205,7 @@ describe('a batch, step by step', () => {
   it('refuses the second worker if a node outside of the batch is not Ready', async () => {
     await drainWorker('w1');
     world.ready('w3', false);
-    await expectStepError(drainWorker('w2'), /node w3 is not Ready/, /lease released, nothing was changed/);
+    await expectStepError(drainWorker('w2'), /node w3: not Ready/, /lease released, nothing was changed/);
     assert.deepEqual(open(), ['w1']);
   });
 
@@ -221,7 +221,7 @@ describe('a batch, step by step', () => {
     await leaveStep('evacuation', 'w2');
     await leaveStep('gate', 'w2');
     Object.assign(world.linstor.list[0] ?? {}, { flags: ['INACTIVE'] });
-    await expectStepError(leaveStep('gate', 'w2'), /no faults in LINSTOR before several VMs are deleted/);
+    await expectStepError(leaveStep('gate', 'w2'), /no faulty resources/);
   });
 
   it('refuses a node if LINSTOR leaves any resource on it', async () => {

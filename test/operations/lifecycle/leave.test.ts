@@ -57,13 +57,13 @@ describe('leave steps', () => {
 
     it('changes nothing and releases the lease if another node is not Ready', async () => {
       world.ready('w2', false);
-      await expectStepError(gate(), /node w2 is not Ready/, /lease released/);
+      await expectStepError(gate(), /node w2: not Ready/, /lease released/);
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
 
     it('stops if another node is under pressure, because the health checks would fail afterwards', async () => {
       world.fillDisk('w2');
-      await expectStepError(gate(), /node w2 has DiskPressure/, /lease released/);
+      await expectStepError(gate(), /node w2: DiskPressure/, /lease released/);
     });
   });
 

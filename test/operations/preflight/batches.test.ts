@@ -76,7 +76,6 @@ class Cluster {
       controllers: { sets: new Map(), databases: new Map() },
       attachments: [],
       removedKinds: {},
-      satellites: [],
       storage,
     };
     const kubernetes = { nodes, pods, budgets, ...none };

@@ -72,7 +72,7 @@ describe('a node with LINSTOR data', () => {
       world.linstor.rest = '1.26.0';
       await expectStepError(
         evacuate(),
-        /no other copy of pvc-1\/daily/,
+        /pvc-1\/daily: this node has its only copy/,
         /update LINSTOR to 1\.33/,
         /LINSTOR unchanged/,
       );
@@ -121,7 +121,7 @@ describe('a node with LINSTOR data', () => {
       world.withoutLinstor = true;
       run = world.run('run-1');
       volume('pvc-1');
-      await refused(/1 PersistentVolumes of linstor.csi.linbit.com, but no linstor section/, /add a linstor section/);
+      await refused(/1 PersistentVolumes of linstor.csi.linbit.com, but no linstor section/, /add the section/);
       world.kubernetes.remove('/api/v1/persistentvolumes/pvc-1');
       world.kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
       await refused(/1 LinstorSatellites, but no linstor section/);

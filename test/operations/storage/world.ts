@@ -31,7 +31,7 @@ export class StorageWorld extends World {
   }
 
   async lastCopies(node: string, away: string[] = []): Promise<LastCopy[]> {
-    return (await readStorage(this.kubernetes)).lastCopies(node, away);
+    return (await readStorage({ kubernetes: this.kubernetes, linstor: async () => 'ignored' })).lastCopies(node, away);
   }
 
   /** The names of the last copies. */

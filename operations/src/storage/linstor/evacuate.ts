@@ -1,22 +1,24 @@
 import { describe, type Linstor } from './client.js';
-import { LINSTOR_CODES, type LinstorNode } from './types.js';
-import { placementProblems } from './placement.js';
-import { faults, hasFlag, nodeFaults, placeCounts, replicasToMove, sameName } from './rules.js';
-import { copiesSnapshots, lastSnapshots } from './snapshots.js';
+import { LINSTOR_CODES } from './types.js';
+import type { LinstorView } from './placement.js';
+import { placeCounts, replicasToMove, sameName } from './rules.js';
+import { lastSnapshots } from './snapshots.js';
 import { guardedPools } from '../../lifecycle/settings.js';
 import { listed, PreconditionFailed } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import type { Step } from '../../lifecycle/step.js';
-import { LINSTOR } from './linstor.js';
+import { LINSTOR, LinstorSystem } from './linstor.js';
 import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
 import { keptSystems } from '../keptStorage.js';
-import { guardForLeaving, type LeavingGuard } from './leave.js';
 import { waitForLinstor, LINSTOR_POLL, reach, reachTimeout, refuseEvicted } from './guard.js';
 import { closeToReplicas } from './target.js';
 import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../lifecycle/batch.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { refuseBlockers } from '../../preflight/finding.js';
+import { trustedStorage } from '../stepStorage.js';
+import { evacuationFindings, faultFindings } from './findings.js';
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -25,9 +27,9 @@ const RELEASE_TIMEOUT = 120;
 
 /** Moves the node's guarded replicas to other nodes. Returns when the node has none and LINSTOR reports no fault. */
 export async function evacuateNode(step: Step): Promise<void> {
-  const guard = await guardForLeaving(step);
-  if (!guard) return;
-  const { linstor, view } = guard;
+  const { linstor } = step.session;
+  const view = (await trustedStorage(step)).systems.find((system) => system instanceof LinstorSystem)?.view;
+  if (!linstor || !view) return;
   const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
   if (!node) return step.report('the node is not registered in LINSTOR: no replicas to move');
   refuseEvicted(node);
@@ -40,8 +42,7 @@ export async function evacuateNode(step: Step): Promise<void> {
   const { progress } = await requireLease(step);
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
   if (progress.evacuated) step.report('this rollout already started the evacuation: resuming');
-  else if (hasFlag(node, 'EVACUATE')) throw foreignEvacuation(node);
-  else await startEvacuation(step, guard);
+  else await startEvacuation(step, linstor, view);
   await waitUntilEvacuated(step, linstor);
   await waitUntilSettled(step, linstor, 'after the evacuation');
   if (batchOf(step).length > 0) await assertNothingLeft(step, linstor);
@@ -62,42 +63,19 @@ async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   throw new PreconditionFailed('no LINSTOR resource left on a node that is replaced in a batch', listed(left), next);
 }
 
-function foreignEvacuation(node: LinstorNode): PreconditionFailed {
-  const next = `find out who evacuates it, or undo it: linstor node restore ${node.name}; then npx prox-ops roll`;
-  return new PreconditionFailed(
-    `LINSTOR node ${node.name} without flags, or evacuated by this rollout`,
-    'flag EVACUATE, not set by this rollout',
-    next,
+async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
+  const next = { node: step.node.name, excused: await excusedNodes(step), kept: false, begun: false };
+  refuseBlockers(
+    // Do not place replicas on batch members: those are evacuated next.
+    [...faultFindings(view, next), ...evacuationFindings(view, next.node, step.settings, batchOf(step))],
+    'npx prox-ops roll; or npx prox-ops abort to restore the node',
   );
-}
-
-async function startEvacuation(step: Step, { linstor, view }: LeavingGuard): Promise<void> {
-  const wrong = [...faults(view.resources), ...nodeFaults(view.nodes, [step.node.name, ...(await excusedNodes(step))])];
-  if (wrong.length > 0) throw new PreconditionFailed('no faults in LINSTOR before an evacuation', listed(wrong));
-  // Do not place replicas on batch members: those are evacuated next.
-  const problems = placementProblems(view, step.node.name, guardedPools(step.settings), batchOf(step));
-  if (problems.length > 0) {
-    const next =
-      'free space in the storage pool or add a node, then npx prox-ops roll; or npx prox-ops abort to restore the node';
-    throw new PreconditionFailed('room on other nodes for every replica of this node', listed(problems), next);
-  }
   const snapshots = lastSnapshots(view, step.node.name);
-  if (snapshots.length > 0 && !copiesSnapshots(view.restVersion)) throw snapshotsWouldBeLost(step.node.name, snapshots);
   // Recorded before the request: after a crash this proves that the flag is ours.
   await recordProgress(step, { evacuated: true, places: placeCounts(view.resources), snapshots });
   const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
   if (node) await closeToReplicas(step, linstor, node);
   await askToEvacuate(step, linstor);
-}
-
-function snapshotsWouldBeLost(node: string, snapshots: string[]): PreconditionFailed {
-  const next =
-    'update LINSTOR to 1.33, which copies snapshots, or delete them (linstor snapshot delete); then npx prox-ops roll';
-  return new PreconditionFailed(
-    `another copy of each LINSTOR snapshot on ${node}`,
-    `no other copy of ${listed(snapshots)}`,
-    next,
-  );
 }
 
 /**

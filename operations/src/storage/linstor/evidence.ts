@@ -14,15 +14,8 @@ export interface LinstorEvidence {
   satellites: string[];
 }
 
-export async function readEvidence(kubernetes: Kubernetes): Promise<LinstorEvidence> {
-  const [volumes, satellites] = await Promise.all([
-    kubernetes.list<Volume>('/api/v1/persistentvolumes'),
-    kubernetes.list<KubeObject>('/apis/piraeus.io/v1/linstorsatellites'),
-  ]);
-  return evidenceOf(volumes ?? [], satellites ?? []);
-}
-
-export function evidenceOf(volumes: readonly Volume[], satellites: readonly KubeObject[]): LinstorEvidence {
+export async function readEvidence(kubernetes: Kubernetes, volumes: readonly Volume[]): Promise<LinstorEvidence> {
+  const satellites = (await kubernetes.list<KubeObject>('/apis/piraeus.io/v1/linstorsatellites')) ?? [];
   const handles = volumes.flatMap(({ spec }) =>
     spec?.csi?.driver === LINSTOR_DRIVER ? [spec.csi.volumeHandle ?? ''] : [],
   );

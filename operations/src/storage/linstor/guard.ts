@@ -5,6 +5,8 @@ import { hasFlag } from './rules.js';
 import { DEFAULT_SETTINGS } from '../../lifecycle/settings.js';
 import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import { expectWithin, waitFor, type Deadline, type Step } from '../../lifecycle/step.js';
+import type { StorageSource } from '../backend.js';
+import { readView } from './placement.js';
 
 /** LINSTOR has no events for sync progress or satellite connections, so it is polled. Milliseconds. */
 export const LINSTOR_POLL = 1_000;
@@ -15,6 +17,13 @@ export function guardedLinstor(step: Step): Linstor | undefined {
   if (linstor && !step.settings.linstorGuardEnabled)
     step.report('the LINSTOR guard is switched off (linstor.guardEnabled): skipped');
   return step.settings.linstorGuardEnabled ? linstor : undefined;
+}
+
+/** See `StorageSource`. @throws PreconditionFailed when the controller does not answer for `seconds`. */
+export async function viewFor(step: Step, seconds = reachTimeout(step)): ReturnType<StorageSource['linstor']> {
+  const linstor = guardedLinstor(step);
+  if (linstor) return await reach(step, seconds, () => readView(linstor));
+  return step.settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
 }
 
 /** Seconds to wait for a controller that does not answer. After that the node counts as unsafe to delete. */

@@ -13,21 +13,27 @@ import {
   sizeOf,
   syncing,
 } from './rules.js';
-import { LINSTOR_DRIVER } from './evidence.js';
+import { LINSTOR_DRIVER, missingSection, readEvidence, wrongLinstor, type LinstorEvidence } from './evidence.js';
 import type {
   Absence,
   ClusterObjects,
   Copy,
   Departure,
+  Evacuation,
   LastCopy,
+  NextAbsence,
   Obstacle,
   Place,
   Rebuild,
   Setting,
-  SettingStore,
+  StorageBackend,
   StorageSystem,
 } from '../backend.js';
 import { claimOf, stayingUsers, usersOf } from '../objects.js';
+import { holds } from '../../clients/kubernetesObjects.js';
+import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
+import type { Finding } from '../../preflight/finding.js';
+import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -40,15 +46,25 @@ const QUORUM = 'DrbdOptions/Resource/quorum';
 /** These pools keep their volumes in a directory, StorPoolName. */
 const IN_FILES = /^FILE/;
 
-/** The two properties that LINSTOR needs while a node is away. Its errors are about single satellites: read again. */
-export const linstorSettings: SettingStore = {
+/** DRBD replicas. Those that would be deleted with a VM are moved first (`evacuate.ts`). */
+export const linstor: StorageBackend = {
   name: LINSTOR,
+  read: async (source, cluster) => {
+    const view = await source.linstor();
+    if (view === 'ignored') return undefined;
+    const evidence = await readEvidence(source.kubernetes, cluster.volumes);
+    if (view !== 'unconfigured') return new LinstorSystem(view, cluster, evidence);
+    const found = missingSection(evidence);
+    if (found === undefined) return undefined;
+    return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [unguarded(found)] };
+  },
   readSetting: async ({ linstor }, { object, key }) => {
     if (!linstor) return undefined;
     if (object === CONTROLLER) return (await linstor.controllerProperties())[key] ?? null;
     const node = await linstor.node(object);
     return node && (node.props?.[key] ?? null);
   },
+  // Its errors are about single satellites: read again.
   writeSetting: async ({ linstor }, { object, key }, value) => {
     const change = value === null ? { delete_props: [key] } : { override_props: { [key]: value } };
     if (object === CONTROLLER) await linstor?.setControllerProperties(change);
@@ -59,12 +75,32 @@ export const linstorSettings: SettingStore = {
 /** LINSTOR's answers. @param cluster to name the claims of its volumes. */
 export class LinstorSystem implements StorageSystem {
   readonly name = LINSTOR;
-  readonly evacuates = true;
+  readonly evacuation: Evacuation;
 
   constructor(
-    private readonly view: LinstorView,
+    readonly view: LinstorView,
     private readonly cluster: ClusterObjects,
-  ) {}
+    private readonly evidence: LinstorEvidence,
+  ) {
+    this.evacuation = evacuationOf(view);
+  }
+
+  doubts({ name, satellite }: Pick<NodeTarget, 'name' | 'satellite'>, settings: Settings): Finding[] {
+    const { view, evidence, cluster } = this;
+    // A running satellite that LINSTOR does not list may hold data. A dead one was removed with `linstor node lost`.
+    const isUnknown =
+      (satellite === true || evidence.satellites.includes(name)) &&
+      !view.nodes.some((node) => sameName(node.name, name)) &&
+      cluster.nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));
+    return [
+      ...wrongLinstor(view, evidence, settings.linstorStoragePool),
+      ...(isUnknown ? [`satellite ${name} is unknown to LINSTOR`] : []),
+    ].map(wrongController);
+  }
+
+  faults(next: NextAbsence): Finding[] {
+    return faultFindings(this.view, next);
+  }
 
   copies(node: string): Copy[] {
     return this.on(node).map((replica) => ({

@@ -3,7 +3,7 @@ import type { Metadata, Node } from '../../clients/kubernetesObjects.js';
 import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import type { Look, WaitTimeout } from '../../runtime/waiting.js';
 import { isOnDataDisk } from '../dataDisk.js';
-import { readStorage } from '../guard.js';
+import { readObjects } from '../guard.js';
 import {
   DISK_REPLACED,
   identify,
@@ -109,7 +109,7 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
     }
   }
   if (refused.length === 0) return;
-  const { cluster } = await readStorage(kubernetes);
+  const cluster = await readObjects(kubernetes);
   const volumes = refused
     .map((volume) => `${identify(volume, cluster).name} (Longhorn volume ${volume.name})`)
     .join(', ');

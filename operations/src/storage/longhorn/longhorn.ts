@@ -49,7 +49,7 @@ const STALE_MINUTES = 2_880;
 /** Longhorn's replicas. A failed one is reused when its node returns, and only receives what has changed. */
 export const longhorn: StorageBackend = {
   name: NAME,
-  read: async (kubernetes, cluster) => {
+  read: async ({ kubernetes }, cluster) => {
     const [replicas = [], nodes = [], volumes = [], engines = [], settings = [], attachments = []] = await Promise.all([
       kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
       kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`),

@@ -46,7 +46,7 @@ const INTERNAL_POOL = '.mgr';
  */
 export const rookCeph: StorageBackend = {
   name: 'Rook-Ceph',
-  read: async (kubernetes, cluster, idle) => {
+  read: async ({ kubernetes }, cluster, idle) => {
     const [clusters, budgets, ...owners] = await Promise.all([
       kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),

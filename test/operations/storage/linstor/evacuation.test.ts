@@ -47,12 +47,7 @@ describe('evacuation of LINSTOR replicas', () => {
       type: 'DRBD',
       drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } },
     };
-    await expectStepError(
-      evacuate(),
-      /no faults in LINSTOR before/,
-      /pvc-3 on w2: StandAlone to w3/,
-      /LINSTOR unchanged/,
-    );
+    await expectStepError(evacuate(), /no faulty resources/, /pvc-3 on w2: StandAlone to w3/, /LINSTOR unchanged/);
     assert.deepEqual(asked(), []);
   });
 
@@ -290,7 +285,7 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('fails for a node that is evacuated by someone else, or that LINSTOR has evicted', async () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
-    await expectStepError(evacuate(), /flag EVACUATE, not set by this rollout/, /LINSTOR unchanged/);
+    await expectStepError(evacuate(), /LINSTOR node w1: flags EVACUATE/, /LINSTOR unchanged/);
     world.linstor.find('w1').flags = ['DELETE', 'EVICTED'];
     await expectStepError(evacuate(), /not evicted/, /linstor node restore w1/);
     assert.deepEqual(asked(), []);

@@ -1,0 +1,6 @@
+import type { NodeTarget } from '../lifecycle/contract.js';
+import type { NodeChange } from './request.js';
+
+/** What rules need of a node's change, so that both a plan and a step can ask them. */
+export type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'action' | 'keepsVm'> &
+  Pick<NodeTarget, 'satellite'>;

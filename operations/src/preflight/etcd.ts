@@ -1,0 +1,66 @@
+import { type EtcdView, isOnlyMember, memberAt, memberOf, unhealthyMembers } from '../checks/etcdView.js';
+import { assertCanSpare, type Runner } from '../etcd/spare.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { type Finding, findingsAbout, type Found } from './finding.js';
+import type { Change } from './change.js';
+
+const { blocker, warning } = findingsAbout('etcd');
+
+/** A control plane that leaves must not be needed for the quorum. */
+export function quorumFindings(view: EtcdView, changes: Change[], runner: Runner): Finding[] {
+  return changes
+    .filter(({ role, action }) => role === 'controlplane' && action !== 'add' && action !== 'kubernetes')
+    .flatMap((change) => withoutMember(view, change, runner));
+}
+
+function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
+  const { name, address } = change;
+  try {
+    const named = view.members.find(({ hostname }) => hostname === name);
+    const member = address === undefined ? named : memberOf(view, { name, address });
+    assertCanSpare(view, member, change, runner);
+    return isOnlyMember(view, member) ? interruption(change) : [];
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    const usual =
+      view.members.length === 1
+        ? 'it is the only control plane: add another one first'
+        : 'restore the other members first';
+    const { expected, found, next: remedy = usual } = error;
+    return blocker({ node: name, object: 'etcd', expected, found, remedy });
+  }
+}
+
+function interruption({ name: node, keepsVm }: Change): Finding {
+  const until = keepsVm ? 'it is back' : 'its new VM has restored etcd from a snapshot, which takes some minutes';
+  return warning({
+    node,
+    object: 'the Kubernetes API',
+    expected: 'another control plane that answers meanwhile',
+    found: `${node} is the only one`,
+    remedy: `kubectl and controllers stop until ${until}; pods on other nodes keep running`,
+  });
+}
+
+/** Every control plane but the one that leaves first must have a healthy voter, so that two are never missing at once. */
+export function memberFindings(view: EtcdView, controlPlanes: string[], changes: Change[]): Finding[] {
+  const [first] = changes;
+  // A member that was added and never started has no name yet.
+  const own =
+    first?.role === 'controlplane'
+      ? (view.members.find(({ hostname }) => hostname === first.name) ?? memberAt(view, first.address ?? ''))
+      : undefined;
+  const excused = [first, ...changes.filter(({ action }) => action === 'add')].map((change) => change?.address);
+  const silent = controlPlanes
+    .filter((address) => !excused.includes(address))
+    .flatMap((address) => view.troubles.filter((trouble) => trouble.startsWith(`${address}: `)))
+    .map((trouble) => `no etcd member answers at ${trouble}`);
+  return [...unhealthyMembers(view, own), ...silent].map((found) =>
+    blocker({
+      object: 'etcd',
+      expected: 'all other members healthy voters before a node is drained',
+      found,
+      remedy: 'fix that control plane, or replace it first: prox-ops roll --replace NODE',
+    }),
+  );
+}

@@ -1,0 +1,65 @@
+import type { Problem } from '../checks/check.js';
+import type { EtcdView } from '../checks/etcdView.js';
+import type { HealthReport } from '../checks/runner.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { SiteGuest } from '../clients/proxmoxSite.js';
+import type { Runner } from '../etcd/spare.js';
+import type { Settings } from '../lifecycle/contract.js';
+import type { StorageSystem } from '../storage/backend.js';
+import { apiServerFindings } from './apiServers.js';
+import { memberFindings, quorumFindings } from './etcd.js';
+import { distinct, type Finding } from './finding.js';
+import { healthFindings } from './health.js';
+import { acceptedNodes, nodeFindings } from './nodes.js';
+import type { Change } from './change.js';
+
+/** The cluster as it is now. A plan leaves out what it could not read, and reports that as a blocker. */
+interface Facts {
+  nodes: Node[] | undefined;
+  etcd: EtcdView | undefined;
+  controlPlanes: string[];
+  apiServers: Problem[];
+  storage: StorageSystem[];
+  health: HealthReport | undefined;
+  /** Only for better remedies. */
+  guests?: SiteGuest[] | undefined;
+}
+
+interface Intent {
+  /** In the order of the rollout. */
+  changes: Change[];
+  settings: Settings;
+  runner: Runner;
+  /** Whether the copies of the first node return with it. */
+  keeps: (system: StorageSystem) => boolean;
+  /** Other members of its batch that are out of service. */
+  away?: string[];
+  /** See `NextAbsence`. */
+  begun?: boolean;
+}
+
+/**
+ * What must be true of the cluster before a node leaves. A plan asks this about all its changes, and the first step of
+ * each node about its own. Pure.
+ */
+export function preconditions(facts: Facts, intent: Intent): Finding[] {
+  const { etcd, storage, health } = facts;
+  const { changes, settings, away = [], begun = false } = intent;
+  const nodes = (facts.nodes ?? []).filter(({ metadata }) => !away.includes(metadata.name));
+  const accepted = acceptedNodes(nodes, changes, settings);
+  const ofNodes = nodeFindings(nodes, changes, accepted, facts.guests, etcd);
+  const [first] = changes;
+  // If no node changes, the cluster does not need to be healthy.
+  if (!first) return ofNodes;
+  const present = changes.filter(({ action }) => action !== 'add');
+  const next = { node: first.name, excused: [...away, ...accepted], begun };
+  return distinct([
+    ...ofNodes,
+    ...apiServerFindings(facts.apiServers, changes),
+    ...(etcd ? quorumFindings(etcd, changes, intent.runner) : []),
+    ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes) : []),
+    ...storage.flatMap((system) => present.flatMap((change) => system.doubts?.(change, settings) ?? [])),
+    ...storage.flatMap((system) => system.faults?.({ ...next, kept: intent.keeps(system) }) ?? []),
+    ...(health ? healthFindings(health, first.name) : []),
+  ]);
+}

@@ -1,0 +1,174 @@
+import type { Settings } from '../../lifecycle/contract.js';
+import { guardedPools } from '../../lifecycle/settings.js';
+import { findingsAbout, type Finding, type Found } from '../../preflight/finding.js';
+import { listed } from '../../runtime/errors.js';
+import { DEAD_MACHINE } from '../../runtime/runbooks.js';
+import type { Evacuation, NextAbsence } from '../backend.js';
+import { gib, placementProblems, type LinstorView } from './placement.js';
+import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from './rules.js';
+import { copiesSnapshots, lastSnapshots } from './snapshots.js';
+
+const { blocker, warning } = findingsAbout('storage');
+
+/** LINSTOR data in a cluster without a `linstor` section in the stack file: it would not be protected. */
+export function unguarded(found: string): Finding {
+  return blocker({
+    object: 'LINSTOR',
+    expected: 'a linstor section in the stack file of a cluster that has data in LINSTOR',
+    found,
+    remedy: 'add the section. Without it, the last copy of a volume could be deleted with its VM',
+  });
+}
+
+export function wrongController(found: string): Finding {
+  return blocker({
+    object: 'LINSTOR',
+    expected: 'the controller and the storage pool that hold the data of this cluster',
+    found,
+    remedy:
+      'correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
+      'of a PersistentVolume, delete it',
+  });
+}
+
+export function faultFindings(view: LinstorView, { node, excused, kept, begun }: NextAbsence): Finding[] {
+  // A dead machine that has its data on a kept disk: its replacement is the cure.
+  const isDead = kept && view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'OFFLINE');
+  // Replicas look faulty while they move, and while their node is away. Later steps check them again.
+  return [begun ? [] : faulty(view, isDead ? [node] : []), satellites(view, [node, ...excused])].flat();
+}
+
+export function evacuationOf(view: LinstorView): Evacuation {
+  return {
+    replicas: (node, settings) => {
+      const replicas = replicasToMove(view, node, guardedPools(settings));
+      return { count: replicas.length, bytes: replicas.reduce((sum, replica) => sum + sizeOf(replica), 0) };
+    },
+    findings: (node, settings, kept) =>
+      kept ? [ownFlags(view, node), autoDiskful(view)].flat() : evacuationFindings(view, node, settings),
+    left: (node, settings) => [
+      ...replicasToMove(view, node, guardedPools(settings)).map(({ name }) => name),
+      ...lastSnapshots(view, node).map((snapshot) => `snapshot ${snapshot}`),
+    ],
+  };
+}
+
+/** Whether an evacuation may begin. @param apart nodes that must not receive replicas. */
+export function evacuationFindings(
+  view: LinstorView,
+  node: string,
+  settings: Settings,
+  apart: readonly string[] = [],
+): Finding[] {
+  return [
+    ownFlags(view, node),
+    placement(view, node, settings, apart),
+    onlyCopies(view, node, settings),
+    onlySnapshots(view, node),
+  ].flat();
+}
+
+function faulty(view: LinstorView, away: string[]): Found {
+  const found = faults(view.resources, away);
+  if (found.length === 0) return [];
+  return blocker({
+    object: `${found.length} LINSTOR resource(s)`,
+    expected: 'no faulty resources before a node leaves',
+    found: listed(found, 8),
+    remedy: view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
+      ? `start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
+      : 'wait until synchronisation ends, or repair them (linstor resource list --faulty)',
+  });
+}
+
+function satellites(view: LinstorView, away: string[]): Finding[] {
+  return view.nodes.flatMap((node) =>
+    nodeFaults([node], away).map((found) =>
+      blocker({
+        object: 'LINSTOR',
+        expected: 'all other satellites ONLINE and without flags',
+        found,
+        remedy: hasFlag(node, 'EVACUATE', 'EVICTED')
+          ? removeFlags(node.name)
+          : `start the machine of ${node.name}, or repair its satellite pod`,
+      }),
+    ),
+  );
+}
+
+function removeFlags(node: string): string {
+  return `find out who set its flags, then remove them: linstor node restore ${node}`;
+}
+
+/** The evacuation stops if the node has flags that this rollout did not set. */
+function ownFlags(view: LinstorView, node: string): Found {
+  const own = view.nodes.find(({ name }) => sameName(name, node));
+  if (!own || !hasFlag(own, 'EVACUATE', 'EVICTED', 'DELETE')) return [];
+  return blocker({
+    node,
+    object: `LINSTOR node ${own.name}`,
+    expected: 'no flags, except those that this rollout has set',
+    found: `flags ${(own.flags ?? []).join(', ')}`,
+    remedy: removeFlags(own.name),
+  });
+}
+
+/** LINSTOR's setting for minutes after which a node without a replica gets one, if a pod there uses the volume. */
+const AUTO_DISKFUL = 'DrbdOptions/auto-diskful';
+
+/** Only nodes that keep their data disk: without it, all data is copied anyway. */
+function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorView): Found {
+  const owners = [{ name: 'the controller', props }, ...nodes, ...groups, ...definitions, ...resources];
+  const set = owners.flatMap(({ name, props: own }) =>
+    own?.[AUTO_DISKFUL] === undefined ? [] : [`${own[AUTO_DISKFUL]} minutes for ${name}`],
+  );
+  if (set.length === 0) return [];
+  return warning({
+    object: 'LINSTOR',
+    expected: `no ${AUTO_DISKFUL} while nodes are away with their data disks`,
+    found: listed([...new Set(set)]),
+    remedy: 'if a replacement takes longer, LINSTOR copies volumes to the nodes whose pods use them',
+  });
+}
+
+function placement(view: LinstorView, node: string, settings: Settings, apart: readonly string[]): Finding[] {
+  return placementProblems(view, node, guardedPools(settings), apart).map((problem) => {
+    const [resource = '', ...why] = problem.split(': ');
+    return blocker({
+      node,
+      object: `LINSTOR resource ${resource}`,
+      expected: 'another node with enough space for its replica',
+      found: why.join(': '),
+      remedy: 'free space in the pool, add a node, or change the resource group',
+    });
+  });
+}
+
+function onlyCopies(view: LinstorView, node: string, settings: Settings): Finding[] {
+  return replicasToMove(view, node, guardedPools(settings))
+    .filter(({ name }) => view.resources.filter((other) => sameName(other.name, name) && isDiskful(other)).length === 1)
+    .map((replica) =>
+      warning({
+        node,
+        object: `LINSTOR resource ${replica.name}`,
+        expected: 'more than one replica',
+        found: `this node has its only copy (${gib(sizeOf(replica))})`,
+        remedy: 'it is copied to another node before the VM is deleted; consider a backup',
+      }),
+    );
+}
+
+function onlySnapshots(view: LinstorView, node: string): Finding[] {
+  const copied = copiesSnapshots(view.restVersion);
+  return lastSnapshots(view, node).map((snapshot) =>
+    (copied ? warning : blocker)({
+      node,
+      object: `LINSTOR snapshot ${snapshot}`,
+      expected: 'a copy on another node',
+      found: 'this node has its only copy',
+      remedy: copied
+        ? 'it is copied to another node before the VM is deleted'
+        : 'update LINSTOR to 1.33, whose evacuation copies snapshots, or delete the snapshot',
+    }),
+  );
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { findProblems } from '../../../operations/src/index';
+import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { LivedIn } from '../storage/livedIn';
+import { blockers, change } from '../support/preflight';
+import { addressOf, type World } from '../support/world';
+
+const edit = ({ kubernetes }: World, more: object): unknown =>
+  kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });
+
+const BROKEN: Record<string, (world: World) => unknown> = {
+  'a node that is not Ready': (world) => world.ready('w2', false),
+  'a cordon': (world) => edit(world, { spec: { unschedulable: true } }),
+  'our mark on a node that was uncordoned by hand': (world) =>
+    edit(world, { metadata: { annotations: { 'prox-ops.io/cordoned-by': 'run-0' } } }),
+  'a silent etcd member': (world) => (world.machine('c2').reachable = false),
+  'an etcd learner': (world) => Object.assign(world.machine('c2').member ?? {}, { learner: true }),
+  'a faulty replica': ({ linstor }) => linstor.replica('pvc-1', 'w2', 1, { flags: ['INACTIVE'] }),
+  'an offline satellite': ({ linstor }) => (linstor.find('w2').connection_status = 'OFFLINE'),
+  'a satellite that LINSTOR does not list': ({ linstor, kubernetes }) => {
+    linstor.find('w1').name = 'other';
+    kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
+  },
+};
+
+describe('the plan and the first step of a node', function () {
+  this.timeout(10_000);
+
+  for (const [what, arrange] of Object.entries(BROKEN))
+    it(`both stop at ${what}, with the same remedy`, async () => {
+      const home = new LivedIn();
+      arrange(home.world);
+      const planned = (await home.findings()).filter(({ severity }) => severity === 'blocker');
+      assert.notDeepEqual(planned, []);
+      await assert.rejects(home.firstStep(), ({ message }: Error) =>
+        planned.every(({ found, remedy }) => message.includes(found) && message.includes(remedy)),
+      );
+    });
+
+  it('block the replacement of the only control plane in a CI job, but not its upgrade in place', async () => {
+    const home = new LivedIn();
+    for (const name of ['c2', 'c3']) home.world.talos.machines.delete(addressOf(name));
+    const { session, settings } = await home.context();
+    const only = [addressOf('c1')];
+    const snapshot = await takeSnapshot(session, settings, only, 0);
+    const blocked = (temporaryHost?: string, how = {}): string[] => {
+      const request = { changes: [change(home.world, 'c1', how)], prepare: [], settings };
+      return blockers(findProblems({ ...snapshot, temporaryHost }, request, only).findings);
+    };
+    assert.deepEqual(blocked('a CI job'), ['etcd etcd: this command runs in a CI job']);
+    assert.deepEqual([...blocked(), ...blocked('a CI job', { keepsVm: true })], []);
+  });
+});

@@ -40,6 +40,7 @@ const DRIVER_FOLDERS = [
   ['adopt', 'orphans', 'secrets', 'verify'],
   ['destroy', 'init'],
   ['rebuild'],
+  ['backup'],
   ['cli'],
 ];
 

@@ -61,6 +61,11 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   'secrets set': [['secrets set gitopsKey token.txt', 'store the token of a private Git repository']],
   'secrets rotate': [['secrets rotate', 'renew the client certificates']],
   'secrets import': [['secrets import copy.age --identity key.txt', 'restore them after the state was lost']],
+  backup: [
+    ['backup /mnt/usb/home.age', 'ask for a passphrase'],
+    ['backup s3://backups/home --recipient age1...', 'add an archive to a folder in a bucket'],
+  ],
+  restore: [['restore /mnt/nas/backups --identity key.txt', 'restore the newest archive of that folder']],
   snapshot: [['snapshot etcd.db', 'save a snapshot to a file']],
   destroy: [['destroy', 'delete the cluster after you have typed its name']],
   rebuild: [['rebuild --snapshot etcd.db', 'restore etcd as well']],

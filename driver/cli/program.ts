@@ -54,6 +54,8 @@ export function buildProgram(version: string): Command {
   program.commandsGroup('Credentials:');
   clientConfigs(program);
   secretsCommands(program);
+  program.commandsGroup('Backups:');
+  backups(program);
   program.commandsGroup('Whole cluster:');
   wholeCluster(program);
   program.commandsGroup('Automation:');
@@ -190,6 +192,24 @@ function inspect(program: Command): void {
     .option('-o, --output <file>', 'write to a file (default: standard output)')
     .option('--list', 'list all runs')
     .action(run(async () => (await import('./commands/report.js')).reportCommand));
+}
+
+function backups(program: Command): void {
+  const passphrase = (instead: string) =>
+    new Option('--passphrase-file <file>', "file with the archive's passphrase; -: standard input").conflicts(instead);
+  common(program.command('backup'))
+    .description('save stack file, state, access, Talos secrets and etcd in one encrypted archive')
+    .argument('[file]', 'a new file, a folder or an S3 address (default: backup.destination)')
+    .option('--recipient <age>', 'encrypt for an age recipient (default: backup.recipients); can be repeated', repeated)
+    .addOption(passphrase('recipient'))
+    .action(run(async () => (await import('./commands/backup.js')).backupCommand));
+  neverAsks(common(program.command('restore')))
+    .description('get control of a cluster back from an archive; changes no machine')
+    .argument('<file>', 'a file or an S3 address; for a folder, its newest archive')
+    .option('--identity <file>', 'age identity that the archive was encrypted for')
+    .addOption(passphrase('identity'))
+    .option('--check', 'only check that the archive opens')
+    .action(run(async () => (await import('./commands/restore.js')).restoreCommand));
 }
 
 function wholeCluster(program: Command): void {

@@ -29,7 +29,9 @@ export async function passphraseDecrypter(
 ): Promise<Decrypt> {
   const [version, saltText = '', ...text] = salt.split(':');
   if (version !== 'v1') throw new Error(`expected a salt of version v1, found ${version}`);
-  const phrase = await passphrase(environment, directory);
+  const phrase = await passphraseIn(environment, directory);
+  if (phrase === undefined)
+    throw new Error('expected PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE, found neither');
   const id = JSON.stringify([phrase, saltText]);
   const deriving =
     keys.get(id) ?? promisify(pbkdf2)(phrase, Buffer.from(saltText, 'base64'), ITERATIONS, KEY_BYTES, 'sha256');
@@ -42,10 +44,10 @@ export async function passphraseDecrypter(
 }
 
 /** The CLI reads the variables in the same order. */
-async function passphrase(environment: NodeJS.ProcessEnv, directory: string): Promise<string> {
+export async function passphraseIn(environment: NodeJS.ProcessEnv, directory: string): Promise<string | undefined> {
   const { PULUMI_CONFIG_PASSPHRASE: phrase, PULUMI_CONFIG_PASSPHRASE_FILE: file = '' } = environment;
   if (phrase !== undefined) return phrase;
-  if (file === '') throw new Error('expected PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE, found neither');
+  if (file === '') return undefined;
   return (await readFile(resolve(directory, file), 'utf8')).trim();
 }
 

@@ -159,10 +159,6 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
     await waitForOutput(driver, /create VM done/);
     powerCut(driver);
     assert.equal(statSync(record()).mode & 0o777, 0o600);
-    await assertRefused(
-      engine.proxOps('rebuild', '--yes'),
-      /The unfinished rebuild restores etcd from a snapshot\. Pass --snapshot \S+etcd\.db/,
-    );
     await assertRefused(engine.proxOps('up'), /Next: prox-ops rebuild --snapshot/);
     const other = join(engine.project, 'other.db');
     const { bundle } = await copyOfSecrets();
@@ -176,7 +172,8 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
 
   it('keeps the new etcd after a kill and restores everything that was in the snapshot', async () => {
     const before = members();
-    const driver = engine.begin('rebuild', '--yes', '--snapshot', snapshot);
+    // The unfinished rebuild knows its snapshot.
+    const driver = engine.begin('rebuild', '--yes');
     await waitForOutput(driver, /accepted the snapshot/);
     powerCut(driver);
     const { code, output } = await engine.proxOps('rebuild', '--yes', '--snapshot', snapshot);

@@ -81,21 +81,16 @@ interface RebuildState {
 
 /**
  * Checks the requested snapshot. An unfinished rebuild must continue with the snapshot that it started with: otherwise
- * its nodes would have different etcd data.
+ * its nodes would have different etcd data. `restore` leaves such a rebuild, with the snapshot of its archive.
  * @throws CommandError before anything is changed.
  */
 async function snapshotFor(
-  file: string | undefined,
+  requested: string | undefined,
   { config, held, state, unfinished }: RebuildState,
 ): Promise<ChosenSnapshot | undefined> {
   const previous = unfinished?.snapshot;
-  if (file === undefined) {
-    if (previous === undefined) return undefined;
-    throw refused(
-      `The unfinished rebuild restores etcd from a snapshot. Pass --snapshot ${previous.file}`,
-      'To start over: prox-ops destroy',
-    );
-  }
+  const file = requested ?? previous?.file;
+  if (file === undefined) return undefined;
   if (config.gitops)
     throw refused(
       '--snapshot: the snapshot brings back Flux or Argo CD, and prox-ops:gitops would install it a second time',

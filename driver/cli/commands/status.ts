@@ -1,6 +1,7 @@
 import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 import { listed, type ClusterState, type Schematics } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
+import { lastBackup, lastBackupText } from '../../backup/lastBackup';
 import { ExitCode } from '../../run/exit';
 import { readableStack } from '../../engine/project';
 import { stackStatus } from '../../plan/stackStatus';
@@ -11,10 +12,13 @@ import { groupedBy } from '../../run/format';
 
 /** `prox-ops status`: shows each node's current and wanted release, and who holds the rollout lease. */
 export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
-  const stack = readableStack(projectFrom(options));
+  const project = projectFrom(options);
+  const stack = readableStack(project);
   const { nodes, state, installed, stale, stopped } = await stackStatus(stack);
-  const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped }, null, 2);
-  process.stdout.write(`${options.json === true ? json() : statusText(nodes, state, stale, stopped)}\n`);
+  const backup = await lastBackup(project).read();
+  const text = () => `${statusText(nodes, state, stale, stopped)}\n${lastBackupText(backup)}`;
+  const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup }, null, 2);
+  process.stdout.write(`${options.json === true ? json() : text()}\n`);
   return ExitCode.ok;
 }
 

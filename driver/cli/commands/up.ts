@@ -1,5 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { AWAITS_CNI, ProxmoxClient } from '@prox-ops/operations';
+import { RunBackups } from '../../backup/automatic';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
@@ -53,6 +54,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
       },
       session.log.reconciled,
     );
+    await new RunBackups(project, stack, session.log).after();
     if (withoutNetwork) session.log.emit({ type: 'notice', subject: 'cluster', message: NEXT_CNI });
     else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: NEXT_USE });
     if (installsGitOps && config.gitops)
@@ -63,7 +65,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
 
 const NEXT_USE =
   'the cluster is ready. To use it: prox-ops kubeconfig --merge, then kubectl get nodes. ' +
-  'Save a copy of its secrets on another machine: prox-ops secrets export FILE';
+  'Save a backup on another machine: prox-ops backup FILE';
 /** How to see that the applications of a GitOps tool arrive. */
 const NEXT_APPLICATIONS = {
   flux: 'Flux now installs them: kubectl get kustomizations --all-namespaces',

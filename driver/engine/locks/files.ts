@@ -50,27 +50,33 @@ function unlessMissing<T>(error: NodeJS.ErrnoException): T | undefined {
   throw error;
 }
 
-class S3Files implements BackendFiles {
+export class S3Files implements BackendFiles {
   private client: S3Client | undefined;
 
   constructor(private readonly location: Extract<StateLocation, { kind: 's3' }>) {}
 
   async list(folder: string): Promise<string[]> {
-    const { ListObjectsV2Command } = await sdk();
+    const { paginateListObjectsV2 } = await sdk();
     const { bucket, prefix } = this.location;
+    const query = { Bucket: bucket, Prefix: folder === '' ? prefix : `${prefix}${folder}/`, Delimiter: '/' };
+    const paths: string[] = [];
+    for await (const { Contents = [] } of paginateListObjectsV2({ client: await this.connect() }, query))
+      paths.push(...Contents.flatMap(({ Key }) => Key?.slice(prefix.length) ?? []));
+    return paths;
+  }
+
+  /** @throws NoSuchKey. */
+  async readBytes(path: string): Promise<Buffer> {
+    const { GetObjectCommand } = await sdk();
     const client = await this.connect();
-    const { Contents = [] } = await client.send(
-      new ListObjectsV2Command({ Bucket: bucket, Prefix: `${prefix}${folder}/` }),
-    );
-    return Contents.flatMap(({ Key }) => (Key === undefined ? [] : [Key.slice(prefix.length)]));
+    const { Body } = await client.send(new GetObjectCommand(this.object(path)));
+    return Buffer.from((await Body?.transformToByteArray()) ?? []);
   }
 
   async read(path: string): Promise<string | undefined> {
-    const { GetObjectCommand, NoSuchKey } = await sdk();
-    const client = await this.connect();
+    const { NoSuchKey } = await sdk();
     try {
-      const { Body } = await client.send(new GetObjectCommand(this.object(path)));
-      return await Body?.transformToString();
+      return (await this.readBytes(path)).toString();
     } catch (error) {
       if (error instanceof NoSuchKey) return undefined;
       throw error;

@@ -40,7 +40,7 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
 }
 
 /** Replaces a file atomically. The temporary file has another extension, so that a textfile collector ignores it. */
-export function writeAtomically(file: string, text: string, mode: number): void {
+export function writeAtomically(file: string, text: string | Buffer, mode: number): void {
   const draft = join(dirname(file), `.${basename(file)}.${randomUUID()}.tmp`);
   try {
     writeFileSync(draft, text, { mode });

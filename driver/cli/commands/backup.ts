@@ -1,0 +1,51 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { EncryptionKey } from '../../backup/encryption';
+import { configuredKey, saveBackup, savedText } from '../../backup/save';
+import { folderAt, placeAt } from '../../backup/store';
+import { openStack } from '../../engine/project';
+import { CommandError, ExitCode } from '../../run/exit';
+import { readStackFile } from '../../stack/stackFile';
+import { answerTo, secretFrom } from '../ask';
+import { type CommonOptions, projectFrom } from './options';
+
+export interface BackupOptions extends CommonOptions {
+  recipient?: string[];
+  passphraseFile?: string;
+}
+
+/** `prox-ops backup [FILE]`: saves everything that controls the cluster in one encrypted archive. */
+export async function backupCommand(file: string | undefined, options: BackupOptions): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const { destination, keep } = (await readStackFile(project.stackFile)).backup ?? {};
+  const place = file
+    ? placeAt(file, process.cwd())
+    : destination && { store: folderAt(destination, project.directory) };
+  if (!place)
+    throw new CommandError(
+      'Expected a file, a folder or an S3 address, found none. Pass one, or set backup.destination in the stack file',
+    );
+  const stack = await openStack(project);
+  const key = await keyFor(stack, options);
+  const saved = await saveBackup(project, stack, { place, key, keep: file ? undefined : keep });
+  const text = [
+    savedText(saved),
+    `It has the state, the access, the Talos secrets, etcd, and ${saved.files.join(', ')}.`,
+    'It does not have the data of volumes. Keep it and its key away from this machine.',
+  ];
+  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : text.join('\n')}\n`);
+  return ExitCode.ok;
+}
+
+async function keyFor(stack: Stack, { recipient, passphraseFile }: BackupOptions): Promise<EncryptionKey> {
+  if (recipient) return { recipients: recipient };
+  if (passphraseFile !== undefined) return { passphrase: secretFrom(passphraseFile, '--passphrase-file') };
+  const configured = await configuredKey(stack);
+  if (configured) return configured;
+  const passphrase = await answerTo('Passphrase for the archive', { hidden: true });
+  if (passphrase === undefined)
+    throw new CommandError(
+      'Expected a key for the archive, found none. Pass --recipient or --passphrase-file, or set backup.recipients in the stack file',
+    );
+  if (passphrase === (await answerTo('The same again', { hidden: true }))) return { passphrase };
+  throw new CommandError('The two passphrases differ. Nothing was written.');
+}

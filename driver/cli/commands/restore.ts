@@ -1,0 +1,76 @@
+import { join } from 'node:path';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { unpackArchive } from '../../backup/archive';
+import { decrypt, type DecryptionKey, needsPassphrase } from '../../backup/encryption';
+import { ageText, lastBackup } from '../../backup/lastBackup';
+import { restore, type Restored } from '../../backup/restore';
+import { fetchArchive, placeAt } from '../../backup/store';
+import { projectDirectory } from '../../init/scaffold';
+import { Blocked, ExitCode } from '../../run/exit';
+import { readIdentities } from '../../secrets/copy';
+import { answerTo, secretFrom } from '../ask';
+import type { CommonOptions } from './options';
+
+export interface RestoreOptions extends CommonOptions {
+  identity?: string;
+  passphraseFile?: string;
+  check?: boolean;
+}
+
+/** `prox-ops restore FILE`: gives a folder control of the cluster of an archive. Changes no machine. */
+export async function restoreCommand(file: string, options: RestoreOptions): Promise<ExitCode> {
+  const json = options.json === true;
+  const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
+  const finish = (result: object, text: string): void =>
+    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
+  const { address, sealed } = await fetchArchive(placeAt(file, process.cwd()));
+  const key = await keyFor(address, needsPassphrase(sealed, address), options);
+  const archive = await unpackArchive(await decrypt(sealed, key, address), address);
+  const { manifest } = archive;
+  const { cluster, stack: stackName, created } = manifest;
+  const wanted = options.stack ?? (process.env.PULUMI_STACK || stackName);
+  if (wanted !== stackName)
+    throw new Blocked(
+      `${address}: expected stack ${wanted} (--stack or PULUMI_STACK), found an archive of ${stackName}. Nothing was written.`,
+    );
+  report(`${address}: cluster ${cluster}, ${ageText(created)}.`);
+  if (options.check === true) {
+    finish({ address, ...manifest }, 'It is complete, and this key opens it. Nothing was written.');
+    return ExitCode.ok;
+  }
+  const directory = projectDirectory(options.cwd ?? process.cwd());
+  const project = { directory, stackName, stackFile: join(directory, `Pulumi.${stackName}.yaml`) };
+  const restored = await restore(project, archive, report);
+  const last = lastBackup(project);
+  if (!(await last.read())) await last.write({ address, created });
+  finish(
+    { address, ...manifest, ...restored },
+    `Restored to ${directory}. No machine was changed.\n${nextText(restored)}`,
+  );
+  return restored.open.length === 0 ? ExitCode.ok : ExitCode.outOfService;
+}
+
+async function keyFor(address: string, hasPassphrase: boolean, options: RestoreOptions): Promise<DecryptionKey> {
+  const { identity, passphraseFile } = options;
+  const missing = (kind: string, option: string): Blocked =>
+    new Blocked(`${address} is encrypted ${kind}. Nothing was written. Next: pass ${option} FILE`);
+  if (!hasPassphrase) {
+    if (identity === undefined) throw missing('for a key of age', '--identity');
+    return { identities: await readIdentities(identity) };
+  }
+  if (passphraseFile !== undefined) return { passphrase: secretFrom(passphraseFile, '--passphrase-file') };
+  const passphrase = await answerTo('Passphrase of the archive', { hidden: true });
+  if (passphrase === undefined) throw missing('with a passphrase', '--passphrase-file');
+  return { passphrase };
+}
+
+function nextText({ machines, open, snapshot }: Restored): string {
+  if (machines === 'gone')
+    return (
+      `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/runbooks/lost-disk.md')}\n` +
+      'Next: prox-ops rebuild, which starts etcd from the archive'
+    );
+  if (open.length === 0)
+    return 'If you edited the stack file after the backup, repeat these edits. Next: prox-ops plan';
+  return [...open, `Only if etcd is lost: prox-ops destroy, then prox-ops rebuild --snapshot ${snapshot}`].join('\n');
+}

@@ -1,0 +1,134 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { ClusterPlan } from '../../../config/plan';
+import type { Release } from '../../../config/schema';
+import { isUsersResource, nodeOf } from '../../run/urn';
+import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
+import { BOOTSTRAP_TYPE, VM_TYPE } from '../state';
+import { changeState, type ChangeOptions } from '../stateChange';
+import { KUBECONFIG_TYPE } from '../stateEntries';
+
+/** A node whose VM is not the one that the state describes. */
+export interface ChangedNode {
+  node: string;
+  description: string;
+  release: Release & { schematic: string };
+  hardware: { cores: number; sockets: number; memory: number };
+  /** What else differs than its versions, in the words of the stack file. */
+  settings: string[];
+}
+
+export interface FoundTemplate {
+  vmId: number;
+  host: string;
+  name: string;
+  description: string;
+}
+
+type Properties = Record<string, unknown>;
+
+/**
+ * Writes the state of an archive.
+ * @param choose gets the stack's state if it has VMs, and returns the one to write, if any.
+ */
+export function restoreState(
+  stack: Stack,
+  options: ChangeOptions,
+  choose: (existing: Deployment | undefined) => Promise<Deployment | undefined>,
+): Promise<void> {
+  return changeState(stack, options, (state: Deployment) =>
+    choose(state.deployment.resources?.some(({ type }) => type === VM_TYPE) === true ? state : undefined),
+  );
+}
+
+/** A node leaves with the token that it has in the state, which Proxmox may no longer accept. */
+export function withToken(state: Deployment, old: string, current: string): Deployment {
+  return JSON.parse(JSON.stringify(state).replaceAll(old, () => current)) as Deployment;
+}
+
+export function isSameRelease(left: Release, right: Release | undefined): boolean {
+  return left.talos === right?.talos && left.kubernetes === right.kubernetes;
+}
+
+/**
+ * The state with the machines that later rollouts have made. `pulumi refresh` cannot do this: it knows neither a VM's
+ * template nor the release of its lifecycle steps, and would take volumes of Proxmox CSI for disks of the VM.
+ * @param found.missing URNs of resources that no longer exist.
+ */
+export function withMachines(
+  state: Deployment,
+  found: { changed: ChangedNode[]; templates: FoundTemplate[]; missing: string[] },
+  plan: Pick<ClusterPlan, 'nodes' | 'templates'>,
+): Deployment {
+  const all = state.deployment.resources ?? [];
+  const isTemplate = ({ urn, type, inputs }: StateEntry): boolean =>
+    type === VM_TYPE && inputs?.template === true && !isUsersResource(urn);
+  const template = (vmId: unknown, host: unknown) =>
+    found.templates.find((one) => one.vmId === vmId && one.host === host);
+  const known = all
+    .filter(({ urn }) => !found.missing.includes(urn))
+    .map((entry) => {
+      const live = isTemplate(entry) && template(entry.inputs?.vmId, entry.inputs?.nodeName);
+      if (live) return live.description === entry.inputs?.description ? entry : asTemplate(entry, live);
+      const change = found.changed.find(({ node }) => node === nodeOf(entry.urn, entry.parent));
+      return change ? asChanged(entry, change, plan) : entry;
+    });
+  // Without an entry, its id would count as taken. This one names the model's image, so the next update rebuilds it.
+  const model = all.find(isTemplate);
+  const added = plan.templates.flatMap(({ key, vmId, host }) => {
+    const live = template(vmId, host);
+    if (!live || !model) return [];
+    const urn = model.urn.replace(/[^:]+$/, `template-${key}`);
+    return known.some((entry) => entry.urn === urn) ? [] : [asTemplate({ ...model, urn }, live)];
+  });
+  return withResources(state, [...known, ...added]);
+}
+
+function asTemplate(entry: StateEntry, { vmId, host: nodeName, name, description }: FoundTemplate): StateEntry {
+  const id = String(vmId);
+  return edited({ ...entry, id }, (old) => ({ vmId, nodeName, name, description, ...('id' in old && { id }) }));
+}
+
+function asChanged(entry: StateEntry, change: ChangedNode, plan: Pick<ClusterPlan, 'nodes'>): StateEntry {
+  const { node, description, release, hardware } = change;
+  if (entry.inputs?.release !== undefined) return edited(entry, () => ({ release }));
+  if (entry.type !== VM_TYPE) return entry;
+  const planned = plan.nodes.find(({ name }) => name === node);
+  const clone = isSameRelease(release, planned?.release) ? { vmId: planned?.templateVmId } : {};
+  return edited(entry, (old) => ({
+    description,
+    clone: { ...(old.clone as object), ...clone },
+    cpu: { ...(old.cpu as object), cores: hardware.cores, sockets: hardware.sockets },
+    memory: { ...(old.memory as object), dedicated: hardware.memory },
+  }));
+}
+
+function edited(entry: StateEntry, edit: (old: Properties) => Properties): StateEntry {
+  const { inputs = {}, outputs = {} } = entry;
+  return { ...entry, inputs: { ...inputs, ...edit(inputs) }, outputs: editedOutputs({ ...outputs, ...edit(outputs) }) };
+}
+
+const GONE_WITH_MACHINES = [BOOTSTRAP_TYPE, KUBECONFIG_TYPE, 'pulumi:providers:kubernetes'];
+
+/**
+ * The state of a cluster whose VMs are all gone: without its nodes, and without what was in its etcd. The Talos secrets,
+ * templates and the user's resources in other systems stay.
+ */
+export function withoutCluster(state: Deployment): Deployment {
+  const gone = new Set<unknown>();
+  const all = state.deployment.resources ?? [];
+  // A state lists what a resource needs before the resource.
+  for (const { urn, type, parent, provider, deletedWith } of all) {
+    const isAddOn = type.startsWith('prox-ops:addons:');
+    const isLost = nodeOf(urn, parent) !== undefined || isAddOn || GONE_WITH_MACHINES.includes(type);
+    const needs = [parent, provider?.replace(/::[^:]*$/, ''), deletedWith];
+    if ((isLost && !isUsersResource(urn)) || needs.some((other) => gone.has(other))) gone.add(urn);
+  }
+  return withResources(
+    state,
+    all.filter(({ urn }) => !gone.has(urn)),
+  );
+}
+
+function withResources(state: Deployment, resources: StateEntry[]): Deployment {
+  return { ...state, deployment: { ...state.deployment, resources: withKnownDependencies(resources) } };
+}

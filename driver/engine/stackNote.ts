@@ -1,0 +1,35 @@
+import type { z } from 'zod';
+import { requireBackend } from './backend';
+import { type BackendFiles, filesAt } from './locks/files';
+import { stateLocation } from './locks/location';
+import type { Project } from './project';
+
+/** A small file next to the state, which every machine that uses the stack can read. It is not encrypted. */
+export class StackNote<T> {
+  private readonly files: BackendFiles | undefined;
+  private readonly path: string;
+
+  constructor(
+    { directory, stackName }: Project,
+    name: string,
+    private readonly shape: z.ZodType<T>,
+  ) {
+    const location = stateLocation(requireBackend(directory).url, directory);
+    this.files = location && filesAt(location);
+    this.path = `.pulumi/prox-ops/${stackName}/${name}.json`;
+  }
+
+  /** Undefined if it is missing or invalid. */
+  async read(): Promise<T | undefined> {
+    const text = await this.files?.read(this.path);
+    try {
+      return this.shape.parse(JSON.parse(text ?? ''));
+    } catch {
+      return undefined;
+    }
+  }
+
+  async write(value: T): Promise<void> {
+    await this.files?.write(this.path, JSON.stringify(value));
+  }
+}

@@ -11,6 +11,7 @@ import { installOnce } from './firstRelease';
 import { GitOps } from './gitops';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
 import { ownedBy } from './ownedObjects';
+import { hasNvidiaGpu } from '../config/variants';
 
 export interface AddOnsArgs {
   config: StackConfig;
@@ -146,8 +147,8 @@ interface Toleration {
  * Pods of the class tolerate the taints of GPU nodes. They are restricted to nodes with the GPU label only if all GPU nodes
  * have it in the stack file; otherwise some GPU nodes would get no pods.
  */
-export function runtimeClassScheduling({ nodes }: Pick<StackConfig, 'nodes'>) {
-  const withGpu = Object.values(nodes).filter(({ variant }) => variant === 'gpu');
+export function runtimeClassScheduling({ nodes, talos }: Pick<StackConfig, 'nodes' | 'talos'>) {
+  const withGpu = Object.values(nodes).filter((node) => node.variant === 'gpu' || hasNvidiaGpu({ talos }, node));
   const labelled = withGpu.length > 0 && withGpu.every(({ labels }) => labels[GPU_LABEL] === 'true');
   const tolerations = unique(withGpu.flatMap(({ taints }) => Object.entries(taints).map(toleration)));
   const scheduling = {

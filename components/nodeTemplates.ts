@@ -7,6 +7,9 @@ import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { DELETES_ONLY_ITSELF } from './nodeVm';
+import { placeOf } from '../config/placement';
+import { BUILT_IN_VARIANTS, extensionsOf } from '../config/variants';
+import { templateDiskSlot } from '../config/vmArguments';
 
 export interface NodeTemplatesArgs {
   config: StackConfig;
@@ -79,14 +82,16 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     const id = this.schematicId(variant);
     // Another default would rebuild the templates of existing clusters.
     const format = config.talos.imageFormat ?? 'raw';
+    // Two variants may have the same schematic.
+    const ending = BUILT_IN_VARIANTS.includes(variant) ? format : `${variant}.${format}`;
     return new proxmox.download.File(
       `image-${key}`,
       {
         nodeName: host,
-        datastoreId: config.proxmox.imageStorage,
+        datastoreId: placeOf(config, { host }, 'imageStorage'),
         contentType: 'import',
         // The name has release and schematic, so that it is unique for each image.
-        fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.${format}`,
+        fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.${ending}`,
         // Uncompressed, because Proxmox cannot unpack the factory's .xz format.
         url: pulumi.interpolate`${config.talos.imageFactory}/image/${id}/${release.talos}/nocloud-amd64.${format}`,
         uploadTimeout: DOWNLOAD_TIMEOUT,
@@ -101,6 +106,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     const { config, guards } = this.args;
     // The image of an adopted template no longer exists.
     const image = template.found ? undefined : this.image(template);
+    const disk = templateDiskSlot(config, template);
     return new proxmox.VmLegacy(
       `template-${template.key}`,
       {
@@ -115,19 +121,19 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         ...DELETES_ONLY_ITSELF,
         machine: 'q35',
         scsiHardware: 'virtio-scsi-single',
-        bootOrders: ['scsi0'],
+        bootOrders: [disk],
         cpu: { cores: 2, type: config.proxmox.cpuType },
         memory: { dedicated: 2048 },
         operatingSystem: { type: 'l26' },
         serialDevices: [{ device: 'socket' }],
         vga: { type: 'serial0' },
-        networkDevices: [{ bridge: config.proxmox.bridge }],
+        networkDevices: [{ bridge: placeOf(config, template, 'bridge') }],
         // Without this, the provider treats the empty drive as a datastore when it clones to another host.
         cdrom: { fileId: 'none', interface: 'ide3' },
         disks: [
           {
-            interface: 'scsi0',
-            datastoreId: config.proxmox.storage,
+            interface: disk,
+            datastoreId: placeOf(config, template, 'storage'),
             size: 10,
             ...(image && { importFrom: image.id }),
           },
@@ -138,7 +144,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         provider: this.args.proxmox,
         deleteBeforeReplace: true,
         // The provider would "update" a template to another image and keep the old one: the description names the image.
-        replaceOnChanges: ['description', 'disks[0].importFrom', 'disks[0].datastoreId'],
+        replaceOnChanges: ['description', 'disks[0].importFrom', 'disks[0].datastoreId', 'disks[0].interface'],
         ignoreChanges: ['disks[0].speed', ...(template.found?.keep ?? [])],
         dependsOn: image ? [image] : [],
         hooks: guards.vm,
@@ -148,10 +154,10 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
 }
 
 /** Extensions are sorted, so that their order in the stack file does not change the schematic. */
-function schematicText({ talos: { extensions, kernelArgs } }: StackConfig, variant: Variant): string {
-  const officialExtensions = [...extensions[variant]].sort();
+function schematicText(config: StackConfig, variant: Variant): string {
+  const officialExtensions = [...extensionsOf(config, variant)].sort();
   // Not sorted: of two kernel arguments for the same setting, the later one wins.
-  const extraKernelArgs = kernelArgs[variant] ?? [];
+  const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
   return stringify({
     customization: { ...(extraKernelArgs.length > 0 && { extraKernelArgs }), systemExtensions: { officialExtensions } },
   });

@@ -15,6 +15,7 @@ import { LifecycleResource } from './lifecycle/lifecycleResource';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, type MachineConfigurationArgs } from './machineConfiguration';
 import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
+import type { DataDiskPlan } from '../config/placement';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
@@ -31,7 +32,8 @@ export class TalosNode extends pulumi.ComponentResource {
   private readonly machine: pulumi.Output<string>;
   private readonly vm: proxmox.VmLegacy;
   private readonly identity: NodeIdentity;
-  private readonly dataDisk: DataDisk | undefined;
+  /** Of its data disks. */
+  private readonly volumes: pulumi.Output<string>[];
 
   constructor(
     private readonly args: TalosNodeArgs,
@@ -39,10 +41,10 @@ export class TalosNode extends pulumi.ComponentResource {
   ) {
     super('prox-ops:node:TalosNode', args.node.name, {}, opts);
     this.machine = machineConfiguration(args, this);
-    this.dataDisk = this.createDataDisk();
+    this.volumes = args.node.dataDisks.map((disk) => this.createDataDisk(disk).volume);
     this.identity = this.createIdentity();
     this.vm = this.createVm();
-    this.createDataDiskSize();
+    for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
     this.configured = this.createConfiguration();
   }
 
@@ -83,23 +85,20 @@ export class TalosNode extends pulumi.ComponentResource {
     return last;
   }
 
-  private createDataDisk(): DataDisk | undefined {
+  private createDataDisk({ slot, size, storage }: DataDiskPlan): DataDisk {
     const { node, config, templates } = this.args;
-    const size = node.hardware.dataDisk;
-    if (size === undefined) return undefined;
     const { name, vmId, host } = targetOf(node);
     // The VM of such a node gets a new description without a replacement, or keeps the one that it has.
     const stays = node.found !== undefined || node.upgraded === true || node.kept !== undefined;
     const description = stays ? '' : nodeDescription(config, node, templates.schematicId(node.variant));
-    const order = { cluster: config.cluster.name, node: name, vmId, host, storage: config.proxmox.dataStorage, size };
+    const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     return new DataDisk({ ...order, description }, this.proxmoxAccess(), { parent: this });
   }
 
-  private createDataDiskSize(): void {
-    const size = this.args.node.hardware.dataDisk;
-    if (size === undefined) return;
+  private createDataDiskSize({ slot, size }: DataDiskPlan): void {
     const { name: node, vmId, host } = targetOf(this.args.node);
-    new DataDiskSize({ node, vmId, host, size }, this.vm.id, this.proxmoxAccess(), { parent: this });
+    const disk = { node, vmId, host, size, ...(slot > 1 && { slot }) };
+    new DataDiskSize(disk, this.vm.id, this.proxmoxAccess(), { parent: this });
   }
 
   private proxmoxAccess(): pulumi.Output<ProxmoxAccess> {
@@ -109,10 +108,10 @@ export class TalosNode extends pulumi.ComponentResource {
   /** What the lifecycle steps know about the node. */
   private target(): pulumi.Input<NodeTarget> {
     const target = targetOf(this.args.node);
-    if (!this.dataDisk) return target;
-    return this.dataDisk.volume.apply((volume) =>
-      volume === '' ? target : { ...target, keepsDataDisk: true as const },
-    );
+    if (this.volumes.length === 0) return target;
+    return pulumi
+      .all(this.volumes)
+      .apply((volumes) => (volumes.includes('') ? target : { ...target, keepsDataDisk: true as const }));
   }
 
   private createIdentity(): NodeIdentity {
@@ -140,7 +139,7 @@ export class TalosNode extends pulumi.ComponentResource {
       dependsOn: after(others, [this.identity, ...valid, templates.template(node.template)]),
       hooks: guards.vm,
     };
-    return new proxmox.VmLegacy(`${node.name}-vm`, nodeVmArgs(config, node, schematic, this.dataDisk?.volume), options);
+    return new proxmox.VmLegacy(`${node.name}-vm`, nodeVmArgs(config, node, schematic, this.volumes), options);
   }
 
   private createConfiguration(): talos.machine.ConfigurationApply {

@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
 import { bootConfiguration } from './bootConfiguration';
 import type { AdoptedNode, AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from './schema';
+import { dataDiskSlots, dataDisksOf, placeOf } from './placement';
+import { extensionsOf } from './variants';
+import { templateDiskSlot, vmArgumentsOf } from './vmArguments';
 
 /** What adopted nodes and templates keep until they are replaced. Undefined for those that prox-ops created. */
 export type FoundNode = Omit<AdoptedNode, 'image'>;
@@ -8,22 +11,45 @@ export type FoundTemplate = Omit<AdoptedTemplate, 'image'>;
 
 /**
  * The release of a template and a digest of its schematic's content, because only the image factory knows the schematic's
- * id. A change of either replaces an adopted template.
+ * id. A change of either, or of the bus of its disk, replaces an adopted template.
  */
 export function templateImage(config: StackConfig, slot: Slot, variant: Variant): string {
-  const { extensions, kernelArgs } = config.talos;
-  const content = [[...extensions[variant]].sort(), kernelArgs[variant] ?? []];
-  const digest = createHash('sha256').update(JSON.stringify(content)).digest('hex').slice(0, 12);
-  return `${config.releases[slot]?.talos ?? 'none'}-${digest}`;
+  const hosts = config.proxmox.hosts.map(({ name }) => name);
+  const otherBus = hosts.filter((host) => templateDiskSlot(config, { host, variant }) !== 'scsi0');
+  return [bootImage(config, slot, variant), ...(otherBus.length > 0 ? [digestOf(otherBus)] : [])].join('-');
+}
+
+function bootImage(config: StackConfig, slot: Slot, variant: Variant): string {
+  const content = [[...extensionsOf(config, variant)].sort(), config.talos.kernelArgs[variant] ?? []];
+  return `${config.releases[slot]?.talos ?? 'none'}-${digestOf(content)}`;
+}
+
+function digestOf(content: unknown): string {
+  return createHash('sha256').update(JSON.stringify(content)).digest('hex').slice(0, 12);
+}
+
+/** Digest of the node's optional devices and settings that need a new VM; undefined if it has none. */
+export function optionalDevices(config: StackConfig, node: NodeConfig): string | undefined {
+  const networks = Object.keys(node.networks)
+    .sort()
+    .map((name) => config.networks[name]);
+  const parts = [
+    node.usb,
+    Object.entries(vmArgumentsOf(config, node)),
+    dataDiskSlots(dataDisksOf(config, node)) ?? [],
+    [config.cluster, ...networks, node.trunk].flatMap((link) => link?.mtu ?? []),
+    [placeOf(config, node, 'storage')].filter((storage) => storage !== config.proxmox.storage),
+  ];
+  return parts.flat().length === 0 ? undefined : digestOf(parts);
 }
 
 /**
- * The same for a node, with its host, VM id and boot configuration, which replace its VM too. Without a replacement, a new
+ * The same for a node, with its host, VM id, devices and boot configuration, which replace its VM too. Without a replacement, a new
  * boot configuration would make Talos reboot all machines at once.
  */
 export function nodeImage(config: StackConfig, node: NodeConfig): string {
   const slot = node.release ?? config.releases.active;
-  const parts = [templateImage(config, slot, node.variant), bootConfiguration(config, node)];
+  const parts = [bootImage(config, slot, node.variant), bootConfiguration(config, node), optionalDevices(config, node)];
   return `${parts.filter((part) => part !== undefined).join('-')}@${node.host}/${node.vmId}`;
 }
 

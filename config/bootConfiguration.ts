@@ -52,7 +52,7 @@ export function patchesOf(
   { talos: { patches } }: Pick<StackConfig, 'talos'>,
   node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
 ): Patch[] {
-  return [...patches.cluster, ...patches[node.role], ...patches[node.variant], ...node.patches];
+  return [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches];
 }
 
 function readAtBoot(patch: Patch): Patch {

@@ -27,9 +27,9 @@ export function isGoodForQuorum(controlPlanes: number): boolean {
   return controlPlanes % 2 === 1;
 }
 
-/** VM ids of each release slot's templates: two per host. */
+/** VM ids of the templates of each release slot and named variant: two per host. */
 export function templateSlots({ templateIds, hosts }: StackConfig['proxmox']): { first: number; last: number }[] {
-  return [templateIds.a, templateIds.b].map((first) => ({ first, last: first + hosts.length * 2 - 1 }));
+  return Object.values(templateIds).map((first) => ({ first, last: first + hosts.length * 2 - 1 }));
 }
 
 export function isInSlot({ first, last }: { first: number; last: number }, vmId: number): boolean {
@@ -53,7 +53,7 @@ export function reservedAddresses({ cluster, proxmox }: Pick<StackConfig, 'clust
   const api = { at: ['proxmox', 'endpoint'], value: hostOf(proxmox.endpoint), owner: 'the Proxmox API' };
   return [
     { at: ['cluster', 'gateway'], value: cluster.gateway, owner: 'the gateway' },
-    { at: ['cluster', 'vip'], value: cluster.vip, owner: "the cluster's VIP" },
+    ...(cluster.vip === undefined ? [] : [{ at: ['cluster', 'vip'], value: cluster.vip, owner: "the cluster's VIP" }]),
     // A host may route for its own VMs.
     ...(api.value === cluster.gateway ? [] : [api]),
   ];
@@ -68,7 +68,11 @@ export function hasNvidia(extensions: string[]): boolean {
   return extensions.some((name) => NVIDIA_MODULES.test(name));
 }
 
-/** What the image of the variant gpu lacks: drivers of Intel, AMD or NVIDIA. */
+export function hasGpuDrivers(extensions: string[]): boolean {
+  return hasNvidia(extensions) || extensions.some((name) => OTHER_GPUS.test(name));
+}
+
+/** What the image of a GPU node lacks: drivers of Intel, AMD or NVIDIA. */
 export function gpuProblem(extensions: string[]): Mismatch | undefined {
   const problem = nvidiaProblem(extensions);
   if (!problem || hasNvidia(extensions) || !extensions.some((name) => OTHER_GPUS.test(name))) return problem;

@@ -1,10 +1,11 @@
 import { stringify } from 'yaml';
-import { hasNvidia } from './conditions';
 import { contractOf, hasHostnameDocument } from './contract';
-import { familyOf } from './ip';
+import { familyOf, hostOf } from './ip';
 import type { NodePlan } from './plan';
 import type { StackConfig } from './schema';
 import { taintsOf } from './taints';
+import { hasNvidiaGpu } from './variants';
+import { installDisk } from './vmArguments';
 
 /**
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
@@ -18,10 +19,10 @@ export function machinePatches(config: StackConfig, node: NodePlan, installer: s
     rolePatch(config, node),
     ...own[node.role],
     variantPatch(config, node),
-    ...own[node.variant],
+    ...(own[node.variant] ?? []),
     nodePatch(config, node),
     ...node.patches,
-    { machine: { install: { disk: '/dev/sda', image: installer } } },
+    { machine: { install: { disk: installDisk(node.vm), image: installer } } },
     kubeletPatch(node),
     hostnamePatch(config, node),
   ];
@@ -61,10 +62,15 @@ function rolePatch(config: StackConfig, node: NodePlan): object {
   return {
     cluster: {
       allowSchedulingOnControlPlanes: runsPodsOnControlPlanes(config),
-      apiServer: { certSANs: [config.cluster.vip] },
+      apiServer: { certSANs: apiNames(config) },
       etcd: { advertisedSubnets: [config.cluster.subnet] },
     },
   };
+}
+
+/** Talos adds the addresses of the control plane itself. */
+function apiNames({ cluster: { vip, endpoint } }: StackConfig): string[] {
+  return [...new Set([vip, endpoint && hostOf(endpoint)])].filter((name) => name !== undefined);
 }
 
 function runsPodsOnControlPlanes({ cluster, nodes }: StackConfig): boolean {
@@ -83,11 +89,8 @@ function variantPatch(config: StackConfig, node: NodePlan): object {
   return modules.length === 0 ? {} : { machine: { kernel: { modules } } };
 }
 
-function hasNvidiaGpu({ talos }: StackConfig, { variant }: NodePlan): boolean {
-  return variant === 'gpu' && hasNvidia(talos.extensions.gpu);
-}
-
 function nodePatch(config: StackConfig, node: NodePlan): object {
+  const vip = node.role === 'controlplane' ? config.cluster.vip : undefined;
   const interfaces = node.nics.map((nic, index) => ({
     // Talos compares hardware addresses in lower case.
     deviceSelector: { hardwareAddr: nic.mac.toLowerCase() },
@@ -97,7 +100,8 @@ function nodePatch(config: StackConfig, node: NodePlan): object {
       (address) => address !== undefined,
     ),
     ...(index === 0 ? { routes: defaultRoutes(config) } : {}),
-    ...(index === 0 && node.role === 'controlplane' ? { vip: { ip: config.cluster.vip } } : {}),
+    ...(index === 0 && vip !== undefined ? { vip: { ip: vip } } : {}),
+    ...(nic.mtu !== undefined && { mtu: nic.mtu }),
   }));
   return {
     machine: {

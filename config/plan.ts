@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { NodeTarget } from '@prox-ops/operations';
-import { hasNvidia } from './conditions';
 import { familyOf, urlHost, withIpv4 } from './ip';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
 import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
+import { dataDiskSlots, dataDisksOf, hardwareOf, placeOf, type DataDiskPlan } from './placement';
+import type { VmArguments } from './shapes/vm';
+import { hasGpu, hasNvidiaGpu, templateId } from './variants';
+import { vmArgumentsOf } from './vmArguments';
 
 /**
  * The plan is pure: the same configuration always gives the same ids, addresses, MACs, UUIDs, templates and order.
@@ -30,6 +33,7 @@ export interface NicPlan {
   bridge: string;
   mac: string;
   vlan?: number;
+  mtu?: number;
   /** In CIDR notation. A trunk has none. */
   address?: string;
   /** In CIDR notation. Only the first NIC of a dual-stack cluster has one, in addition to `address`. */
@@ -64,6 +68,13 @@ export interface NodePlan {
   templateVmId: number;
   nics: NicPlan[];
   pci: string[];
+  usb: string[];
+  /** Of the system disk. */
+  storage: string;
+  dataDisks: DataDiskPlan[];
+  pool?: string;
+  cpuType: string;
+  vm: VmArguments;
   /** The role's hardware with the node's own overrides. */
   hardware: Hardware;
   /** Whether it has a LINSTOR satellite, because it has a data disk. */
@@ -100,10 +111,13 @@ export interface AddonsPlan {
 }
 
 /** What the lifecycle steps need to know about a node. */
-export function targetOf({ name, role, vmId, uuid, host, address, satellite, found, kept }: NodePlan): NodeTarget {
+export function targetOf(node: NodePlan): NodeTarget {
+  const { name, role, vmId, uuid, host, address, satellite, found, kept } = node;
   if (kept) return kept;
   const vmName = found?.vmName;
-  return { name, role, vmId, uuid, host, address, satellite, ...(vmName !== undefined && { vmName }) };
+  const dataSlots = dataDiskSlots(node.dataDisks);
+  const optional = { ...(vmName !== undefined && { vmName }), ...(dataSlots && { dataSlots }) };
+  return { name, role, vmId, uuid, host, address, satellite, ...optional };
 }
 
 /** Whether there are any add-ons. Without them there is no Kubernetes provider either, which connects to the API at once. */
@@ -119,7 +133,7 @@ export interface ClusterPlan {
   controlPlanes: NodePlan[];
   /** The control plane that bootstraps etcd. */
   first: NodePlan;
-  /** https://VIP:6443 */
+  /** URL of the Kubernetes API. */
   endpoint: string;
   addons: AddonsPlan;
 }
@@ -132,7 +146,7 @@ export function planCluster(config: StackConfig): ClusterPlan {
   const controlPlanes = nodes.filter((node) => node.role === 'controlplane');
   const first = controlPlanes[0];
   if (!first) throw new Error('a cluster has at least one control plane; validate() lets no other configuration pass');
-  const endpoint = `https://${urlHost(config.cluster.vip)}:6443`;
+  const endpoint = config.cluster.endpoint ?? `https://${urlHost(config.cluster.vip ?? first.address)}:6443`;
   return { templates: planTemplates(config), nodes, controlPlanes, first, endpoint, addons: planAddons(config) };
 }
 
@@ -147,6 +161,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   const identity = identityOf(config, name);
   const hardware = hardwareOf(config, node);
   const found = foundNode(config, name);
+  const [vm, pool] = [vmArgumentsOf(config, node), node.pool ?? config.proxmox.pool];
   return {
     name,
     role: node.role,
@@ -161,25 +176,23 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     templateVmId: templateVmId(config, slot, node.host, node.variant),
     nics: planNics(config, name, node),
     pci: node.pci,
+    usb: node.usb,
+    storage: placeOf(config, node, 'storage'),
+    dataDisks: dataDisksOf(config, node),
+    ...(pool !== undefined && { pool }),
+    cpuType: vm.cpu?.type ?? config.proxmox.cpuType,
+    vm,
     hardware,
     satellite: config.linstor !== undefined && hardware.dataDisk !== undefined,
     bios: node.bios,
     startup: planStartup(node),
     onBoot: node.onBoot,
-    tags: [...new Set([...ownTags(config, node), ...node.tags])].sort(),
+    tags: [...new Set([...ownTags(config, node), ...(hasGpu(config, node) ? ['gpu'] : []), ...node.tags])].sort(),
     labels: node.labels,
     taints: node.taints,
     patches: node.patches,
     ...(found && { found }),
   };
-}
-
-/** The role's hardware with the node's overrides. A data disk of 0 means none. */
-export function hardwareOf(config: Pick<StackConfig, 'roles'>, node: Pick<NodeConfig, 'role' | 'hardware'>): Hardware {
-  const { dataDisk: ofRole, ...role } = config.roles[node.role];
-  const { dataDisk = ofRole, ...own } = node.hardware;
-  const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
-  return { ...role, ...given, ...(dataDisk !== undefined && dataDisk > 0 && { dataDisk }) };
 }
 
 /** The tags that prox-ops sets on every node. */
@@ -201,9 +214,10 @@ function planStartup({ role, startup }: NodeConfig): StartupPlan {
   return { order, ...(upDelay !== undefined && { upDelay }), ...(downDelay !== undefined && { downDelay }) };
 }
 
-function planAddons({ addons, automation, cluster, gitops, nodes, talos }: StackConfig): AddonsPlan {
-  const hasGpu = hasNvidia(talos.extensions.gpu) && Object.values(nodes).some(({ variant }) => variant === 'gpu');
-  const nvidiaRuntimeClass = addons.nvidiaRuntimeClass ?? hasGpu;
+function planAddons(config: StackConfig): AddonsPlan {
+  const { addons, automation, cluster, gitops, nodes } = config;
+  const nvidiaRuntimeClass =
+    addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node));
   const automated = Object.keys(automation).length > 0;
   const first = { cilium: cluster.cni === 'cilium', gitops: gitops !== undefined };
   return { ...addons, nvidiaRuntimeClass, automation: automated, ...first };
@@ -232,24 +246,35 @@ export function planNics(
   const identity = identityOf(config, name);
   const bits = config.cluster.subnet.split('/')[1] ?? '24';
   const cluster: NicPlan = {
-    bridge: config.proxmox.bridge,
+    bridge: placeOf(config, node, 'bridge'),
     mac: node.mac ?? stableMac(`${identity}/cluster`),
-    ...(config.cluster.vlan !== undefined && { vlan: config.cluster.vlan }),
+    ...linkOf(config.cluster),
     address: `${node.address}/${bits}`,
     ...(config.cluster.ipv6 &&
       familyOf(node.address) === 4 && { ipv6: withIpv4(config.cluster.ipv6.subnet, node.address) }),
   };
-  const bridge = config.proxmox.trunkBridge ?? config.proxmox.bridge;
-  const networks = Object.entries(config.networks).sort(([, left], [, right]) => left.vlan - right.vlan);
-  const others = networks.flatMap(([network, { vlan }]): NicPlan[] => {
+  const bridge = placeOf(config, node, 'trunkBridge') ?? cluster.bridge;
+  const networks = Object.entries(config.networks).sort(
+    ([one, left], [other, right]) => (left.vlan ?? UNTAGGED) - (right.vlan ?? UNTAGGED) || (one < other ? -1 : 1),
+  );
+  const others = networks.flatMap(([network, link]): NicPlan[] => {
     const address = node.networks[network];
     if (address === undefined) return [];
-    return [{ bridge, mac: node.macs[network] ?? stableMac(`${identity}/${network}`), vlan, address, network }];
+    const mac = node.macs[network] ?? stableMac(`${identity}/${network}`);
+    return [{ bridge: link.bridge ?? bridge, mac, ...linkOf(link), address, network }];
   });
   if (!node.trunk) return [cluster, ...others];
   const trunks = [...new Set(node.trunk.vlans)].sort((left, right) => left - right);
   // The second slash keeps the trunk's MAC unique, because no network's name begins with one.
-  return [cluster, ...others, { bridge, mac: node.macs.trunk ?? stableMac(`${identity}//trunk`), trunks }];
+  const mac = node.macs.trunk ?? stableMac(`${identity}//trunk`);
+  return [cluster, ...others, { bridge, mac, ...linkOf(node.trunk), trunks }];
+}
+
+/** Sorts after all VLANs. */
+const UNTAGGED = 4096;
+
+function linkOf({ vlan, mtu }: Partial<Record<'vlan' | 'mtu', number | undefined>>): Pick<NicPlan, 'vlan' | 'mtu'> {
+  return { ...(vlan !== undefined && { vlan }), ...(mtu !== undefined && { mtu }) };
 }
 
 /** Templates of both slots, on each host that needs the variant, so that the previous release stays bootable. */
@@ -284,12 +309,10 @@ function templateKey(slot: Slot, host: string, variant: Variant): string {
   return `${slot}-${host}-${variant}`;
 }
 
-/** Two ids per host, in the order of `proxmox.hosts`: standard, then GPU. Adopted templates keep their id. */
+/** Adopted templates keep their id. */
 function templateVmId(config: StackConfig, slot: Slot, host: string, variant: Variant): number {
   const found = foundTemplate(config, templateKey(slot, host, variant), slot, variant);
-  if (found) return found.vmId;
-  const position = config.proxmox.hosts.findIndex(({ name }) => name === host);
-  return config.proxmox.templateIds[slot] + position * 2 + (variant === 'gpu' ? 1 : 0);
+  return found?.vmId ?? templateId(config.proxmox, slot, host, variant);
 }
 
 /** A UUID from a hash (version 8), which never changes. */

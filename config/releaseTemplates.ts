@@ -1,6 +1,8 @@
 import { bootConfiguration } from './bootConfiguration';
 import type { ClusterPlan, NodePlan } from './plan';
 import type { StackConfig } from './schema';
+import { optionalDevices } from './adopted';
+import { extensionsOf } from './variants';
 
 /** Label of the ConfigMaps with the desired machines. */
 export const TEMPLATE_LABEL = 'prox-ops.io/template';
@@ -53,12 +55,14 @@ function machines(config: StackConfig, plan: ClusterPlan, role: NodePlan['role']
   const variants = [...new Set(nodes.map(({ variant }) => variant))].sort();
   const extensions = variants.map((variant) => [
     `extensions.${variant}`,
-    [...config.talos.extensions[variant]].sort().join(','),
+    [...extensionsOf(config, variant)].sort().join(','),
   ]);
   const described = nodes.map((node) => {
     const { release, host, vmId, pci, hardware } = node;
     const boot = bootConfiguration(config, node);
-    const machine = { ...release, host, vmId, pci, ...hardware, ...(boot !== undefined && { boot }) };
+    const typed = config.nodes[node.name];
+    const devices = typed && optionalDevices(config, typed);
+    const machine = { ...release, host, vmId, pci, ...hardware, devices, ...(boot !== undefined && { boot }) };
     return [node.name, JSON.stringify(sorted(machine))];
   });
   return Object.fromEntries([...extensions, ...described]) as Record<string, string>;

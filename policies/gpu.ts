@@ -3,6 +3,8 @@ import { resourcePolicy, stackPolicy } from './support/define';
 import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
+import { vmArgumentsOf } from '../config/vmArguments';
+import { stackFacts } from './support/facts';
 
 const WHERE = 'Change it in components/nodeVm.ts.';
 
@@ -18,8 +20,12 @@ export const gpuVmHardware = resourcePolicy(
     if (devices.length === 0 && !tagged) return;
     if (devices.length === 0)
       report(`${name}: expected a PCI mapping, because the variant is gpu, found none. Set nodes.${name}.pci.`);
+    const plain = plainDevices(name);
     unknowns.attempt(() => {
-      if (props.machine?.startsWith('q35') !== true)
+      if (
+        props.machine?.includes('q35') !== true &&
+        (plain.length === 0 || devices.some(({ device }) => !plain.includes(device)))
+      )
         report(`${name}: expected machine q35 for a PCI device, found ${props.machine ?? 'the default'}. ${WHERE}`);
     });
     unknowns.each(devices.entries(), ([index, device]) => {
@@ -31,10 +37,19 @@ export const gpuVmHardware = resourcePolicy(
         );
       else if (device.mapping === undefined || device.mapping === '')
         report(`${at} expected the name of a PCI mapping, found none. Set nodes.${name}.pci.`);
-      if (device.pcie !== true) report(`${at} expected pcie: true, found ${String(device.pcie)}. ${WHERE}`);
+      if (device.pcie !== true && !plain.includes(device.device))
+        report(`${at} expected pcie: true, found ${String(device.pcie)}. ${WHERE}`);
     });
   },
 );
+
+/** Slots for which the stack file asks for plain PCI, as some integrated GPUs need it. */
+function plainDevices(name: string): string[] {
+  const facts = stackFacts();
+  const node = facts?.nodes[name];
+  const devices = (facts && node && vmArgumentsOf(facts, node).hostpcis) ?? {};
+  return Object.keys(devices).filter((slot) => devices[slot]?.pcie === false);
+}
 
 export const gpuSchematic = stackPolicy(
   'gpu-schematic',

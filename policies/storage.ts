@@ -12,7 +12,7 @@ export const linstorNodeDataDisk = stackPolicy(
     if (stackFacts()?.linstor === undefined) return;
     unknowns.each(nodes(stack), (node) => {
       const disks = node.vm?.props.disks ?? [];
-      const hasDataDisk = Array.from(disks).some(({ interface: name }) => name !== 'scsi0');
+      const hasDataDisk = Array.from(disks).some(({ interface: name }) => name !== 'scsi0' && name !== 'virtio0');
       const satellite = isSatellite(node);
       if (satellite && !hasDataDisk)
         report(

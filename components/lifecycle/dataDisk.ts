@@ -1,4 +1,5 @@
 import type { DataDiskOrder, ProxmoxAccess } from '@prox-ops/operations';
+import { holderName } from '@prox-ops/operations/dataDisk/slots';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
@@ -11,7 +12,7 @@ export class DataDisk extends OwnResource {
 
   constructor(order: Order, proxmox: pulumi.Output<ProxmoxAccess>, opts: pulumi.CustomResourceOptions) {
     const inputs = { order, proxmox: pulumi.secret(proxmox), volume: '' };
-    super('dataDiskProvider()', 'DataDisk', `${order.node}-data`, inputs, { ...opts, retainOnDelete: true });
+    super('dataDiskProvider()', 'DataDisk', holderName(order), inputs, { ...opts, retainOnDelete: true });
   }
 }
 
@@ -19,13 +20,13 @@ export class DataDisk extends OwnResource {
 export class DataDiskSize extends OwnResource {
   /** @param disk `size` in GiB. @param vm id of the VM that it is attached to. A new VM may have a new disk. */
   constructor(
-    disk: { node: string; vmId: number; host: string; size: number },
+    disk: { node: string; vmId: number; host: string; size: number; slot?: number },
     vm: pulumi.Output<string>,
     proxmox: pulumi.Output<ProxmoxAccess>,
     opts: pulumi.CustomResourceOptions,
   ) {
     const inputs = { ...disk, proxmox: pulumi.secret(proxmox), vm };
     const options = { ...opts, deleteBeforeReplace: true };
-    super('dataDiskSizeProvider()', 'DataDiskSize', `${disk.node}-data-size`, inputs, options);
+    super('dataDiskSizeProvider()', 'DataDiskSize', `${holderName(disk)}-size`, inputs, options);
   }
 }

@@ -88,8 +88,8 @@ function guardedVm(inputs: unknown): GuardedVm {
     sockets = 1,
     type,
   } = (field(inputs, 'cpu') ?? {}) as { cores?: number; sockets?: number; type?: string };
-  const nics = (field(inputs, 'networkDevices') ?? []) as { bridge: string }[];
-  const devices = (field(inputs, 'hostpcis') ?? []) as { mapping: string }[];
+  const nics = (field(inputs, 'networkDevices') ?? []) as { bridge: string; mtu?: number }[];
+  const pool = (field(inputs, 'poolId') ?? '') as string;
   return {
     vmId: Number(field(inputs, 'vmId')),
     name: String(field(inputs, 'name')),
@@ -104,9 +104,19 @@ function guardedVm(inputs: unknown): GuardedVm {
     cores: cores * sockets,
     ...(type !== undefined && field(inputs, 'template') !== true && { cpuType: type }),
     bridges: nics.map(({ bridge }) => bridge),
-    pci: devices.map(({ mapping }) => mapping),
+    mtus: nics.flatMap(({ bridge, mtu }) => (mtu === undefined ? [] : [{ bridge, mtu }])),
+    pci: mappingsIn(inputs, 'hostpcis'),
+    usb: mappingsIn(inputs, 'usbs'),
+    directories: mappingsIn(inputs, 'virtiofs'),
+    ...(pool !== '' && { pool }),
     ...(smbios?.uuid !== undefined && { uuid: smbios.uuid }),
   };
+}
+
+function mappingsIn(inputs: unknown, devices: string): string[] {
+  return ((field(inputs, devices) ?? []) as { mapping?: string }[]).flatMap(({ mapping = '' }) =>
+    mapping === '' ? [] : [mapping],
+  );
 }
 
 /**

@@ -1,7 +1,8 @@
-import { hardwareOf } from '../plan';
+import { hardwareOf, usesTrunkBridge, type Place } from '../placement';
 import { Problem } from '../problem';
 import type { HostConfig, NodeConfig, StackConfig } from '../schema';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
+import { vmArgumentsOf } from '../vmArguments';
 
 type Placed = [name: string, node: NodeConfig, host: HostConfig];
 
@@ -23,15 +24,25 @@ export const HOST_RULES: Rule[] = [
       .map(([name, { host }]) => new Problem(['nodes', name, 'host'], `one of ${names.join(', ')}`, host));
   }),
 
-  rule(['proxmox', 'nodes'], (config) => [
+  rule(['proxmox', 'networks', 'nodes'], (config) => [
     ...missing(config, 'bridges', 'bridge', () => true),
-    ...missing(config, 'bridges', 'trunkBridge', (node) => node.trunk !== undefined || hasNetworks(node)),
+    ...missing(config, 'bridges', 'trunkBridge', (node) => usesTrunkBridge(config, node)),
+    ...placed(config).flatMap(([name, node, host]) =>
+      Object.keys(node.networks).flatMap((network) =>
+        notOn(host, 'bridges', ['nodes', name, 'networks', network], config.networks[network]?.bridge),
+      ),
+    ),
   ]),
 
   rule(['proxmox', 'roles', 'nodes'], (config) => [
     ...missing(config, 'storages', 'storage', () => true),
     ...missing(config, 'storages', 'imageStorage', () => true),
-    ...missing(config, 'storages', 'dataStorage', (node) => hardwareOf(config, node).dataDisk !== undefined),
+    ...missing(config, 'storages', 'dataStorage', (node) => ownStorages(config, node).includes(undefined)),
+    ...placed(config).flatMap(([name, node, host]) =>
+      ownStorages(config, node).flatMap((storage) =>
+        notOn(host, 'storages', ['nodes', name, 'hardware', 'dataDisk'], storage),
+      ),
+    ),
   ]),
 
   // Proxmox refuses to start such a VM.
@@ -48,23 +59,39 @@ export const HOST_RULES: Rule[] = [
     config.proxmox.hosts.flatMap((host, index) => memoryOf(config, host, index)),
   ),
 
-  rule(['nodes'], (config) => {
-    const claims = nodesOf(config).flatMap(([name, node]) =>
-      node.pci.map((mapping, index) => ({ at: ['nodes', name, 'pci', index], value: mapping, owner: name })),
-    );
-    return claimedTwice('PCI mapping', claims);
-  }),
-
-  rule(['proxmox', 'nodes'], (config) =>
-    placed(config).flatMap(([name, node, host]) =>
-      node.pci.flatMap((mapping, index) => {
-        if (host.pci.includes(mapping)) return [];
-        const expected = `a PCI mapping of ${host.name} (${host.pci.join(', ') || 'it has none'})`;
-        return [new Problem(['nodes', name, 'pci', index], expected, mapping)];
-      }),
-    ),
-  ),
+  rule(['proxmox', 'roles', 'nodes'], (config) => [...mappings(config, 'pci'), ...mappings(config, 'usb')]),
 ];
+
+/** A mapping has devices on each of its hosts. Each serves one VM, unless it is split into mediated devices. */
+function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind: 'pci' | 'usb'): Problem[] {
+  const what = `${kind.toUpperCase()} mapping`;
+  const users = new Map<string, string[]>();
+  return placed(config).flatMap(([name, node, host]) =>
+    node[kind].flatMap((mapping, index) => {
+      const at = ['nodes', name, kind, index];
+      const devices = host[kind].filter((one) => one === mapping).length;
+      if (devices === 0)
+        return [
+          new Problem(
+            at,
+            `a ${what} of ${host.name} (${host[kind].join(', ') || `it has none in proxmox.hosts[].${kind}`})`,
+            mapping,
+          ),
+        ];
+      if (kind === 'pci' && vmArgumentsOf(config, node).hostpcis?.[`hostpci${index}`]?.mdev !== undefined) return [];
+      const earlier = users.get(`${host.name} ${mapping}`) ?? [];
+      users.set(`${host.name} ${mapping}`, [...earlier, name]);
+      if (earlier.length < devices) return [];
+      return [
+        new Problem(
+          at,
+          `a ${what} with a free device on ${host.name}`,
+          `${mapping}, already used by ${earlier.join(', ')}`,
+        ),
+      ];
+    }),
+  );
+}
 
 /** Nodes on hosts that exist. */
 function placed(config: Pick<StackConfig, 'proxmox' | 'nodes'>): Placed[] {
@@ -74,27 +101,51 @@ function placed(config: Pick<StackConfig, 'proxmox' | 'nodes'>): Placed[] {
   });
 }
 
-function hasNetworks(node: NodeConfig): boolean {
-  return Object.keys(node.networks).length > 0;
+/** The storage of each data disk, if it names one. */
+function ownStorages(config: Pick<StackConfig, 'roles'>, node: NodeConfig): (string | undefined)[] {
+  const disks = [hardwareOf(config, node).dataDisk ?? []].flat().filter((disk) => disk !== 0);
+  return disks.map((disk) => (typeof disk === 'number' ? undefined : disk.storage));
+}
+
+type Kind = 'bridges' | 'storages';
+
+function notOn(host: HostConfig, kind: Kind, at: PropertyKey[], wanted: string | undefined): Problem[] {
+  if (wanted === undefined || host[kind].includes(wanted)) return [];
+  return [new Problem(at, `one of the ${kind} of ${host.name} (${host[kind].join(', ')})`, wanted)];
+}
+
+/** Bridges or storages that a host lacks: those that it or a node sets, and that of `proxmox` for all other nodes. */
+function missing(
+  config: Pick<StackConfig, 'proxmox' | 'nodes'>,
+  kind: Kind,
+  key: Place,
+  needs: (node: NodeConfig) => boolean,
+): Problem[] {
+  const ownOf = (node: NodeConfig): string | undefined => (key === 'imageStorage' ? undefined : node[key]);
+  // The template of a node has the bridge and storage of its host.
+  const ofTemplate = key === 'bridge' || key === 'storage';
+  const others = placed(config).filter(
+    ([, node, host]) => needs(node) && host[key] === undefined && (ofTemplate || ownOf(node) === undefined),
+  );
+  return [
+    ...config.proxmox.hosts.flatMap((host, index) => notOn(host, kind, ['proxmox', 'hosts', index, key], host[key])),
+    ...placed(config).flatMap(([name, node, host]) => notOn(host, kind, ['nodes', name, key], ownOf(node))),
+    ...missingDefault(config.proxmox, kind, key, others),
+  ];
 }
 
 /** One problem for a bridge or storage that no host has; else one for each node whose host lacks it. */
-function missing(
-  config: Pick<StackConfig, 'proxmox' | 'nodes'>,
-  kind: 'bridges' | 'storages',
-  key: 'bridge' | 'trunkBridge' | 'storage' | 'dataStorage' | 'imageStorage',
-  needs: (node: NodeConfig) => boolean,
-): Problem[] {
-  const wanted = config.proxmox[key];
+function missingDefault(proxmox: StackConfig['proxmox'], kind: Kind, key: Place, nodes: Placed[]): Problem[] {
+  const wanted = proxmox[key];
   if (wanted === undefined) return [];
   const what = kind === 'bridges' ? 'bridge' : 'storage';
-  const known = [...new Set(config.proxmox.hosts.flatMap((host) => host[kind]))];
+  const known = [...new Set(proxmox.hosts.flatMap((host) => host[kind]))];
   if (!known.includes(wanted))
     return [new Problem(['proxmox', key], `a ${what} that a host has (${known.join(', ')})`, wanted)];
-  return placed(config)
-    .filter(([, node, host]) => needs(node) && !host[kind].includes(wanted))
+  return nodes
+    .filter(([, , host]) => !host[kind].includes(wanted))
     .map(([name, , host]) => {
-      const expected = `a host with the ${what} ${wanted} (proxmox.${key})`;
+      const expected = `a host with the ${what} ${wanted} (proxmox.${key}), or with another one in proxmox.hosts[].${key}`;
       return new Problem(['nodes', name, 'host'], expected, `${host.name}, which has ${host[kind].join(', ')}`);
     });
 }

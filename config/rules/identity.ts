@@ -39,14 +39,18 @@ export const IDENTITY_RULES: Rule[] = [
 
   rule(['proxmox'], ({ proxmox: { templateIds, hosts } }) => {
     const width = hosts.length * 2;
-    if (Math.abs(templateIds.a - templateIds.b) >= width) return [];
     const expected = `slots at least ${width} ids apart (two per host)`;
-    return [new Problem(['proxmox', 'templateIds'], expected, `${templateIds.a} and ${templateIds.b}`)];
+    return Object.values(templateIds).flatMap((first, index, all) =>
+      all
+        .slice(0, index)
+        .filter((earlier) => Math.abs(earlier - first) < width)
+        .map((earlier) => new Problem(['proxmox', 'templateIds'], expected, `${earlier} and ${first}`)),
+    );
   }),
 
   rule(['nodes'], (config) =>
     nodesOf(config)
-      .filter(([name]) => /^talos-v?\d/.test(name))
+      .filter(([name]) => /^talos-v\d+-\d+-\d+/.test(name))
       .map(([name]) => new Problem(['nodes', name], 'a name that does not begin like that of a template', name)),
   ),
 

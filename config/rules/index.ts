@@ -13,13 +13,19 @@ import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
 import { TIMEOUT_RULES } from './timeouts';
+import { ENDPOINT_RULES } from './endpoint';
+import { VARIANT_RULES } from './variants';
+import { VM_ARGUMENT_RULES } from './vmArguments';
 
 export const RULES: Rule[] = [
   ...IDENTITY_RULES,
   ...NETWORK_RULES,
   ...DUAL_STACK_RULES,
   ...HOST_RULES,
+  ...ENDPOINT_RULES,
+  ...VARIANT_RULES,
   ...MACHINE_RULES,
+  ...VM_ARGUMENT_RULES,
   ...DATA_DISK_RULES,
   ...RELEASE_RULES,
   ...LABEL_RULES,

@@ -1,11 +1,12 @@
 import { cpuTypeProblem } from '@prox-ops/operations/vm/cpuTypes';
-import { DRBD, gpuProblem, isGoodForQuorum } from '../conditions';
-import { hardwareOf } from '../plan';
+import { DRBD, isGoodForQuorum } from '../conditions';
+import { hardwareOf } from '../placement';
 import { Problem } from '../problem';
 import type { StackConfig, Variant } from '../schema';
 import { nodesOf, rule, type Rule } from './rule';
+import { extensionsOf } from '../variants';
 
-/** Control planes, GPU nodes and storage nodes have what they need. */
+/** Control planes and storage nodes have what they need. */
 export const MACHINE_RULES: Rule[] = [
   rule(
     ['nodes'],
@@ -17,12 +18,6 @@ export const MACHINE_RULES: Rule[] = [
     { everyNode: true },
   ),
 
-  rule(['nodes'], (config) =>
-    nodesOf(config)
-      .filter(([, { variant, pci }]) => variant === 'gpu' && pci.length === 0)
-      .map(([name]) => new Problem(['nodes', name, 'pci'], 'a PCI mapping, because the variant is gpu', 'none')),
-  ),
-
   // Adopted VMs, which keep their UUID, may get the missing instructions from `args`. The preflight blocks their replacement.
   rule(['proxmox', 'nodes'], ({ proxmox, nodes }) => {
     const problem = cpuTypeProblem(proxmox.cpuType);
@@ -30,18 +25,10 @@ export const MACHINE_RULES: Rule[] = [
     return [new Problem(['proxmox', 'cpuType'], problem.expected, problem.found)];
   }),
 
-  rule(['talos', 'nodes'], ({ talos, nodes }) => {
-    if (!Object.values(nodes).some(({ variant }) => variant === 'gpu')) return [];
-    const problem = gpuProblem(talos.extensions.gpu);
-    if (!problem) return [];
-    const expected = `${problem.expected}, because a node has the variant gpu`;
-    return [new Problem(['talos', 'extensions', 'gpu'], expected, problem.found)];
-  }),
-
   rule(['talos', 'roles', 'nodes', 'linstor'], (config) => {
     const variants = new Set(satellites(config).map(([, { variant }]) => variant));
     return [...variants].flatMap((variant: Variant) => {
-      if (config.talos.extensions[variant].includes(DRBD)) return [];
+      if (!(variant in config.talos.extensions) || extensionsOf(config, variant).includes(DRBD)) return [];
       const expected = `${DRBD} among the extensions, because linstor is set`;
       return [new Problem(['talos', 'extensions', variant], expected, 'none')];
     });

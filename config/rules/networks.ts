@@ -1,8 +1,9 @@
-import { hostAddressProblem, reservedAddresses } from '../conditions';
+import { duplicates, hostAddressProblem, reservedAddresses } from '../conditions';
 import { contains, networkOf, overlap, parseNetwork } from '../ip';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
+import { placeOf, usesTrunkBridge } from '../placement';
 
 /** Addresses, subnets and VLANs. */
 export const NETWORK_RULES: Rule[] = [
@@ -11,7 +12,7 @@ export const NETWORK_RULES: Rule[] = [
     ...(contains(parseNetwork('fe80::/10'), gateway) && parseNetwork(subnet).family === 6
       ? []
       : hostAddress(['cluster', 'gateway'], gateway, subnet)),
-    ...hostAddress(['cluster', 'vip'], vip, subnet),
+    ...(vip === undefined ? [] : hostAddress(['cluster', 'vip'], vip, subnet)),
   ]),
 
   rule(['cluster', 'nodes'], (config) =>
@@ -57,22 +58,22 @@ export const NETWORK_RULES: Rule[] = [
     ),
   ),
 
-  rule(['proxmox', 'nodes'], (config) => {
-    if (config.proxmox.trunkBridge !== undefined) return [];
-    const tagged = nodesOf(config).find(([, node]) => node.trunk ?? Object.keys(node.networks).length > 0);
+  rule(['proxmox', 'networks', 'nodes'], (config) => {
+    const tagged = nodesOf(config).find(
+      ([, node]) => usesTrunkBridge(config, node) && placeOf(config, node, 'trunkBridge') === undefined,
+    );
     if (!tagged) return [];
-    const expected = `a bridge that carries VLANs, because ${tagged[0]} has a NIC on one`;
+    const expected = `a bridge for further NICs, because ${tagged[0]} has one`;
     return [new Problem(['proxmox', 'trunkBridge'], expected, 'none')];
   }),
 
   rule(['cluster', 'proxmox', 'networks'], ({ cluster, proxmox, networks }) => {
     const own = { at: ['cluster', 'vlan'], value: cluster.vlan ?? 0, owner: "the cluster's own network" };
-    const claims = Object.entries(networks).map(([name, { vlan }]) => ({
-      at: ['networks', name, 'vlan'],
-      value: vlan,
-      owner: name,
-    }));
-    return claimedTwice('VLAN', proxmox.trunkBridge === proxmox.bridge ? [own, ...claims] : claims);
+    const claims = Object.entries(networks).flatMap(([name, { vlan, bridge = proxmox.trunkBridge }]) =>
+      vlan === undefined ? [] : [{ at: ['networks', name, 'vlan'], value: vlan, owner: name, bridge }],
+    );
+    const all = [{ ...own, bridge: proxmox.bridge }, ...claims];
+    return [...duplicates(all, ({ bridge }) => bridge).values()].flatMap((onBridge) => claimedTwice('VLAN', onBridge));
   }),
 
   rule(['cluster', 'networks'], (config) => subnets(config).flatMap(({ at, cidr }) => networkBase(at, cidr))),

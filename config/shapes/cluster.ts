@@ -1,8 +1,20 @@
 import { z } from 'zod';
-import { cidr, dnsLabel, flag, form, ip, oneOf, text, vlanId } from './scalars';
+import { bridge, cidr, dnsLabel, flag, form, ip, mtu, oneOf, text, vlanId } from './scalars';
 
 /** Kubernetes allows a second subnet only for IPv6, which is in `ipv6`. */
 const oneSubnet = z.array(cidr).length(1, { error: 'expected one network' });
+
+/** It is also a Proxmox tag and the value of a Kubernetes label. */
+const clusterName = form(
+  /^(?=.{1,63}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+  'a DNS name of at most 63 characters (lower-case letters, digits, hyphens and dots)',
+);
+
+const ENDPOINT = 'a URL with a port and no path, like https://k8s.example.org:6443';
+const ENDPOINT_FORM = /^https:\/\/([\w.-]+|\[[\da-f:]+\]):\d+\/?$/;
+const endpoint = form(ENDPOINT_FORM, ENDPOINT).refine((value) => !ENDPOINT_FORM.test(value) || URL.canParse(value), {
+  error: `expected ${ENDPOINT}`,
+});
 
 const dualStack = z.strictObject({
   subnet: cidr.describe(
@@ -15,10 +27,16 @@ const dualStack = z.strictObject({
 
 export const cluster = z
   .strictObject({
-    name: dnsLabel.describe('Name of the cluster. Never change it: the UUIDs and MACs of its VMs are derived from it.'),
-    vip: ip.describe('Shared virtual address of the control planes; the Kubernetes endpoint is https://VIP:6443.'),
+    name: clusterName.describe(
+      'Name of the cluster. Never change it: the UUIDs and MACs of its VMs are derived from it.',
+    ),
+    vip: ip.optional().describe('Shared virtual address of the control planes.'),
+    endpoint: endpoint
+      .optional()
+      .describe('URL of the Kubernetes API. Default: port 6443 of the VIP, or else of the only control plane.'),
     subnet: cidr.describe('Network of the first NIC of every node, in CIDR notation.'),
     vlan: vlanId.optional().describe('VLAN tag of the first NIC of every node. Default: untagged.'),
+    mtu: mtu.optional().describe('MTU of the first NIC of every node.'),
     gateway: ip.describe('Default gateway, in the subnet.'),
     dhcp: flag
       .default(false)
@@ -47,13 +65,15 @@ export const networks = z
   .record(
     dnsLabel,
     z.strictObject({
-      vlan: vlanId.describe('VLAN tag, on proxmox.trunkBridge.'),
+      vlan: vlanId.optional().describe('VLAN tag. Default: untagged.'),
+      bridge: bridge.optional().describe('Bridge or SDN network. Default: the trunkBridge of the node.'),
+      mtu: mtu.optional().describe('MTU of the NICs.'),
       subnet: cidr.describe('Network in CIDR notation.'),
     }),
   )
   .default({})
   .describe(
-    'Further networks, by name. A node has a NIC on each network that it has an address on, in the order of their VLANs.',
+    'Further networks, by name. A node has a NIC on each network that it has an address on, in the order of their VLANs. Untagged ones follow, by name.',
   );
 
 export const addons = z

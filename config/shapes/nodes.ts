@@ -5,11 +5,15 @@ import {
   flag,
   ip,
   mac,
+  mappingId,
+  mtu,
   oneOf,
+  pool,
   proxmoxTag,
   quoted,
   role,
   slot,
+  storage,
   text,
   variant,
   vlanId,
@@ -17,17 +21,37 @@ import {
   whole,
 } from './scalars';
 import { patches } from './talos';
+import { places } from './proxmox';
+import { vmArguments } from './vm';
 
 const count = whole(1);
 const memory = whole(2048);
 const disk = whole(10);
+
+const placedDisk = z.strictObject({
+  size: whole(1).describe('Size in GiB.'),
+  storage: storage.optional().describe('Instead of dataStorage.'),
+});
+
+function dataDisks(least: number) {
+  const error = ({ input }: { input?: unknown }): string =>
+    JSON.stringify(input ?? '').includes('/dev/')
+      ? 'expected a size: Proxmox lets no API token attach a physical disk. Pass its controller through (pci), or make it a storage'
+      : 'expected a size in GiB, or a list of sizes or of { size, storage }';
+  const one = z.union([whole(0).describe('Size in GiB.'), placedDisk], { error });
+  const several = z.array(one).max(30, { error: 'expected at most 30 data disks' });
+  return z.union([whole(least).describe('Size in GiB.'), several], { error }).optional();
+}
 
 const hardware = z.strictObject({
   cores: count.describe('CPU cores of each socket.'),
   sockets: count.default(1).describe('CPU sockets.'),
   memory: memory.describe('Memory in MiB.'),
   disk: disk.describe('System disk in GiB.'),
-  dataDisk: whole(1).optional().describe('Data disk in GiB, which outlives the VM. Absent: none.'),
+  dataDisk: dataDisks(1).describe(
+    'Data disk in GiB, which outlives the VM, or a list for scsi1, scsi2 and so on. Absent: none.',
+  ),
+  vm: vmArguments.optional().describe('Like proxmox.vm, for the nodes of this role.'),
 });
 
 const hardwareOverrides = z.strictObject({
@@ -35,7 +59,7 @@ const hardwareOverrides = z.strictObject({
   sockets: count.optional().describe('CPU sockets.'),
   memory: memory.optional().describe('Memory in MiB.'),
   disk: disk.optional().describe('System disk in GiB.'),
-  dataDisk: whole(0).optional().describe('Data disk in GiB, which outlives the VM. 0: none on this node.'),
+  dataDisk: dataDisks(0).describe('Data disk in GiB, which outlives the VM, or a list of them. 0: none on this node.'),
 });
 
 export const roles = z
@@ -53,6 +77,7 @@ const startup = z.strictObject({
 
 const trunk = z.strictObject({
   vlans: z.array(vlanId).default([]).describe('VLAN tags of the NIC. Default: all VLANs of the bridge.'),
+  mtu: mtu.optional().describe('MTU of the NIC.'),
 });
 
 export const nodeShape = z.strictObject({
@@ -60,12 +85,20 @@ export const nodeShape = z.strictObject({
   vmId: vmId.describe('VM id in Proxmox. It stays the same when the node is replaced.'),
   host: text.describe('Proxmox host, by name. A change replaces the node.'),
   address: ip.describe('Address of the first NIC, in cluster.subnet.'),
-  variant: variant.default('standard').describe('Schematic of the node. `gpu`: the one with the drivers of a GPU.'),
+  variant: variant.default('standard').describe('Image of the node: a key of talos.extensions.'),
   pci: z
     .array(text)
     .max(16, { error: 'expected at most 16 PCI devices' })
     .default([])
     .describe('PCI mappings passed through, by name: a GPU, a storage controller, a Coral TPU.'),
+  usb: z
+    .array(mappingId('USB'))
+    .max(4, { error: 'expected at most 4 USB devices' })
+    .default([])
+    .describe('USB mappings passed through, by name: a Zigbee stick, a UPS.'),
+  ...places,
+  pool: pool.optional().describe('Instead of proxmox.pool.'),
+  vm: vmArguments.optional().describe('Like proxmox.vm, for this node.'),
   networks: z.record(text, cidr).default({}).describe('Addresses on further networks, in CIDR notation.'),
   trunk: trunk.optional().describe('A further NIC with tagged VLANs and no address, for Multus.'),
   uuid: z
@@ -92,4 +125,4 @@ export const nodeShape = z.strictObject({
 export const nodes = z.record(dnsLabel, nodeShape).describe('The nodes, by name.');
 
 export type NodeConfig = z.infer<typeof nodeShape>;
-export type Hardware = z.infer<typeof hardware>;
+export type Hardware = Omit<z.infer<typeof hardware>, 'vm'>;

@@ -1,12 +1,18 @@
 import { z } from 'zod';
 import { cpuType } from './cpuType';
-import { flag, form, proxmoxUrl, vmId, whole } from './scalars';
+import { bridge, flag, form, mappingId, pool, proxmoxUrl, storage, vmId, whole } from './scalars';
+import { vmArguments } from './vm';
 
 /** The names that Proxmox accepts. */
 const hostName = form(/^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$/, 'a host name of Proxmox (letters, digits, hyphens)');
-const bridge = form(/^[\w.-]{1,15}$/, 'the name of a bridge, like vmbr0');
-const storage = form(/^[A-Za-z][\w.-]*[A-Za-z0-9]$/, 'the ID of a Proxmox storage, like local-lvm');
-const mapping = form(/^[A-Za-z][\w-]+$/, 'the ID of a PCI mapping (a letter, then letters, digits and _-)');
+
+/** What a host can set for its nodes, and a node for itself. */
+export const places = {
+  bridge: bridge.optional().describe('Instead of proxmox.bridge.'),
+  trunkBridge: bridge.optional().describe('Instead of proxmox.trunkBridge.'),
+  storage: storage.optional().describe('Instead of proxmox.storage.'),
+  dataStorage: storage.optional().describe('Instead of proxmox.dataStorage.'),
+};
 
 const host = z.strictObject({
   name: hostName.describe('Name of the node in the Proxmox cluster.'),
@@ -14,7 +20,10 @@ const host = z.strictObject({
   cores: whole(1).describe('CPU threads, as Proxmox counts them.'),
   bridges: z.array(bridge).min(1).describe('Linux bridges of the host.'),
   storages: z.array(storage).min(1).describe('Storages that the host has, shared ones included.'),
-  pci: z.array(mapping).default([]).describe('PCI mappings that have a device on this host, by name.'),
+  pci: z.array(mappingId('PCI')).default([]).describe('PCI mappings, by name: once for each device on this host.'),
+  usb: z.array(mappingId('USB')).default([]).describe('USB mappings that have a device on this host, by name.'),
+  ...places,
+  imageStorage: storage.optional().describe('Instead of proxmox.imageStorage.'),
 });
 
 export const proxmox = z
@@ -31,7 +40,7 @@ export const proxmox = z
       .min(1)
       .describe('Proxmox hosts. Add new ones at the end, because template ids depend on the order.'),
     bridge: bridge.describe('Bridge of the first NIC of every node.'),
-    trunkBridge: bridge.optional().describe('Bridge with the VLANs, for all further NICs.'),
+    trunkBridge: bridge.optional().describe('Bridge of trunks, and of further networks that name none.'),
     storage: storage.describe('Storage of system disks and templates.'),
     dataStorage: storage.describe('Storage of data disks.'),
     backupDataDisks: flag
@@ -42,8 +51,11 @@ export const proxmox = z
     ),
     templateIds: z
       .strictObject({ a: vmId.describe('First id of slot a.'), b: vmId.describe('First id of slot b.') })
-      .describe('First VM id of each template slot. A slot has two ids per host.'),
+      .catchall(vmId)
+      .describe('First VM id of each template slot, and of each variant that you name. Each has two ids per host.'),
     cpuType: cpuType.default('host').describe('CPU type of every VM.'),
+    pool: pool.optional().describe('Resource pool of the VMs of all nodes. It must exist.'),
+    vm: vmArguments.optional().describe('Arguments of the Proxmox provider for the VMs of all nodes.'),
   })
   .describe('The Proxmox VE cluster.');
 

@@ -39,6 +39,15 @@ export const dnsLabel = form(
   'a DNS label (lower-case letters, digits and hyphens)',
 );
 
+/** The names that Proxmox accepts. */
+export const bridge = form(/^[\w.-]{1,15}$/, 'the name of a bridge, like vmbr0');
+export const storage = form(/^[A-Za-z][\w.-]*[A-Za-z0-9]$/, 'the ID of a Proxmox storage, like local-lvm');
+export const pool = form(/^\w[\w.-]*(\/[\w.-]+){0,2}$/, 'the ID of a Proxmox pool (letters, digits and _.-)');
+
+export function mappingId(kind: string): z.ZodString {
+  return form(/^[A-Za-z][\w-]+$/, `the ID of a ${kind} mapping (a letter, then letters, digits and _-)`);
+}
+
 export const text = form(/\S/, 'text');
 
 /** Text that YAML reads as another type unless it is quoted. */
@@ -54,6 +63,7 @@ export function whole(minimum: number, maximum?: number): z.ZodNumber {
 
 export const vmId = whole(100, 999_999_999);
 export const vlanId = whole(1, 4094);
+export const mtu = whole(1280, 65_520);
 export const seconds = whole(1);
 
 export const flag = z.boolean({ error: 'expected true or false' });
@@ -76,7 +86,10 @@ export const proxmoxUrl = url('https').overwrite((value) => value.replace(/(\/ap
 
 export const slot = oneOf('a', 'b');
 export const role = oneOf('controlplane', 'worker');
-export const variant = oneOf('standard', 'gpu');
+const VARIANT = 'the name of a variant (lower-case letters, digits and hyphens)';
+export const variant = z.union([oneOf('standard', 'gpu'), form(/^[a-z]([-a-z0-9]{0,30}[a-z0-9])?$/, VARIANT)], {
+  error: `expected ${VARIANT}`,
+});
 
 export type Slot = z.infer<typeof slot>;
 export type Role = z.infer<typeof role>;

@@ -3,13 +3,7 @@ import { form, oneOf, quoted, slot, text, url, version } from './scalars';
 
 const argument = form(/^[a-z][a-z0-9-]*$/, 'the name of an argument without leading hyphens');
 
-const perVariant = (what: string) => {
-  const list = z.array(text);
-  return z.strictObject({
-    standard: list.describe(`${what} of nodes without a GPU.`),
-    gpu: list.describe(`${what} of nodes with a GPU.`),
-  });
-};
+const texts = z.array(text);
 
 const kernelModule = z.strictObject({
   name: text.describe('Name of the module.'),
@@ -36,11 +30,19 @@ export const talos = z
       .describe(
         'Format of the boot images. qcow2 leaves out the zeros that fill most of the 4 GB of a raw one. A change rebuilds the templates, and no node. Default: raw.',
       ),
-    extensions: perVariant('System extensions').describe(
-      'System extensions of each variant. A change replaces the nodes.',
-    ),
-    kernelArgs: perVariant('Kernel arguments')
-      .partial()
+    extensions: z
+      .object({
+        standard: texts.describe('System extensions of nodes without a GPU.'),
+        gpu: texts.default([]).describe('System extensions of nodes with a GPU.'),
+      })
+      .catchall(texts)
+      .describe('System extensions of each variant. Each further key is a variant, too. A change replaces the nodes.'),
+    kernelArgs: z
+      .object({
+        standard: texts.optional().describe('Kernel arguments of nodes without a GPU.'),
+        gpu: texts.optional().describe('Kernel arguments of nodes with a GPU.'),
+      })
+      .catchall(texts)
       .default({})
       .describe('Extra kernel arguments of each variant. A change replaces the nodes.'),
     kernelModules: z
@@ -68,8 +70,11 @@ export const talos = z
         standard: patches.describe('For nodes without a GPU.'),
         gpu: patches.describe('For nodes with a GPU.'),
       })
+      .catchall(patches)
       .prefault({})
-      .describe('Patches of the machine configuration. Each is applied after that of prox-ops for the same nodes.'),
+      .describe(
+        'Patches of the machine configuration, also by variant. Each is applied after that of prox-ops for the same nodes.',
+      ),
     importSecrets: text
       .optional()
       .describe('Path of an existing secrets.yaml, from the project directory, to keep the identity of a cluster.'),

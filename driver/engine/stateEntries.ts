@@ -49,9 +49,9 @@ function lifecycleEntry(planned: PlannedResource, inputs: Record<string, unknown
   const { name, uuid } = (inputs['node'] ?? {}) as { name?: string; uuid?: string };
   if (kind === 'NodeIdentity') return entryFor(planned, { id: uuid ?? '', outputs: inputs });
   // The machine owns its data disk until it is replaced.
-  if (kind === 'DataDisk') return entryFor(planned, { id: planned.name.replace(/-data$/, ''), outputs: inputs });
+  if (kind === 'DataDisk') return entryFor(planned, { id: planned.name.replace(/-data\d*$/, ''), outputs: inputs });
   if (kind === 'DataDiskSize')
-    return entryFor(planned, { id: planned.name.replace(/-data-size$/, ''), outputs: inputs });
+    return entryFor(planned, { id: planned.name.replace(/-data\d*-size$/, ''), outputs: inputs });
   const step = LIFECYCLE.find(({ resource }) => resource === kind)?.step;
   if (step === undefined) return undefined;
   return entryFor(planned, { id: `${name}/${step}`, outputs: { ...inputs, found: { node: 'adopted' } } });

@@ -1,4 +1,6 @@
-import { nodeOfHolder } from '@prox-ops/operations';
+import { isDeepStrictEqual } from 'node:util';
+import { diskOfHolder } from '@prox-ops/operations/dataDisk/holder';
+import { holderName } from '@prox-ops/operations/dataDisk/slots';
 import { releaseInDescription } from '../../config/plan';
 import type { Evidence, Guest } from './evidence';
 import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';
@@ -15,15 +17,22 @@ export function judge(found: Evidence, own: Own): Leftover[] {
 }
 
 /**
- * Data disks of nodes that are neither in the stack file nor in the state, or that moved to another host. They may have
+ * Data disks that are neither in the stack file nor in the state, or whose node moved to another host. They may have
  * the only copy of someone's data, so `--delete` never removes them.
  */
 function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
   return found.machines.flatMap(({ vmId, host, name, tags }) => {
-    const node = nodeOfHolder(tags, own.cluster);
-    if (node === undefined) return [];
+    const held = diskOfHolder(tags, own.cluster);
+    if (!held) return [];
+    const { node, slot } = held;
     const isKnown = own.nodes.has(node) || own.nodesInState.has(node);
-    const moved = isKnown ? otherDisk(node, host, found, own) : undefined;
+    const isDropped = own.nodes.has(node) && !own.dataDisks.has(holderName(held));
+    const moved = isDropped
+      ? `has no data disk scsi${slot} any more`
+      : isKnown
+        ? otherDisk(held, host, found, own)
+        : undefined;
+    const again = isDropped ? 'if its dataDisk lists it again, it' : 'if it moves back, it';
     if (isKnown && moved === undefined) return [];
     const [disk] = found.images.filter((image) => image.vmId === vmId);
     return [
@@ -34,7 +43,7 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
         verdict: 'stale' as const,
         evidence: `${node} had it and ${moved ?? 'is no longer in the stack file'}; VM ${vmId} (${name}) owns it`,
         remedy:
-          `${isKnown ? `if it moves back, it` : `a new node named ${node}`} gets it back. To delete its data for good, on ${host}: ` +
+          `${isKnown ? again : `a new node named ${node}`} gets it back. To delete its data for good, on ${host}: ` +
           `qm set ${vmId} --protection 0 && qm destroy ${vmId}`,
         ...(disk && { size: disk.size, ...(disk.created !== undefined && { created: disk.created }) }),
       },
@@ -43,10 +52,16 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
 }
 
 /** Where the node has its disk now, if that is on another host: a disk on local storage could not follow it. */
-function otherDisk(node: string, host: string, { machines }: Evidence, own: Own): string | undefined {
-  const current = machines.find(({ name }) => name === node)?.host;
+function otherDisk(
+  disk: { node: string; slot: number },
+  host: string,
+  { machines }: Evidence,
+  own: Own,
+): string | undefined {
+  const current = machines.find(({ name }) => name === disk.node)?.host;
   const hasOther = machines.some(
-    (other) => other.host === current && other.host !== host && nodeOfHolder(other.tags, own.cluster) === node,
+    (other) =>
+      other.host === current && other.host !== host && isDeepStrictEqual(diskOfHolder(other.tags, own.cluster), disk),
   );
   return hasOther ? `has another one on ${current} now` : undefined;
 }

@@ -53,14 +53,14 @@ function escaped(text: string): string {
 }
 
 /** File names of downloads in components/nodeTemplates.ts. */
-const BOOT_IMAGE = /:(?:import|iso)\/talos-(v\d[\w.-]*)-([0-9a-f]{12})\.\w+$/;
+const BOOT_IMAGE = /:(?:import|iso)\/talos-(v\d[\w.-]*)-([0-9a-f]{12})(?:\.[a-z\d-]+\.(?:raw|qcow2)|\.\w+)$/;
 
 /**
  * Downloaded images of unused releases. The description of a guest or template has the release and schematic that it
  * was created from, so images that another stack uses are not listed.
  */
 export function judgeBootImages(found: Evidence, own: Own): Leftover[] {
-  const files = found.files.filter(({ content, storage }) => content !== 'snippets' && storage === own.imageStorage);
+  const files = found.files.filter(({ content, storage }) => content !== 'snippets' && own.imageStorages.has(storage));
   return once(files).flatMap((file) => {
     const [, release = '', schematic = ''] = BOOT_IMAGE.exec(file.volid) ?? [];
     if (release === '' || imageUser(file, release, schematic, found, own) !== undefined) return [];

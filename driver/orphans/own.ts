@@ -1,8 +1,11 @@
+import { holderName } from '@prox-ops/operations/dataDisk/slots';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, stableUuid, templateName } from '../../config/plan';
-import type { StackConfig, Variant } from '../../config/schema';
-import { nodeOf } from '../run/urn';
-import { readState, VM_TYPE } from '../engine/state';
+import type { StackConfig } from '../../config/schema';
+import { nodeOf, splitUrn } from '../run/urn';
+import { DATA_DISK_TYPE, readState, VM_TYPE } from '../engine/state';
+import { placeOf } from '../../config/placement';
+import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../config/variants';
 
 const FILE_TYPE = 'proxmoxve:download/file:File';
 
@@ -23,7 +26,10 @@ export interface Own {
   releases: Set<string>;
   /** All ids that templates of this stack may have, with a function that returns the template's name for a release. */
   templates: Map<number, (talos: string) => string>;
-  imageStorage: string;
+  /** Of all hosts. */
+  imageStorages: Set<string>;
+  /** Data disks in the stack file or in the state, by the names of their holders. */
+  dataDisks: Set<string>;
   /** Shared storages that no other Proxmox cluster uses, according to the operator. */
   exclusive: ReadonlySet<string>;
   /** The SMBIOS UUID that the stack gives to the machine of a node. */
@@ -44,7 +50,11 @@ export async function ownOf(stack: Stack, config: StackConfig, exclusive: readon
     filesInState: new Set(ofType(FILE_TYPE).map(fileKey)),
     releases: new Set(Object.values(config.releases).flatMap((slot) => (typeof slot === 'object' ? [slot.talos] : []))),
     templates: templateIds(config),
-    imageStorage: config.proxmox.imageStorage,
+    imageStorages: new Set(config.proxmox.hosts.map(({ name: host }) => placeOf(config, { host }, 'imageStorage'))),
+    dataDisks: new Set([
+      ...nodes.flatMap(({ name: node, dataDisks }) => dataDisks.map(({ slot }) => holderName({ node, slot }))),
+      ...resources.filter(({ type }) => type === DATA_DISK_TYPE).map(({ urn }) => splitUrn(urn).name),
+    ]),
     exclusive: new Set(exclusive),
     uuidOf: (node) => stableUuid(`${config.cluster.name}/${node}`),
   };
@@ -56,12 +66,11 @@ function fileKey({ nodeName, datastoreId, contentType, fileName }: Record<string
 
 /** All combinations of slot, host and variant, because earlier configurations may have used them. */
 function templateIds({ proxmox }: StackConfig): Own['templates'] {
-  const slots = Object.values(proxmox.templateIds);
-  const variants: Variant[] = ['standard', 'gpu'];
-  const entries = proxmox.hosts.flatMap(({ name: host }, position) =>
-    slots.flatMap((first) =>
-      variants.map((variant, index): [number, (talos: string) => string] => [
-        first + position * 2 + index,
+  const variants = [...BUILT_IN_VARIANTS, ...variantsWithIds(proxmox)];
+  const entries = proxmox.hosts.flatMap(({ name: host }) =>
+    (['a', 'b'] as const).flatMap((slot) =>
+      variants.map((variant): [number, (talos: string) => string] => [
+        templateId(proxmox, slot, host, variant),
         (talos) => templateName(talos, variant, host),
       ]),
     ),

@@ -211,8 +211,9 @@ function keepsDataDisk(resources: Change[]): boolean {
   const vm = resources.find(({ type }) => type === VM_TYPE);
   const disks = vm?.before?.disks as { interface?: string }[] | undefined;
   // Only its next VM gets a data disk.
-  if (disks && !disks.some((one) => one.interface === 'scsi1')) return false;
-  const disk = resources.find(({ type }) => type === DATA_DISK_TYPE)?.after?.order as
+  const slots = (after.dataSlots ?? [1]).map((slot) => `scsi${slot}`);
+  if (disks && !disks.some((one) => slots.includes(one.interface ?? ''))) return false;
+  const disk = resources.find((change) => change.type === DATA_DISK_TYPE && change.after)?.after?.order as
     { description?: string } | undefined;
   const moves = (disk?.description ?? '') !== '' && actionFor(vm) === 'replace';
   return after.keepsDataDisk === true || (vm?.before !== undefined && moves);

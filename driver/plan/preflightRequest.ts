@@ -4,13 +4,14 @@ import type { StackConfig } from '../../config/schema';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './plan';
 import { VM_TYPE } from '../engine/state';
+import { dataDiskSlots, placeOf } from '../../config/placement';
 
 /** The parts of the plan and the stack file that the preflight checks need. */
 export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, config: StackConfig): PreflightRequest {
   const cluster = planCluster(config);
   const { linstor } = config;
   return {
-    changes: plan.nodes.map((node) => nodeChange(node, cluster, config)),
+    changes: plan.nodes.map((node) => nodeChange(node, cluster)),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
     settings: stepSettings(config),
     kubeletArgs: config.talos.kubelet.extraArgs,
@@ -18,7 +19,7 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
   };
 }
 
-function nodeChange(node: PlannedNode, cluster: ClusterPlan, config: StackConfig): NodeChange {
+function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   const { name, role, vmId, vmName, vmHost, vmAddress, from } = node;
   // These are drained and evacuated like a replacement.
   const action = node.action === 'roll back' || node.action === 'upgrade' ? 'replace' : node.action;
@@ -45,31 +46,42 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan, config: StackConfig
     hardware: {
       cores: planned.hardware.cores * planned.hardware.sockets,
       memory: planned.hardware.memory,
-      disks: disksOf(planned, config),
+      disks: disksOf(planned),
       bridges: planned.nics.map(({ bridge }) => bridge),
     },
-    cpuType: config.proxmox.cpuType,
-    pci: planned.pci,
+    cpuType: planned.cpuType,
+    ...devicesOf(planned),
   };
 }
 
-function disksOf({ hardware }: NodePlan, { proxmox }: StackConfig): { storage: string; size: number }[] {
-  const system = { storage: proxmox.storage, size: hardware.disk };
-  if (hardware.dataDisk === undefined) return [system];
-  return [system, { storage: proxmox.dataStorage, size: hardware.dataDisk }];
+function disksOf({ hardware, storage, dataDisks }: NodePlan): { storage: string; size: number }[] {
+  return [{ storage, size: hardware.disk }, ...dataDisks.map((disk) => ({ storage: disk.storage, size: disk.size }))];
 }
 
-function preparedTemplate({ type, ops, after }: Change, { proxmox }: StackConfig): PreparedTemplate[] {
+function devicesOf({ pci, usb, vm, pool, nics, dataDisks }: NodePlan): Pick<NodeChange, 'pci'> & Partial<NodeChange> {
+  const dataSlots = dataDiskSlots(dataDisks);
+  return {
+    pci,
+    usb,
+    directories: (vm.virtiofs ?? []).map(({ mapping }) => mapping),
+    mtus: nics.flatMap(({ bridge, mtu }) => (mtu === undefined ? [] : [{ bridge, mtu }])),
+    ...(pool !== undefined && { pool }),
+    ...(dataSlots && { dataSlots }),
+  };
+}
+
+function preparedTemplate({ type, ops, after }: Change, config: StackConfig): PreparedTemplate[] {
   const made = ops.some((op) => op === 'create' || op === 'replace' || op === 'create-replacement');
   if (type !== VM_TYPE || !made || !after) return [];
   const [disk] = Array.isArray(after.disks) ? (after.disks as { size?: number }[]) : [];
+  const host = String(after.nodeName);
   return [
     {
       vmId: Number(after.vmId),
       name: String(after.name),
-      host: String(after.nodeName),
-      disk: { storage: proxmox.storage, size: disk?.size ?? 0 },
-      imageStorage: proxmox.imageStorage,
+      host,
+      disk: { storage: placeOf(config, { host }, 'storage'), size: disk?.size ?? 0 },
+      imageStorage: placeOf(config, { host }, 'imageStorage'),
     },
   ];
 }

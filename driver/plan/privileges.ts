@@ -1,6 +1,7 @@
 import { holderId, ProxmoxClient, ProxmoxError, type Finding, type Memberships } from '@prox-ops/operations';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
+import { placeOf } from '../../config/placement';
 
 /** Privileges by path. 1: the privilege also applies below the path. */
 type Permissions = Record<string, Record<string, 0 | 1> | undefined>;
@@ -18,29 +19,33 @@ const TOP_LEVEL = ['/', '/nodes', '/pool', '/sdn', '/storage', '/vms'];
 
 const CONFIGURE = 'VM.Config.CDROM VM.Config.CPU VM.Config.Disk VM.Config.HWType VM.Config.Memory VM.Config.Network';
 const MAKE = `VM.Allocate VM.Audit ${CONFIGURE} VM.Config.Options`;
+const STORE = 'Datastore.AllocateSpace Datastore.Audit';
+const IMPORT = 'Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit';
 
 /** All privileges that the machines of this stack file need. */
 export function neededPrivileges(config: StackConfig): Needed[] {
   const { nodes, templates } = planCluster(config);
-  const { storage, dataStorage, imageStorage, hosts, bridge } = config.proxmox;
-  const moves = hosts.length > 1 ? ' VM.Migrate' : '';
+  const moves = config.proxmox.hosts.length > 1 ? ' VM.Migrate' : '';
   return [
     // Without Pool.Audit, the pool of a VM is not visible, and its replacement would not be added to it.
     ...on('/', 'Sys.Audit Sys.Modify'),
     ...on('/pool', 'Pool.Audit'),
     ...templates.flatMap(({ vmId }: TemplatePlan) => on(`/vms/${vmId}`, `${MAKE} VM.Clone`)),
     ...nodes.flatMap(({ vmId }) => on(`/vms/${vmId}`, `${MAKE} VM.Config.Cloudinit VM.PowerMgmt${moves}`)),
-    ...nodes.flatMap(({ vmId, hardware }) =>
-      hardware.dataDisk === undefined ? [] : on(`/vms/${holderId(vmId)}`, MAKE),
+    ...nodes.flatMap(({ vmId, dataDisks }) =>
+      dataDisks.flatMap(({ slot }) => on(`/vms/${holderId(vmId, slot)}`, MAKE)),
     ),
-    ...[storage, dataStorage].flatMap((name) => on(`/storage/${name}`, 'Datastore.AllocateSpace Datastore.Audit')),
-    ...on(`/storage/${imageStorage}`, 'Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit'),
-    ...on(`/sdn/zones/localnetwork/${bridge}`, 'SDN.Use'),
+    ...nodes.flatMap((node) => [node, ...node.dataDisks].flatMap(({ storage }) => on(`/storage/${storage}`, STORE))),
+    ...templates.flatMap((template) => [
+      ...on(`/storage/${placeOf(config, template, 'storage')}`, STORE),
+      ...on(`/storage/${placeOf(config, template, 'imageStorage')}`, IMPORT),
+      ...on(`/sdn/zones/localnetwork/${placeOf(config, template, 'bridge')}`, 'SDN.Use'),
+    ]),
     ...nodes.flatMap(deviceNeeds),
   ];
 }
 
-function deviceNeeds({ nics, pci }: NodePlan): Needed[] {
+function deviceNeeds({ nics, pci, usb, vm, pool }: NodePlan): Needed[] {
   const vlans = nics.flatMap(({ bridge, vlan, trunks = [] }) => {
     const tags = [...(vlan === undefined ? [] : [vlan]), ...trunks];
     return tags.length === 0 ? [bridge] : tags.map((tag) => `${bridge}/${tag}`);
@@ -48,6 +53,9 @@ function deviceNeeds({ nics, pci }: NodePlan): Needed[] {
   return [
     ...vlans.flatMap((name) => on(`/sdn/zones/localnetwork/${name}`, 'SDN.Use')),
     ...pci.flatMap((name) => on(`/mapping/pci/${name}`, 'Mapping.Use')),
+    ...usb.flatMap((name) => on(`/mapping/usb/${name}`, 'Mapping.Use')),
+    ...(vm.virtiofs ?? []).flatMap(({ mapping }) => on(`/mapping/dir/${mapping}`, 'Mapping.Use')),
+    ...(pool === undefined ? [] : on(`/pool/${pool}`, 'Pool.Allocate')),
   ];
 }
 

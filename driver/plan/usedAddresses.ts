@@ -17,7 +17,7 @@ type Accepts = (address: string, port: number) => Promise<boolean>;
  */
 export async function usedAddresses(
   changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress'>[],
-  { cluster, nodes }: { cluster: { vip: string }; nodes: object },
+  { cluster, nodes }: { cluster: { vip?: string | undefined }; nodes: object },
   accepts: Accepts = acceptsConnection,
 ): Promise<Finding[]> {
   // The VM of an interrupted first join may answer itself.

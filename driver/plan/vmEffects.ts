@@ -19,7 +19,7 @@ export function needsPowerOff(path: string): boolean {
 }
 
 const NEEDS_POWER_OFF =
-  /^(acpi|agent|bios|bootOrders|cpu|efiDisk|hostpcis|initialization|keyboardLayout|kvmArguments|machine|memory|numas|operatingSystem|scsiHardware|serialDevices|smbios|tabletDevice|tpmState|vga)\b|^disks\[\d+\]\.(aio|datastoreId)$/;
+  /^(acpi|agent|audioDevice|bios|bootOrders|cpu|efiDisk|hostpcis|initialization|keyboardLayout|kvmArguments|machine|memory|numas|operatingSystem|scsiHardware|serialDevices|smbios|tabletDevice|tpmState|usbs|vga|virtiofs|watchdog)\b|^disks\[\d+\]\.(aio|datastoreId)$/;
 
 /** The effects of all in-place updates among the changes. A replacement has none of them. */
 export function vmEffects(changes: Change[]): VmEffect[] {

@@ -136,7 +136,13 @@ export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: st
   const api = new ProxmoxWriter(proxmox.endpoint, await proxmoxToken(stack), realClock);
   const users = planCluster(config)
     .nodes.filter(({ name, hardware }) => nodes.includes(name) && hardware.dataDisk !== undefined)
-    .map(({ name: node, vmId, host }) => ({ cluster: cluster.name, node, vmId, host }));
+    .map(({ name: node, vmId, host, dataDisks }) => ({
+      cluster: cluster.name,
+      node,
+      vmId,
+      host,
+      slots: dataDisks.map(({ slot }) => slot),
+    }));
   return withDataDisk(api, users);
 }
 

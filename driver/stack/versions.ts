@@ -73,7 +73,7 @@ function extensionRows(
   installed?: Installed,
 ): VersionRow[] {
   return Object.entries(extensions).map(([name, pinned]) => {
-    const on = planned.filter(({ variant }) => talos.extensions[variant].includes(name));
+    const on = planned.filter(({ variant }) => talos.extensions[variant]?.includes(name));
     const versions = on.map(({ name: node }): [string, string] => [extensionOn(node, name, installed), node]);
     return { group: 'extension', name, pinned, ...(installed && { installed: grouped(versions) }) };
   });

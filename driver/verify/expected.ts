@@ -2,6 +2,7 @@ import type { ClusterAccess, ExpectedCluster, HeldCertificate } from '@prox-ops/
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { kubeconfigClient, talosClient } from '../engine/stateEntries';
+import { extensionsOf } from '../../config/variants';
 
 /**
  * The cluster that the stack file describes, with the certificates from the state.
@@ -20,7 +21,7 @@ export function expectedCluster(
       const schematic = schematics[node.variant];
       return {
         ...node,
-        extensions: config.talos.extensions[node.variant],
+        extensions: extensionsOf(config, node.variant),
         ...(schematic !== undefined && { schematic }),
       };
     }),

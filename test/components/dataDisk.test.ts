@@ -15,7 +15,7 @@ describe('the resource of a data disk', () => {
     const node = recording.plan.nodes.find(({ name }) => name === 'k8s-work-1');
     assert.ok(node);
     const volume = pulumi.output('local-lvm:vm-1008004-disk-0');
-    const { disks } = nodeVmArgs(configuration(), node, pulumi.output('schematic'), volume);
+    const { disks } = nodeVmArgs(configuration(), node, pulumi.output('schematic'), [volume]);
     const [, data] = await new Promise<any[]>((resolve) => {
       pulumi.output(disks).apply((found) => {
         resolve(found as any[]);
@@ -31,7 +31,7 @@ describe('the resource of a data disk', () => {
     const config = configuration();
     config.proxmox.backupDataDisks = true;
     const node = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
-    const { disks } = nodeVmArgs(config, node, pulumi.output('schematic'), pulumi.output('lvm:vm-1008004-disk-0'));
+    const { disks } = nodeVmArgs(config, node, pulumi.output('schematic'), [pulumi.output('lvm:vm-1008004-disk-0')]);
     assert.equal(await new Promise((resolve) => pulumi.output(disks).apply((all) => resolve(all?.[1]?.backup))), true);
   });
 });

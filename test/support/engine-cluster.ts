@@ -9,7 +9,7 @@ import type { EngineLab, Finished } from './engine-lab';
 
 /** All VMs without the owners of data disks, which outlive nodes and clusters. */
 export function clusterVms({ lab }: EngineLab) {
-  return lab.status().vms.filter(({ name }) => !name.endsWith('-data'));
+  return lab.status().vms.filter(({ name }) => !/-data\d*$/.test(name));
 }
 
 /** Generation of each node's VM. A replaced VM has a new one. */

@@ -17,7 +17,8 @@ export const OWN: Own = {
     [9000, (talos) => templateName(talos, 'standard', 'thor')],
     [9002, (talos) => templateName(talos, 'standard', 'odin')],
   ]),
-  imageStorage: 'local',
+  imageStorages: new Set(['local']),
+  dataDisks: new Set(['w1-data', 'w2-data']),
   exclusive: new Set(['ceph']),
   uuidOf: (node) => `uuid-of-${node}`,
 };

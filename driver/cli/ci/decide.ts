@@ -1,6 +1,7 @@
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { differenceBetween, type Difference } from '../../../config/upgradePath';
+import { extensionsOf } from '../../../config/variants';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */
 export interface Decision {
@@ -50,6 +51,6 @@ function changesOf(previous: NodePlan, now: NodePlan, before: StackConfig, after
 
 /** The inputs of the image factory. It ignores the order of extensions. */
 function schematicOf({ talos }: StackConfig, { variant }: NodePlan): string {
-  const extensions = [...talos.extensions[variant]].sort();
+  const extensions = [...extensionsOf({ talos }, variant)].sort();
   return JSON.stringify([extensions, talos.kernelArgs[variant] ?? []]);
 }

@@ -1,9 +1,14 @@
 import type { StackConfig } from '../../../config/schema';
+import { planCluster } from '../../../config/plan';
 
 /** Settings that decide where credentials are sent or files are read from. A pull request must not change them. */
 const DESTINATIONS: [path: string, value: (config: StackConfig) => unknown][] = [
   ['cluster.name', ({ cluster }) => cluster.name],
   ['cluster.vip', ({ cluster }) => cluster.vip],
+  [
+    'cluster.endpoint',
+    (config) => (config.cluster.vip === undefined ? planCluster(config).endpoint : config.cluster.endpoint),
+  ],
   ['proxmox.endpoint', ({ proxmox }) => proxmox.endpoint],
   ['talos.imageFactory', ({ talos }) => talos.imageFactory],
   ['talos.importSecrets', ({ talos }) => talos.importSecrets],

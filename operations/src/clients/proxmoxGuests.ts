@@ -2,7 +2,7 @@ import type { ProxmoxWriter } from './proxmoxWriter.js';
 
 /** A row of /cluster/resources: a host, a storage or a guest. Sizes are in bytes. */
 export interface ResourceRow {
-  /** node, storage, qemu or lxc */
+  /** node, pool, storage, qemu or lxc */
   type: string;
   node: string;
   vmid?: number;
@@ -12,6 +12,7 @@ export interface ResourceRow {
   tags?: string;
   /** The task that has locked a guest: backup, clone, migrate ... */
   lock?: string;
+  pool?: string;
   storage?: string;
   plugintype?: string;
   content?: string;

@@ -11,6 +11,10 @@ export interface ProxmoxSite {
   storages: SiteStorage[];
   /** PCI mappings by name, with the hosts that have such a device; undefined if the token cannot see them. */
   mappings: Map<string, string[]> | undefined;
+  usbMappings?: ProxmoxSite['mappings'];
+  directoryMappings?: ProxmoxSite['mappings'];
+  /** Resource pools that the token may see. */
+  pools?: string[];
   /** Absent if Proxmox accepts every free VM id. */
   idRules?: IdRules;
 }
@@ -23,6 +27,8 @@ export interface SiteHost {
   memoryUsed?: number;
   /** Bridges and SDN networks that a VM can use, as far as the token may see them. Absent while the host is offline. */
   bridges?: string[];
+  /** By bridge. SDN networks do not report theirs. */
+  mtus?: Record<string, number>;
 }
 
 export interface SiteGuest {
@@ -60,10 +66,12 @@ type Get = <T>(path: string) => Promise<T>;
 
 /** The number of requests depends only on the number of hosts, not of guests. */
 export async function readSite(get: Get): Promise<ProxmoxSite> {
-  const [rows, status, mappings, idRules] = await Promise.all([
+  const [rows, status, mappings, usbMappings, directoryMappings, idRules] = await Promise.all([
     get<ResourceRow[]>('/cluster/resources'),
     get<{ type: string; quorate?: number }[]>('/cluster/status'),
-    readMappings(get),
+    readMappings(get, 'pci'),
+    readMappings(get, 'usb'),
+    readMappings(get, 'dir'),
     readIdRules(get),
   ]);
   return {
@@ -72,14 +80,17 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
     guests: (await readGuests(get, rows)).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
+    usbMappings,
+    directoryMappings,
+    pools: rows.flatMap(({ type, pool }) => (type === 'pool' ? (pool ?? []) : [])),
     ...(idRules && { idRules }),
   };
 }
 
 /** Reading mappings needs the privilege Mapping.Audit, which a token may not have. */
-async function readMappings(get: Get): Promise<Map<string, string[]> | undefined> {
+async function readMappings(get: Get, kind: string): Promise<Map<string, string[]> | undefined> {
   try {
-    const found = await get<{ id: string; map: string[] }[]>('/cluster/mapping/pci');
+    const found = await get<{ id: string; map: string[] }[]>(`/cluster/mapping/${kind}`);
     return new Map(found.map(({ id, map }) => [id, map.flatMap((device) => optionParts(device)['node'] ?? [])]));
   } catch {
     return undefined;
@@ -88,15 +99,26 @@ async function readMappings(get: Get): Promise<Map<string, string[]> | undefined
 
 async function readHost(get: Get, { node, status, maxcpu, maxmem, mem }: ResourceRow): Promise<SiteHost> {
   const online = status === 'online';
-  const bridges = online ? await get<{ iface: string }[]>(`/nodes/${node}/network?type=any_bridge`) : undefined;
+  const bridges = online ? await get<Bridge[]>(`/nodes/${node}/network?type=any_bridge`) : undefined;
   return {
     name: node,
     online,
-    ...(bridges && { bridges: bridges.map(({ iface }) => iface).sort() }),
+    ...(bridges && { bridges: bridges.map(({ iface }) => iface).sort(), mtus: mtusOf(bridges) }),
     ...(maxcpu !== undefined && { cores: maxcpu }),
     ...(maxmem !== undefined && { memory: maxmem }),
     ...(mem !== undefined && { memoryUsed: mem }),
   };
+}
+
+interface Bridge {
+  iface: string;
+  type?: string;
+  mtu?: number | string;
+}
+
+function mtusOf(bridges: Bridge[]): Record<string, number> {
+  const own = bridges.filter(({ type }) => type === 'bridge' || type === 'OVSBridge');
+  return Object.fromEntries(own.map(({ iface, mtu = 1500 }) => [iface, Number(mtu)]));
 }
 
 function guestOf({ vmid, name = '', node, template, status, maxmem = 0, maxdisk, lock }: ProxmoxRow): SiteGuest {

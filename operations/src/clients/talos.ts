@@ -75,9 +75,9 @@ export class TalosCli {
   }
 
   /** What identifies the contents of its data disk, see `parseDataDisk`. */
-  async dataDiskContents(address: string): Promise<string[]> {
+  async dataDiskContents(address: string, slots?: readonly number[]): Promise<string[]> {
     const list = (kind: string): Promise<string> => this.run(address, ['get', kind, '-o', 'json'], QUICK);
-    return output.parseDataDisk(...(await Promise.all([list('disks'), list('discoveredvolumes')])));
+    return output.parseDataDisk(...(await Promise.all([list('disks'), list('discoveredvolumes')])), slots);
   }
 
   /** The running Talos version, e.g. v1.13.0. */

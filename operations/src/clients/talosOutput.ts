@@ -1,3 +1,5 @@
+import { serialOf } from '../dataDisk/slots.js';
+
 /** Parsers for the output of talosctl. For etcd, it has no JSON output, only tables. */
 
 export interface MachineStatus {
@@ -122,17 +124,19 @@ export function parseVolumes(text: string): TalosVolume[] {
  * The link of the data disk has its serial number or, in newer Proxmox releases, its slot. For these disks, Talos reports
  * neither `serial` nor `wwid` (talos#12073). Volumes of pods are disks, too.
  */
-const DATA_DISK = /\/scsi-0QEMU_QEMU_HARDDISK_(data|drive-scsi1)$/;
+function isDataDisk(link: string, slot: number): boolean {
+  return [serialOf(slot), `drive-scsi${slot}`].some((id) => link.endsWith(`/scsi-0QEMU_QEMU_HARDDISK_${id}`));
+}
 
 /**
  * UUIDs of everything on the data disk that has one: the partition table, file systems, LVM physical volumes. Talos
  * reports the UUID of the latter as their label.
  */
-export function parseDataDisk(disks: string, discovered: string): string[] {
+export function parseDataDisk(disks: string, discovered: string, slots: readonly number[] = [1]): string[] {
   type Disk = { metadata?: { id?: string }; spec?: { symlinks?: string[] } };
   type Found = { metadata?: { id?: string }; spec?: { uuid?: string; label?: string; parent?: string } };
   const own = parseObjects<Disk>(disks)
-    .filter(({ spec }) => spec?.symlinks?.some((link) => DATA_DISK.test(link)))
+    .filter(({ spec }) => spec?.symlinks?.some((link) => slots.some((slot) => isDataDisk(link, slot))))
     .map(({ metadata }) => metadata?.id);
   return parseObjects<Found>(discovered)
     .filter(({ metadata, spec }) => own.includes(spec?.parent || metadata?.id))

@@ -1,13 +1,13 @@
 import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import {
+  ATTACHED,
   attachedVolume,
-  DATA_DISK,
   dataDiskIn,
+  diskOfHolder,
   fileIn,
   findHolder,
   heldVolume,
-  holderName,
   holderTags,
   isCsiVolume,
   otherUser,
@@ -18,11 +18,13 @@ import {
   type Api,
   type DiskUser,
 } from './holder.js';
+import { tagsIn } from '../clients/proxmoxOptions.js';
+import { eachDisk, holderName, keyOf, serialOf } from './slots.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;
 /** Options of a data disk, as the VM's provider sets them. */
-const OPTIONS = 'backup=0,discard=on,iothread=1,serial=data,ssd=1';
+const OPTIONS = 'backup=0,discard=on,iothread=1,ssd=1';
 
 /** Slots of SCSI disks end here. */
 const LAST_SLOT = 30;
@@ -53,10 +55,13 @@ interface Present {
  * Whether the VM has a data disk, or had one that `handOver` has moved. If not, its data is on other disks, although its next
  * VM may get a data disk.
  */
-export async function usesDataDisk(api: Api, { vmId, host }: DiskUser): Promise<boolean> {
+export async function usesDataDisk(api: Api, user: DiskUser): Promise<boolean> {
+  const { vmId, host } = user;
   const vm = pathOf({ node: host, vmid: vmId });
-  const attached = await attachedVolume(api, vm);
-  if (attached !== undefined) return !isCsiVolume(attached, vmId);
+  const config = await api.call<Record<string, unknown>>('GET', `${vm}/config`);
+  const drives = eachDisk(user).map((disk) => config[keyOf(disk)]);
+  if (drives.some((drive) => drive !== undefined && !isCsiVolume(drive, vmId))) return true;
+  if (!drives.includes(undefined)) return false;
   return (await api.call<{ status: string }>('GET', `${vm}/status/current`)).status === 'stopped';
 }
 
@@ -80,7 +85,7 @@ async function readPresent(api: Api, user: DiskUser): Promise<Present> {
   const vm = pathOf({ node: user.host, vmid: user.vmId });
   const config = await api.call<Record<string, unknown>>('GET', `${vm}/config`);
   const rows = await machines(api);
-  return { config, attached: dataDiskIn(config, user.vmId), rows, holder: await findHolder(api, rows, user) };
+  return { config, attached: dataDiskIn(config, user), rows, holder: await findHolder(api, rows, user) };
 }
 
 async function check(api: Api, user: DiskUser, present: Present): Promise<HandOver> {
@@ -108,6 +113,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
   await refuseSharedDisk(api, rows, user, attached ?? volume);
   await refuseSnapshots(api, user, attached ?? volume);
   refuseOtherDisks(config, user);
+  refuseDroppedDisks(present, user);
   return { holder, volume, isOwn };
 }
 
@@ -127,6 +133,14 @@ async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskUser, vo
  * and of one that the VM still owns.
  */
 export async function handOverProblem(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
+  for (const disk of eachDisk(user)) {
+    const problem = await problemOfDisk(api, disk);
+    if (problem) return problem;
+  }
+  return undefined;
+}
+
+async function problemOfDisk(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
   const present = await readPresent(api, user);
   const { config, attached, holder } = present;
   const getsHolder = !holder && (attached === undefined || ownerOf(attached) === user.vmId);
@@ -146,25 +160,32 @@ export async function handOverProblem(api: Api, user: DiskUser): Promise<Precond
 /**
  * Call right before the VM of a node is deleted that keeps its data disk. Shuts the VM down, because data that is only in
  * its memory would be lost, and gives the disk to its holder if the VM still owns it. Safe to repeat.
- * @returns the volume. @throws PreconditionFailed, see `checkHandOver`.
+ * @returns the volumes. @throws PreconditionFailed, see `checkHandOver`.
  */
 export async function handOver(api: Api, user: DiskUser): Promise<string> {
+  const checked: [DiskUser, HandOver][] = [];
+  for (const disk of eachDisk(user)) checked.push([disk, await checkHandOver(api, disk)]);
+  await shutDown(api, user);
+  for (const [disk, way] of checked) if (way.isOwn) await moveToHolder(api, disk, way);
+  return checked.map(([, { volume }]) => volume).join(', ');
+}
+
+async function moveToHolder(api: Api, user: DiskUser, { holder, volume }: HandOver): Promise<void> {
   const { vmId, host } = user;
   const vm = pathOf({ node: host, vmid: vmId });
-  const { holder, volume, isOwn } = await checkHandOver(api, user);
-  await shutDown(api, user);
-  if (!isOwn) return volume;
-  await api.task(host, 'POST', `${vm}/move_disk?disk=${DATA_DISK}&target-vmid=${holder.vmid}&target-disk=unused0`);
+  await api.task(host, 'POST', `${vm}/move_disk?disk=${keyOf(user)}&target-vmid=${holder.vmid}&target-disk=unused0`);
   await api.call('PUT', `${pathOf(holder)}/config?protection=1`);
   const moved = await heldVolume(api, holder);
-  if (moved === volume) return moved;
+  if (moved === volume) return;
   throw wouldBeLost(user, volume, `it as unused0 of VM ${holder.vmid}`, moved ?? 'no disk');
 }
 
 /** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
-function refuseOtherDisks(config: Record<string, unknown>, { node, vmId }: DiskUser): void {
+function refuseOtherDisks(config: Record<string, unknown>, user: DiskUser): void {
+  const { node, vmId } = user;
+  const kept = eachDisk(user).map(keyOf);
   const [, ...others] = Object.entries(config)
-    .filter(([key, drive]) => DISK.test(key) && key !== DATA_DISK && !String(drive).includes('media=cdrom'))
+    .filter(([key, drive]) => DISK.test(key) && !kept.includes(key) && !String(drive).includes('media=cdrom'))
     .map(([key, drive]) => ({ key, volume: fileIn(drive) }))
     .filter(({ volume }) => ownerOf(volume) === vmId || volume?.startsWith('/'))
     .sort((one, other) => slotOf(one.key) - slotOf(other.key));
@@ -172,8 +193,26 @@ function refuseOtherDisks(config: Record<string, unknown>, { node, vmId }: DiskU
   throw new PreconditionFailed(
     `no other disks of VM ${vmId} than the system disk and the data disk of ${node}, because its next VM does not get them`,
     others.map(({ key, volume }) => `${key} (${volume})`).join(', '),
-    'move their data away and detach them in Proxmox. Then remove the unused disks there, or give them to another VM ' +
+    `list those on scsi1, scsi2 ... in nodes.${node}.hardware.dataDisk. Or ` +
+      'move their data away and detach them in Proxmox. Then remove the unused disks there, or give them to another VM ' +
       `(Disk Action, Reassign Owner)${THEN_ROLL}`,
+  );
+}
+
+/** The storage checks count all data outside of the system disk as kept. That is wrong for a disk that the next VM lacks. */
+function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
+  const { cluster, node, vmId, host } = user;
+  const kept = eachDisk(user).map(keyOf);
+  const holders = rows.filter(({ tags }) => diskOfHolder(tagsIn(tags), cluster)?.node === node);
+  const dropped = Object.keys(config).filter(
+    (key) =>
+      ATTACHED.test(key) && !kept.includes(key) && holders.some(({ vmid }) => vmid === ownerOf(fileIn(config[key]))),
+  );
+  if (dropped.length === 0) return;
+  throw new PreconditionFailed(
+    `the next VM of ${node} to get all data disks that VM ${vmId} uses`,
+    `${dropped.map((key) => `${key} (${fileIn(config[key])})`).join(', ')}, which the stack file does not have`,
+    `list it in dataDisk again. Or move its data away, and detach it on ${host}: qm set ${vmId} --delete ${dropped.join(',')}${THEN_ROLL}`,
   );
 }
 
@@ -227,10 +266,11 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
 }
 
 /** Whether Proxmox backs the disk up with the VM, which ends when the disk gets its holder. */
-export async function losesBackups(api: Api, { vmId, host }: DiskUser): Promise<boolean> {
+export async function losesBackups(api: Api, user: DiskUser): Promise<boolean> {
+  const { vmId, host } = user;
   const config = await api.call<Record<string, unknown>>('GET', `${pathOf({ node: host, vmid: vmId })}/config`);
-  const drive = config[DATA_DISK];
-  return ownerOf(fileIn(drive)) === vmId && !/,backup=0/.test(String(drive));
+  const drives = eachDisk(user).map((disk) => config[keyOf(disk)]);
+  return drives.some((drive) => ownerOf(fileIn(drive)) === vmId && !/,backup=0/.test(String(drive)));
 }
 
 /** Writes what is only in the VM's memory to its disks. */
@@ -258,28 +298,33 @@ async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume:
  * @throws PreconditionFailed if a running VM has another data disk or none: storage would start with an empty one.
  */
 export async function takeBack(api: Api, user: DiskUser): Promise<boolean> {
-  const { node, vmId, host } = user;
-  const vm = pathOf({ node: host, vmid: vmId });
-  const attached = await attachedVolume(api, vm);
-  if (ownerOf(attached) !== vmId) {
-    const holder = await findHolder(api, await machines(api), user);
-    const held = holder && (await heldVolume(api, holder));
-    const { status } = await api.call<{ status: string }>('GET', `${vm}/status/current`);
-    if (held === undefined || (attached !== held && (attached !== undefined || status !== 'stopped')))
-      throw new PreconditionFailed(
-        `the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}) as ${DATA_DISK} of VM ${vmId}`,
-        attached ?? 'no disk',
-        held === undefined
-          ? `${restoreHolder(user, attached, holder)}${THEN_ROLL}`
-          : `shut VM ${vmId} down and detach its ${DATA_DISK}; then npx prox-ops roll, which attaches the right disk`,
-      );
-    if (attached === undefined)
-      await api.call('PUT', `${vm}/config?${new URLSearchParams({ [DATA_DISK]: `${held},${OPTIONS}` }).toString()}`);
-  }
-  const { status } = await api.call<{ status: string }>('GET', `${vm}/status/current`);
-  if (status !== 'stopped') return false;
-  await api.task(host, 'POST', `${vm}/status/start`);
-  return true;
+  const vm = pathOf({ node: user.host, vmid: user.vmId });
+  const isOff = (await api.call<{ status: string }>('GET', `${vm}/status/current`)).status === 'stopped';
+  for (const disk of eachDisk(user)) await attachAgain(api, disk, isOff);
+  if (isOff) await api.task(user.host, 'POST', `${vm}/status/start`);
+  return isOff;
+}
+
+async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: boolean): Promise<void> {
+  const { node, vmId, host, slot } = user;
+  const [vm, key] = [pathOf({ node: host, vmid: vmId }), keyOf(user)];
+  const attached = await attachedVolume(api, vm, user);
+  if (ownerOf(attached) === vmId) return;
+  const holder = await findHolder(api, await machines(api), user);
+  // A node can be rebooted while the stack file has a further disk that was not created yet.
+  if (slot > 1 && !holder && attached === undefined && !isOff) return;
+  const held = holder && (await heldVolume(api, holder));
+  if (held === undefined || (attached !== held && (attached !== undefined || !isOff)))
+    throw new PreconditionFailed(
+      `the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}) as ${key} of VM ${vmId}`,
+      attached ?? 'no disk',
+      held === undefined
+        ? `${restoreHolder(user, attached, holder)}${THEN_ROLL}`
+        : `shut VM ${vmId} down and detach its ${key}; then npx prox-ops roll, which attaches the right disk`,
+    );
+  if (attached !== undefined) return;
+  const drive = new URLSearchParams({ [key]: `${held},${OPTIONS},serial=${serialOf(slot)}` });
+  await api.call('PUT', `${vm}/config?${drive.toString()}`);
 }
 
 function wouldBeLost(

@@ -4,6 +4,7 @@ import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
 import { ProxmoxError } from '../clients/proxmoxRequest.js';
 import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { eachDisk, holderName, keyOf, serialOf, type Slots } from './slots.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -11,7 +12,7 @@ import { PreconditionFailed } from '../runtime/errors.js';
  */
 
 /** The node that a data disk is for. */
-export interface DiskUser {
+export interface DiskUser extends Slots {
   cluster: string;
   node: string;
   /** The node's VM. */
@@ -32,12 +33,10 @@ export interface DataDiskOrder extends DiskUser {
   description: string;
 }
 
-/** The key of the data disk in the node's VM. */
-export const DATA_DISK = 'scsi1';
 /** Holders have ids far from those that people choose, so that no planned VM id is taken. */
 const FIRST_ID = 1_000_000;
 const LAST_ID = 999_999_999;
-const OF_NODE = 'data-of-';
+const OF_NODE = /^data(\d*)-of-(.+)$/;
 const OWNER = /[:/]vm-(\d+)-[^/]*$/;
 /** Proxmox CSI gives its volumes this owner by default. No such VM exists. */
 const CSI_OWNER = 9999;
@@ -108,7 +107,7 @@ export async function otherUser(
 /** The data disk that the node's VM owns. @throws Error if its holder was deleted: a new one would have an empty disk. */
 async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Promise<string | undefined> {
   const vm = rows.find(({ vmid }) => vmid === order.vmId);
-  const volume = vm && (await attachedVolume(api, pathOf(vm)));
+  const volume = vm && (await attachedVolume(api, pathOf(vm), order));
   const owner = ownerOf(volume);
   if (owner === order.vmId) return volume;
   if (owner === undefined || isCsiVolume(volume, order.vmId) || rows.some(({ vmid }) => vmid === owner))
@@ -120,17 +119,13 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
 }
 
 /** Whether this update replaces the VM, and Proxmox can give its disk to another VM: on the same host, without snapshots. */
-async function canMove(
-  api: Api,
-  { vmId, host, description }: DataDiskOrder,
-  volume: string,
-  isReplaced: boolean,
-): Promise<boolean> {
+async function canMove(api: Api, order: DataDiskOrder, volume: string, isReplaced: boolean): Promise<boolean> {
+  const { vmId, host, description } = order;
   if (description === '') return false;
   const path = pathOf({ node: host, vmid: vmId });
   const config = await api.call<Config>('GET', `${path}/config`).catch(() => undefined);
   const running = config?.['description'];
-  if (fileIn(config?.[DATA_DISK]) !== volume) return false;
+  if (fileIn(config?.[keyOf(order)]) !== volume) return false;
   if (!isReplaced && (typeof running !== 'string' || running.trimEnd() === description)) return false;
   return (await api.call<unknown[]>('GET', `${path}/snapshot`)).length === 1;
 }
@@ -140,33 +135,34 @@ export function volumeAfterMove(volume: string, holder: number): string {
   return volume.replace(/:\d+\//, `:${holder}/`).replace(/vm-\d+-disk-\d+/, `vm-${holder}-disk-0`);
 }
 
-export function holderName({ node }: Pick<DataDiskOrder, 'node'>): string {
-  return `${node}-data`;
-}
-
 /** Tags identify the holder, because Proxmox lists them even while a host is offline. */
-export function holderTags({ cluster, node }: Pick<DataDiskOrder, 'cluster' | 'node'>): string[] {
-  return ['prox-ops', cluster, `${OF_NODE}${node}`];
+export function holderTags({ cluster, node, slot }: Pick<DataDiskOrder, 'cluster' | 'node' | 'slot'>): string[] {
+  return ['prox-ops', cluster, `${serialOf(slot)}-of-${node}`];
 }
 
 /** The node whose data disk belongs to a VM with these tags; undefined if it is no holder of the cluster. */
 export function nodeOfHolder(tags: readonly string[], cluster: string): string | undefined {
+  return diskOfHolder(tags, cluster)?.node;
+}
+
+export function diskOfHolder(tags: readonly string[], cluster: string): { node: string; slot: number } | undefined {
   if (!tags.includes('prox-ops') || !tags.includes(cluster)) return undefined;
-  return tags.find((tag) => tag.startsWith(OF_NODE))?.slice(OF_NODE.length);
+  const [, slot, node] = OF_NODE.exec(tags.find((tag) => OF_NODE.test(tag)) ?? '') ?? [];
+  return node === undefined ? undefined : { node, slot: Number(slot || 1) };
 }
 
 /** Commands for the disk's host. Proxmox finds the disk again by the id in its name. */
 export function restoreHolder(user: DiskUser, volume: string | undefined, holder?: ProxmoxRow): string {
   // A rescan gives a VM all volumes with its id.
   const owner = isCsiVolume(volume, user.vmId) ? undefined : ownerOf(volume);
-  const id = holder?.vmid ?? (owner === undefined || owner === user.vmId ? holderId(user.vmId) : owner);
+  const id = holder?.vmid ?? (owner === undefined || owner === user.vmId ? holderId(user.vmId, user.slot) : owner);
   const create = `qm create ${id} --name ${holderName(user)} --tags '${holderTags(user).join(';')}' --protection 1; `;
   return `on ${user.host}: ${holder ? '' : create}qm disk rescan --vmid ${id}`;
 }
 
 /** The id that a new holder gets, if it is free. */
-export function holderId(vmId: number): number {
-  return (FIRST_ID + vmId) % LAST_ID;
+export function holderId(vmId: number, slot = 1): number {
+  return (FIRST_ID * slot + vmId) % LAST_ID;
 }
 
 /** The VM id in a volume's name: Proxmox deletes the volume with this VM. */
@@ -185,8 +181,8 @@ export function isCsiVolume(drive: unknown, vmId: number): boolean {
   return owner !== undefined && owner !== vmId && (owner === CSI_OWNER || !/-disk-\d+(\.\w+)?$/.test(volume));
 }
 
-export function dataDiskIn(config: Config, vmId: number): string | undefined {
-  return isCsiVolume(config[DATA_DISK], vmId) ? undefined : fileIn(config[DATA_DISK]);
+export function dataDiskIn(config: Config, disk: DiskUser): string | undefined {
+  return isCsiVolume(config[keyOf(disk)], disk.vmId) ? undefined : fileIn(config[keyOf(disk)]);
 }
 
 /** The holder whose disk the node's host can use. Disks on local storage do not follow a node to another host. */
@@ -205,12 +201,15 @@ async function sharedStorages(api: Api): Promise<Set<string>> {
   return new Set(all.filter(({ shared }) => shared === 1).map(({ storage }) => storage));
 }
 
-/** Those whose data disk exists, so that their next VM gets it. Changes nothing. */
+/** Those whose data disks all exist, so that their next VM gets them. Changes nothing. */
 export async function withDataDisk(api: Api, users: DiskUser[]): Promise<string[]> {
   const rows = await machines(api);
   const found = users.map(async (user) => {
-    const holder = await findHolder(api, rows, user);
-    return holder && (await heldVolume(api, holder)) !== undefined ? [user.node] : [];
+    for (const disk of eachDisk(user)) {
+      const holder = await findHolder(api, rows, disk);
+      if (!holder || (await heldVolume(api, holder)) === undefined) return [];
+    }
+    return [user.node];
   });
   return (await Promise.all(found)).flat();
 }
@@ -241,7 +240,7 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
     'GET',
     `/nodes/${host}/storage/${storage}/content?content=images`,
   );
-  for (let id = holderId(vmId); id < LAST_ID; id++) {
+  for (let id = holderId(vmId, order.slot); id < LAST_ID; id++) {
     await assertIdIsAllowed((path) => api.call('GET', path), id);
     const free = await api.call('GET', `/cluster/nextid?vmid=${id}`).then(
       () => true,
@@ -253,7 +252,7 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
     if (!free) continue;
     const left = volumes.find(({ vmid }) => vmid === id);
     if (!left) return id;
-    if (id === holderId(vmId))
+    if (id === holderId(vmId, order.slot))
       throw new Error(
         `VM ${id} (${holderName(order)}): expected the owner of ${left.volid}, found no such VM. The disk may have the data of ` +
           `${node}. Nothing was changed. Next: ${restoreHolder(order, left.volid)}; or delete the disk, if you do not need its data. Then run the same ` +
@@ -291,8 +290,8 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
 }
 
 /** The volume in the data disk's slot of a node's VM. @param vm its path in the API. */
-export async function attachedVolume(api: Api, vm: string): Promise<string | undefined> {
-  return fileIn((await api.call<Config>('GET', `${vm}/config`))[DATA_DISK]);
+export async function attachedVolume(api: Api, vm: string, disk: Slots): Promise<string | undefined> {
+  return fileIn((await api.call<Config>('GET', `${vm}/config`))[keyOf(disk)]);
 }
 
 export function fileIn(drive: unknown): string | undefined {

@@ -1,16 +1,8 @@
 import { machines } from '../clients/proxmoxGuests.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { handOverProblem } from './handOver.js';
-import {
-  attachedVolume,
-  findHolder,
-  heldVolume,
-  holderName,
-  ownerOf,
-  pathOf,
-  type Api,
-  type DiskUser,
-} from './holder.js';
+import { attachedVolume, findHolder, heldVolume, ownerOf, pathOf, type Api, type DiskUser } from './holder.js';
+import { holderName } from './slots.js';
 
 /**
  * Call for a VM whose data disk the state does not keep. The state may be old or wrong, so this asks Proxmox who owns the
@@ -20,7 +12,7 @@ import {
  */
 export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolean): Promise<void> {
   const { node, vmId, host } = user;
-  const volume = await attachedVolume(api, pathOf({ node: host, vmid: vmId }));
+  const volume = await attachedVolume(api, pathOf({ node: host, vmid: vmId }), user);
   if (ownerOf(volume) !== vmId) return;
   const expected = `the data disk of ${node} (${volume}) to outlive its VM`;
   const found = `VM ${vmId} owns it, so Proxmox would delete it`;

@@ -6,7 +6,8 @@ import { runContext } from '../lifecycle/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from '../lifecycle/successors.js';
-import { DATA_DISK, type DataDiskOrder, isCsiVolume, provideDataDisk } from './holder.js';
+import { type DataDiskOrder, isCsiVolume, provideDataDisk } from './holder.js';
+import { keyOf, type Slots } from './slots.js';
 
 /** Inputs of the resource for a node's data disk. */
 export interface DataDiskInputs {
@@ -16,7 +17,7 @@ export interface DataDiskInputs {
   volume: string;
 }
 
-export interface DataDiskSizeInputs {
+export interface DataDiskSizeInputs extends Slots {
   node: string;
   vmId: number;
   host: string;
@@ -84,7 +85,7 @@ function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<L
   if (olds.vm !== news.vm) return { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   if (news.size >= olds.size) return { changes: news.size !== olds.size };
   throw new Error(
-    `${olds.node}: expected a data disk of at least ${olds.size} GiB, because disks cannot shrink, found ${news.size}. ` +
+    `${olds.node}: expected a data disk of at least ${olds.size} GiB, because disks cannot shrink, found ${news.size} for ${keyOf(news)}. ` +
       `Nothing was changed. Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
   );
 }
@@ -100,11 +101,13 @@ function writer({ proxmox: { endpoint, token } }: { proxmox: ProxmoxAccess }): P
  */
 export async function growDataDisk(
   api: Pick<ProxmoxWriter, 'call' | 'task'>,
-  { vmId, host, size }: { vmId: number; host: string; size: number },
+  disk: Slots & { vmId: number; host: string; size: number },
 ): Promise<void> {
+  const { vmId, host, size } = disk;
+  const key = keyOf(disk);
   const path = `/nodes/${host}/qemu/${vmId}`;
   const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
-  const found = sizeIn(config[DATA_DISK]);
-  if (found === undefined || found >= size || isCsiVolume(config[DATA_DISK], vmId)) return;
-  await api.task(host, 'PUT', `${path}/resize?disk=${DATA_DISK}&size=${size}G`);
+  const found = sizeIn(config[key]);
+  if (found === undefined || found >= size || isCsiVolume(config[key], vmId)) return;
+  await api.task(host, 'PUT', `${path}/resize?disk=${key}&size=${size}G`);
 }

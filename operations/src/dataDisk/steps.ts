@@ -9,7 +9,7 @@ import {
   takeBack,
   usesDataDisk,
 } from './handOver.js';
-import { attachedVolume, DATA_DISK, pathOf, type DiskUser } from './holder.js';
+import { attachedVolume, pathOf, type DiskUser } from './holder.js';
 import { refuseOwnedDisk } from './ownedDisk.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
@@ -20,6 +20,7 @@ import { keepsDataDisk } from '../storage/keptStorage.js';
 import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { eachDisk, keyOf } from './slots.js';
 
 /** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
 const FOUND_WITHIN = 120;
@@ -29,7 +30,7 @@ export async function ofPresentDisk(step: Step): Promise<Step> {
   const { ctx, node, session } = step;
   if (ctx.keepsVm || !keepsDataDisk(step) || !(await session.proxmox.vm(node.vmId))) return step;
   if (await usesDataDisk(session.proxmox.writer, userOf(step))) return step;
-  await refuseUsedDisk(session.proxmox.writer, userOf(step));
+  for (const disk of eachDisk(userOf(step))) await refuseUsedDisk(session.proxmox.writer, disk);
   const successor = { ...(ctx.successor ?? node) };
   delete successor.keepsDataDisk;
   return { ...step, ctx: { ...ctx, successor } };
@@ -41,7 +42,7 @@ export async function ofPresentDisk(step: Step): Promise<Step> {
  */
 export async function checkDataDisk(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
-  if (keepsDataDisk(step)) await checkHandOver(writer, userOf(step));
+  if (keepsDataDisk(step)) for (const disk of eachDisk(userOf(step))) await checkHandOver(writer, disk);
   // The driver drains the members of a batch before the engine has decided about their disks.
   else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
   else await refuseLostDisks(step);
@@ -50,7 +51,7 @@ export async function checkDataDisk(step: Step): Promise<void> {
 async function refuseLostDisks(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
   await refuseDetachedDisks(writer, userOf(step));
-  await refuseOwnedDisk(writer, userOf(step), step.ctx.wantsDataDisk === true);
+  for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk, step.ctx.wantsDataDisk === true);
 }
 
 /** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
@@ -79,7 +80,7 @@ export async function restoreDataDisk(step: Step): Promise<boolean> {
   if (step.node.keepsDataDisk !== true || (await wasNeverOff(step))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
   await plannedVm(step);
-  return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step)));
+  return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step, step.node)));
 }
 
 /** Then its machine has its disk, and Proxmox need not answer. */
@@ -114,7 +115,7 @@ export async function waitForData(step: Step, boots: boolean): Promise<void> {
 
 async function lookForData(step: Step, before: Pick<SeenDisk, 'paths' | 'contents'>): Promise<Look<void>> {
   try {
-    const { contents, missing } = await seenDataDisk(step.session.talos, step.node.address);
+    const { contents, missing } = await seenDataDisk(step.session.talos, step.node.address, step.node.dataSlots);
     const lost = before.contents.filter((id) => !contents.includes(id));
     if (lost.length > 0)
       return { waiting: `its data disk with the UUIDs ${listed(lost)}; found ${listed(contents) || 'none'}` };
@@ -128,15 +129,20 @@ async function lookForData(step: Step, before: Pick<SeenDisk, 'paths' | 'content
 
 async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {
   const { name, vmId, host } = step.node;
-  const volume = await attachedVolume(step.session.proxmox.writer, pathOf({ node: host, vmid: vmId }));
+  const disks = eachDisk(userOf(step, step.node));
+  const vm = pathOf({ node: host, vmid: vmId });
+  const volumes = await Promise.all(
+    disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, vm, disk)) ?? 'no disk'),
+  );
   throw new PreconditionFailed(
-    `the data of ${name} on ${DATA_DISK} of VM ${vmId} (${volume ?? 'no disk'}) within ${seconds} s`,
+    `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`,
     waiting,
     `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes; then npx prox-ops roll. ` +
       `The node stays cordoned, and nothing was deleted`,
   );
 }
 
-function userOf({ node, inputs }: Step): DiskUser {
-  return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host };
+/** With the disks that the node's next VM gets, unless others are given. */
+function userOf({ node, inputs, ctx }: Step, { dataSlots: slots } = ctx.successor ?? node): DiskUser {
+  return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host, slots };
 }

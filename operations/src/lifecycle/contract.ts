@@ -28,6 +28,8 @@ export interface NodeTarget {
    * nothing on it must be moved away. Absent: everything on the node's disks is deleted with its VM.
    */
   keepsDataDisk?: true;
+  /** SCSI slots of its data disks. Absent: only scsi1, or none. */
+  dataSlots?: number[];
 }
 
 /** How to reach the cluster. The two configs are secrets: never printed, on disk only as files of mode 0600. */

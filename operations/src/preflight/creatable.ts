@@ -1,9 +1,10 @@
 import { idProblem } from '../clients/proxmoxIds.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import { cpuTypeProblem } from '../vm/cpuTypes.js';
-import { holderId, holderName } from '../dataDisk/holder.js';
+import { holderId } from '../dataDisk/holder.js';
 import { findingsAbout, type Finding } from './finding.js';
 import type { NodeChange } from './request.js';
+import { holderName } from '../dataDisk/slots.js';
 
 const { blocker } = findingsAbout('proxmox');
 
@@ -17,10 +18,11 @@ export function creationProblems(
   return [...refusedId(site, vmId, node), ...(cpu ? [blocker({ node, object: 'CPU type', ...cpu, remedy })] : [])];
 }
 
-/** A node's first data disk needs a further VM, which owns it. */
-export function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware }: NodeChange): Finding[] {
-  const needed = hardware.disks.length > 1 && !site.guests.some(({ name }) => name === holderName({ node }));
-  return needed ? refusedId(site, holderId(vmId), node) : [];
+/** A new data disk needs a further VM, which owns it. */
+export function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware, dataSlots }: NodeChange): Finding[] {
+  return (dataSlots ?? (hardware.disks.length > 1 ? [1] : []))
+    .filter((slot) => !site.guests.some(({ name }) => name === holderName({ node, slot })))
+    .flatMap((slot) => refusedId(site, holderId(vmId, slot), node));
 }
 
 export function refusedId({ idRules }: ProxmoxSite, vmId: number, node?: string): Finding[] {

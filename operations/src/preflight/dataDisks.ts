@@ -11,8 +11,8 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
   const kept = changes.filter(
     ({ action, keepsDataDisk, keepsVm }) => action === 'replace' && keepsDataDisk && !keepsVm,
   );
-  const found = kept.map(async ({ name: node, vmId, vmHost, host = '' }): Promise<Finding[]> => {
-    const user = { cluster, node, vmId, host: vmHost ?? host };
+  const found = kept.map(async ({ name: node, vmId, vmHost, host = '', dataSlots }): Promise<Finding[]> => {
+    const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
     const problem = await handOverProblem(api, user).catch(unreadable);
     if (!problem) return (await losesBackups(api, user).catch(unreadable)) === true ? [withoutBackups(node, vmId)] : [];
     const { expected, found, next = '' } = problem;

@@ -4,6 +4,7 @@ import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';
+import { missingDevices, type VmDevices } from './hostDevices.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -113,15 +114,17 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   ].flat();
 }
 
-type NewVm = Pick<NodeChange, 'name' | 'host' | 'pci'> & { hardware: Omit<NodeChange['hardware'], 'memory'> };
+type NewVm = VmDevices & { hardware: Omit<NodeChange['hardware'], 'memory'> };
 
 /** What the new VM needs and its host does not have. */
 export function hostProblems(site: ProxmoxSite, vm: NewVm): Finding[] {
   return [
-    vm.hardware.disks.flatMap((disk) => storage(site, vm.host ?? '', disk.storage, 'images', vm.name)),
+    [...new Set(vm.hardware.disks.map((disk) => disk.storage))].flatMap((name) =>
+      storage(site, vm.host ?? '', name, 'images', vm.name),
+    ),
     cores(site, vm),
     bridges(site, vm),
-    devices(site, vm),
+    missingDevices(site, vm),
   ].flat();
 }
 
@@ -284,19 +287,4 @@ function diskSpace({ storages, guests }: ProxmoxSite, change: NodeChange): Found
   return found.kind === 'lvm'
     ? blocker({ ...details, remedy: 'free some space, or give the node a smaller disk' })
     : warning({ ...details, remedy: 'free some space; thin storage may need less' });
-}
-
-function devices({ mappings }: ProxmoxSite, change: NewVm): Found {
-  if (!mappings) return [];
-  return change.pci
-    .filter((name) => !mappings.get(name)?.includes(change.host ?? ''))
-    .map((name) =>
-      blocker({
-        node: change.name,
-        object: `PCI mapping ${name}`,
-        expected: `a device on ${change.host}`,
-        found: mappings.has(name) ? `devices only on ${mappings.get(name)?.join(', ')}` : 'no such mapping',
-        remedy: 'create the mapping first (Datacenter, Resource Mappings), or the new VM cannot start',
-      }),
-    );
 }

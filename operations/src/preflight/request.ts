@@ -25,6 +25,8 @@ export interface NodeChange {
   keepsVm?: true;
   /** The next VM gets the node's data disk with everything on it. */
   keepsDataDisk?: true;
+  /** SCSI slots of the next VM's data disks. Absent: only scsi1, or none. */
+  dataSlots?: number[];
   from?: string;
   /** The new release; absent if the node leaves for good. */
   release?: { talos: string; kubernetes: string };
@@ -34,6 +36,12 @@ export interface NodeChange {
   cpuType?: string;
   /** PCI mappings by name. */
   pci: string[];
+  /** USB and directory mappings by name. */
+  usb?: string[];
+  directories?: string[];
+  pool?: string;
+  /** Of the NICs that set one. */
+  mtus?: { bridge: string; mtu: number }[];
 }
 
 /** A template or image that is created before the first replacement. */

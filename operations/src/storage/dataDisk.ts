@@ -36,8 +36,9 @@ function pathOf({ id }: TalosVolume): string {
 export async function seenDataDisk(
   talos: Pick<Talos, 'volumes' | 'dataDiskContents'>,
   address: string,
+  slots?: readonly number[],
 ): Promise<SeenDisk> {
-  const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address)]);
+  const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, slots)]);
   return {
     paths: pathsIn(volumes),
     contents,

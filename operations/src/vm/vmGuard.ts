@@ -10,6 +10,7 @@ import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { realClock } from '../runtime/clock.js';
 import { messageOf } from '../runtime/errors.js';
+import type { VmDevices } from '../preflight/hostDevices.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -19,7 +20,7 @@ export interface ProxmoxAccess {
 }
 
 /** A VM or template as the program describes it. */
-export interface GuardedVm {
+export interface GuardedVm extends VmDevices {
   vmId: number;
   name: string;
   host: string;
@@ -30,8 +31,6 @@ export interface GuardedVm {
   /** Absent for a template, which never boots. */
   cpuType?: string;
   bridges: string[];
-  /** PCI mappings by name. */
-  pci: string[];
   /** SMBIOS system UUID, when it is given. */
   uuid?: string;
 }
@@ -97,9 +96,9 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
   site ??= new ProxmoxClient(access.endpoint, access.token).site().catch(() => (site = undefined));
   const known = await site;
   if (!known) return;
-  const { name, host, pci, disks, cores, bridges } = vm;
+  const { name, disks, cores, bridges } = vm;
   const missing = [
-    ...hostProblems(known, { name, host, pci, hardware: { disks, cores, bridges } }),
+    ...hostProblems(known, { ...vm, hardware: { disks, cores, bridges } }),
     ...creationProblems(known, vm),
   ];
   if (missing.length === 0) return;

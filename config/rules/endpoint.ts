@@ -1,0 +1,26 @@
+import { hostOf } from '../ip';
+import { Problem } from '../problem';
+import { nodesOf, rule, type Rule } from './rule';
+
+/** The address of the Kubernetes API. */
+export const ENDPOINT_RULES: Rule[] = [
+  // The first of several would be another one after a change of the nodes, and service account tokens name the endpoint.
+  rule(['cluster', 'nodes'], ({ cluster, nodes }) => {
+    const count = Object.values(nodes).filter(({ role }) => role === 'controlplane').length;
+    if (count < 2 || cluster.vip !== undefined || cluster.endpoint !== undefined) return [];
+    const expected = `a virtual address or cluster.endpoint, because there are ${count} control planes`;
+    return [new Problem(['cluster', 'vip'], expected, 'neither')];
+  }),
+
+  rule(['cluster', 'nodes'], ({ cluster: { endpoint, vip }, nodes }) => {
+    if (endpoint === undefined) return [];
+    const refuse = (expected: string, found: string): Problem[] => [
+      new Problem(['cluster', 'endpoint'], expected, found),
+    ];
+    const host = hostOf(endpoint);
+    const [name, node] = nodesOf({ nodes }).find(([, { address }]) => address === host) ?? [];
+    if (node?.role === 'worker') return refuse('an address of control planes', `that of the worker ${name}`);
+    const isDirect = node !== undefined || host === vip;
+    return isDirect && new URL(endpoint).port !== '6443' ? refuse('port 6443, where API servers listen', endpoint) : [];
+  }),
+];

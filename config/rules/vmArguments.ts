@@ -1,0 +1,112 @@
+import { cpuTypeProblem } from '@prox-ops/operations/vm/cpuTypes';
+import { dataDisksOf, hardwareOf } from '../placement';
+import { planNics, type NicPlan } from '../plan';
+import { Problem } from '../problem';
+import type { Hardware, NodeConfig, StackConfig } from '../schema';
+import type { VmArguments } from '../shapes/vm';
+import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../vmArguments';
+import { nodesOf, rule, type Rule } from './rule';
+
+/** @param path below `vm`, with dots. */
+type Wrong = [path: string, expected: string, found: string | number];
+type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
+
+/** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
+export const VM_ARGUMENT_RULES: Rule[] = [
+  rule(['cluster', 'proxmox', 'networks', 'roles', 'nodes'], (config) => {
+    const problems = nodesOf(config).flatMap(([name, node]) => {
+      const [vm, nics] = [vmArgumentsOf(config, node), planNics(config, name, node)];
+      return [
+        ...absentDevices(config, node, nics),
+        ...sharedTemplate(config, node, vm),
+        ...machine(vm, node),
+        ...memory(vm, hardwareOf(config, node)),
+        ...disks(vm),
+        ...models(vm, nics),
+      ].map(([path, expected, found]) => new Problem(origin(config, name, node, path), expected, String(found)));
+    });
+    // Several nodes have the arguments of their role.
+    return [...new Map(problems.map((problem) => [`${problem.path} ${problem.message}`, problem])).values()];
+  }),
+];
+
+/** Where the stack file sets the argument. */
+function origin(config: Part, name: string, { role }: NodeConfig, path: string): string[] {
+  const keys = ['vm', ...path.split('.')];
+  const places = [['nodes', name], ['roles', role], ['proxmox']].map((place) => [...place, ...keys]);
+  const valueAt = (at: string[]): unknown =>
+    at.reduce<unknown>((inner, key) => (inner as Record<string, unknown> | undefined)?.[key], config);
+  return places.find((at) => valueAt(at) !== undefined) ?? ['nodes', name, ...keys];
+}
+
+/** Arguments for several nodes may name a device that only some of them have. */
+function absentDevices(config: Part, node: NodeConfig, nics: NicPlan[]): Wrong[] {
+  const numbered = (kind: string, devices: unknown[]): string[] => devices.map((_, index) => `${kind}${index}`);
+  const present = [
+    ['disks', ['system', ...dataDisksOf(config, node).map(({ slot }) => `scsi${slot}`)]],
+    ['networkDevices', numbered('net', nics)],
+    ['hostpcis', numbered('hostpci', node.pci)],
+    ['usbs', numbered('usb', node.usb)],
+  ] as const;
+  return present.flatMap(([kind, slots]) =>
+    Object.keys(node.vm?.[kind] ?? {})
+      .filter((slot) => !slots.includes(slot) && (kind !== 'disks' || isDisk(slot)))
+      .map((slot): Wrong => [`${kind}.${slot}`, `a device of the node (${slots.join(', ') || 'it has none'})`, slot]),
+  );
+}
+
+function isDisk(slot: string): boolean {
+  return /^(system|scsi[1-9]\d?)$/.test(slot);
+}
+
+function sharedTemplate(config: Part, node: NodeConfig, vm: VmArguments): Wrong[] {
+  const [own, shared] = [systemDiskSlot(vm), templateDiskSlot(config, node)];
+  const expected = `${shared} or another variant, because the ${node.variant} nodes on ${node.host} share a template`;
+  return own === shared ? [] : [['disks.system.interface', expected, own]];
+}
+
+function machine({ machine: type = 'q35', cpu, hostpcis }: VmArguments, { pci }: NodeConfig): Wrong[] {
+  const wrong: Wrong[] = [];
+  const problem = cpuTypeProblem(cpu?.type ?? '');
+  if (problem) wrong.push(['cpu.type', problem.expected, problem.found]);
+  const isExpress = pci.some((_, index) => hostpcis?.[`hostpci${index}`]?.pcie !== false);
+  if (isExpress && !type.includes('q35')) wrong.push(['machine', 'q35 on a node with PCI Express devices', type]);
+  return wrong;
+}
+
+function memory(vm: VmArguments, { memory: total, cores, sockets }: Hardware): Wrong[] {
+  const wrong: Wrong[] = [];
+  const [floating, numas] = [vm.memory?.floating ?? 0, vm.numas ?? []];
+  if (floating > total) wrong.push(['memory.floating', `at most the ${total} MiB of the node`, floating]);
+  if (numas.length === 0) return wrong;
+  if (vm.cpu?.numa !== true) wrong.push(['numas', 'cpu.numa: true with them', 'false']);
+  const sum = numas.reduce((all, one) => all + one.memory, 0);
+  if (sum !== total) wrong.push(['numas', `the ${total} MiB of the node in all`, `${sum} MiB`]);
+  const highest = Math.max(...numas.flatMap(({ cpus }) => cpus.split(/[;-]/).map(Number)));
+  if (highest >= cores * sockets) wrong.push(['numas', `cpus from 0 to ${cores * sockets - 1}`, highest]);
+  const devices = numas.map(({ device }) => device);
+  if (devices.some((device, index) => device !== `numa${index}`))
+    wrong.push(['numas', 'devices that count from numa0', devices.join(', ')]);
+  return wrong;
+}
+
+function disks(vm: VmArguments): Wrong[] {
+  const wrong: Wrong[] = [];
+  for (const [slot, { aio, cache = 'none' }] of Object.entries(vm.disks ?? {})) {
+    if (!isDisk(slot)) wrong.push([`disks.${slot}`, 'system, or the slot of a data disk like scsi1', slot]);
+    if (aio === 'native' && cache.startsWith('write'))
+      wrong.push([`disks.${slot}.cache`, 'none or directsync, because aio is native', cache]);
+  }
+  // The provider does not send it, and would report a difference each time.
+  if (systemDiskSlot(vm) === 'virtio0' && vm.disks?.system?.ssd === true)
+    wrong.push(['disks.system.ssd', 'false on virtio0', 'true']);
+  return wrong;
+}
+
+function models({ networkDevices = {} }: VmArguments, nics: NicPlan[]): Wrong[] {
+  return nics.flatMap(({ mtu }, index): Wrong[] => {
+    const { model = 'virtio' } = networkDevices[`net${index}`] ?? {};
+    if (mtu === undefined || model === 'virtio') return [];
+    return [[`networkDevices.net${index}.model`, 'virtio, because the NIC has an MTU', model]];
+  });
+}

@@ -1,0 +1,132 @@
+import { z } from 'zod';
+import { cpuType } from './cpuType';
+import { flag, form, mappingId, oneOf, text, whole } from './scalars';
+
+/*
+ * Arguments of the Proxmox provider's VM, by their own names. This is a list of what is allowed. It leaves out what has
+ * another key, what the safety of a replacement depends on, and what Proxmox refuses to an API token: that refusal would
+ * come after the old VM was deleted.
+ */
+
+function some<T extends z.ZodRawShape>(shape: T) {
+  return z.strictObject(shape).partial();
+}
+
+function bySlot<T extends z.ZodType>(kind: string, value: T) {
+  return z.record(form(new RegExp(`^${kind}(0|[1-9]\\d?)$`), `a slot like ${kind}0`), value);
+}
+
+function amount(maximum: number): z.ZodNumber {
+  const error = `expected a number from 0 to ${maximum}`;
+  return z.number({ error }).min(0, { error }).max(maximum, { error });
+}
+
+const CPU_FLAGS =
+  'aes amd-no-ssb amd-ssbd hv-evmcs hv-tlbflush ibpb md-clear nested-virt pcid pdpe1gb spec-ctrl ssbd virt-ssbd';
+const KEYBOARDS = 'da de de-ch en-gb en-us es fi fr fr-be fr-ca fr-ch hu is it ja lt mk nl no pl pt pt-br sl sv tr';
+
+const cpuFlag = form(new RegExp(`^[+-](${CPU_FLAGS.replaceAll(' ', '|')})$`), `+ or - before one of ${CPU_FLAGS}`);
+const ranges = form(/^\d+(-\d+)?(;\d+(-\d+)?)*$/, "numbers or ranges as text, like '0-3'");
+
+const diskOptions = {
+  aio: oneOf('io_uring', 'native', 'threads').describe('Asynchronous I/O.'),
+  // With `unsafe`, etcd and databases lose what they have confirmed.
+  cache: oneOf('none', 'directsync', 'writethrough', 'writeback').describe('Cache mode.'),
+  discard: oneOf('on', 'ignore').describe('Whether freed blocks return to the storage. Default: on.'),
+  iothread: flag.describe('A thread for this disk. Default: true, if the controller supports it.'),
+  ssd: flag.describe('Show it as an SSD. Default: true on SCSI.'),
+};
+
+const systemDisk = some({
+  ...diskOptions,
+  interface: oneOf('scsi0', 'virtio0').describe('Bus. Nodes with the same host and variant must have the same.'),
+  backup: flag.describe('Whether Proxmox backups include it.'),
+  replicate: flag.describe('Whether Proxmox replication includes it.'),
+});
+
+const numaNode = z.strictObject({
+  device: form(/^numa[0-7]$/, 'numa0 to numa7').describe('Slot.'),
+  cpus: ranges.describe('Its virtual cores.'),
+  memory: whole(1).describe('Its memory in MiB.'),
+  hostnodes: ranges.optional().describe('NUMA nodes of the host.'),
+  policy: oneOf('preferred', 'bind', 'interleave').optional().describe('How memory is taken from them.'),
+});
+
+const share = z.strictObject({
+  mapping: mappingId('directory').describe('Directory mapping, by name.'),
+  cache: oneOf('auto', 'always', 'metadata', 'never').optional().describe('Cache mode.'),
+  directIo: flag.optional().describe('Honour O_DIRECT.'),
+  exposeAcl: flag.optional().describe('Support POSIX ACLs.'),
+  exposeXattr: flag.optional().describe('Support extended attributes.'),
+});
+
+export const vmArguments = some({
+  agent: some({ trim: flag.describe('Trim disks after a move. Default: true.') }).describe('Guest agent.'),
+  audioDevice: some({
+    device: oneOf('AC97', 'ich9-intel-hda', 'intel-hda').describe('Model.'),
+    driver: oneOf('spice').describe('Driver.'),
+  }).describe('Sound card.'),
+  cpu: some({
+    type: cpuType.describe('CPU type, instead of proxmox.cpuType.'),
+    flags: z.array(cpuFlag).describe('CPU flags, like `+aes`.'),
+    limit: amount(128).describe('Most CPU time, in cores. 0: no limit.'),
+    numa: flag.describe('Enable NUMA.'),
+    units: whole(1, 262_144).describe('Weight against other VMs.'),
+  }).describe('CPU.'),
+  disks: some({ system: systemDisk.describe('The system disk.') })
+    .catchall(some(diskOptions))
+    .describe('Disks: `system`, and data disks by slot (`scsi1`).'),
+  efiDisk: some({ type: oneOf('2m', '4m').describe('Size. Default: 4m.') }).describe('EFI disk, with `bios: ovmf`.'),
+  hostpcis: bySlot(
+    'hostpci',
+    some({
+      mdev: form(/^[\w-]+$/, 'the type of a mediated device').describe('Type of a mediated device (vGPU).'),
+      pcie: flag.describe('Attach it as PCI Express. Default: true.'),
+      rombar: flag.describe('Show the ROM of the device. Default: true.'),
+      xvga: flag.describe('It is the primary GPU.'),
+    }),
+  ).describe('Devices of `pci`, by slot (`hostpci0`).'),
+  keyboardLayout: oneOf(...KEYBOARDS.split(' ')).describe('Keyboard of the console.'),
+  machine: form(
+    /^(pc|q35|pc-(i440fx|q35)-\d+\.\d+(\+pve\d+)?)$|^q35,viommu=(intel|virtio)$/,
+    'a machine type like q35, pc or pc-q35-9.0',
+  ).describe('Machine type. Default: q35.'),
+  memory: some({ floating: whole(0).describe('Least memory in MiB. 0: no ballooning.') }).describe('Ballooning.'),
+  networkDevices: bySlot(
+    'net',
+    some({
+      firewall: flag.describe('Use the firewall of Proxmox.'),
+      model: oneOf('virtio', 'e1000', 'e1000e', 'vmxnet3').describe('Model.'),
+      queues: whole(0, 64).describe('Packet queues.'),
+      rateLimit: amount(100_000).describe('Megabytes per second. 0: no limit.'),
+    }),
+  ).describe('NICs, by slot (`net0`).'),
+  numas: z.array(numaNode).describe('NUMA nodes of the VM.'),
+  operatingSystem: some({ type: oneOf('l26', 'other').describe('Default: l26.') }).describe('Type of the guest.'),
+  scsiHardware: oneOf('virtio-scsi-single', 'virtio-scsi-pci').describe('SCSI controller. Default: the first.'),
+  smbios: some({
+    family: text.describe('Family.'),
+    manufacturer: text.describe('Manufacturer.'),
+    product: text.describe('Product.'),
+    serial: form(/^(?!.*\bds=)\S/, 'text without ds=, which would configure Talos').describe('Serial number.'),
+    version: text.describe('Version.'),
+  }).describe('SMBIOS data.'),
+  tabletDevice: flag.describe('USB tablet for the console.'),
+  tpmState: some({ version: oneOf('v2.0', 'v1.2').describe('Version.') }).describe('A TPM. Each VM gets a new one.'),
+  usbs: bySlot('usb', some({ usb3: flag.describe('Use USB 3.') })).describe('Devices of `usb`, by slot (`usb0`).'),
+  vga: some({
+    type: oneOf('serial0', 'std', 'virtio', 'qxl', 'vmware', 'cirrus', 'none').describe('Default: serial0.'),
+    memory: whole(4, 512).describe('Memory in MiB.'),
+    clipboard: oneOf('vnc').describe('Clipboard.'),
+  }).describe('Console.'),
+  virtiofs: z.array(share).max(8, { error: 'expected at most 8 directories' }).describe('Directories of the host.'),
+  watchdog: some({
+    model: oneOf('i6300esb', 'ib700').describe('Model.'),
+    action: oneOf('reset', 'shutdown', 'poweroff', 'pause', 'debug', 'none').describe('What a timeout does.'),
+  }).describe('Watchdog.'),
+});
+
+/** A stack file cannot contain `undefined`, and the provider's types do not accept it. */
+type Given<T> = T extends object ? { [K in keyof T]: Given<Exclude<T[K], undefined>> } : T;
+
+export type VmArguments = Given<z.infer<typeof vmArguments>>;

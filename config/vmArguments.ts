@@ -1,0 +1,45 @@
+import type { NodeConfig, StackConfig } from './schema';
+import type { VmArguments } from './shapes/vm';
+
+type Mapping = Record<string, unknown>;
+
+/** The provider arguments of a node: those of all VMs, then of its role, then its own. A later list replaces an earlier one. */
+export function vmArgumentsOf(
+  { proxmox, roles }: Pick<StackConfig, 'proxmox' | 'roles'>,
+  node: Pick<NodeConfig, 'role' | 'vm'>,
+): VmArguments {
+  return [proxmox.vm, roles[node.role].vm, node.vm].reduce<Mapping>((all, more) => merged(all, more ?? {}), {});
+}
+
+/** With sorted keys, so that a digest does not depend on their order in the stack file. */
+function merged(earlier: Mapping, later: Mapping): Mapping {
+  const entries = Object.keys({ ...earlier, ...later })
+    .sort()
+    .map((key): [string, unknown] => {
+      const [old, now = old] = [earlier[key], later[key]];
+      return [key, isMapping(now) ? merged(isMapping(old) ? old : {}, now) : now];
+    });
+  return Object.fromEntries(entries);
+}
+
+function isMapping(value: unknown): value is Mapping {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export function systemDiskSlot(vm: VmArguments): string {
+  return vm.disks?.system?.interface ?? 'scsi0';
+}
+
+/** The system disk, as Talos names it. */
+export function installDisk(vm: VmArguments): string {
+  return systemDiskSlot(vm) === 'virtio0' ? '/dev/vda' : '/dev/sda';
+}
+
+/** A clone keeps the bus of its template's disk, so the template has that of its nodes. */
+export function templateDiskSlot(
+  config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>,
+  { host, variant }: Pick<NodeConfig, 'host' | 'variant'>,
+): string {
+  const node = Object.values(config.nodes).find((one) => one.host === host && one.variant === variant);
+  return systemDiskSlot(node ? vmArgumentsOf(config, node) : {});
+}

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { HealthReport } from '../../operations/src/index';
+import { editStack } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 
@@ -36,8 +39,11 @@ describe('prox-ops verify', () => {
   });
 
   it('passes once a snapshot exists, and shows the source of each result', async () => {
+    const absolute = join(engine.project, 'elsewhere');
+    editStack(engine, (document) => document.setIn(['config', 'prox-ops:rollout', 'snapshotDirectory'], absolute));
     const snapshot = await engine.proxOps('snapshot');
     assert.equal(snapshot.code, 0, snapshot.output);
+    assert.match(readdirSync(absolute).join(), /^etcd-.*\.db/);
     const { code, output } = await engine.proxOps('verify');
     assert.equal(code, 0, output);
     assert.match(output, /checks passed/);

@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -127,7 +127,7 @@ async function snapshotOf(stack: Stack, config: StackConfig, { directory }: Proj
     return await lastSnapshot(
       access,
       planCluster(config).controlPlanes,
-      join(directory, config.rollout.snapshotDirectory),
+      resolve(directory, config.rollout.snapshotDirectory),
     );
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

@@ -1,5 +1,5 @@
 import { saveSnapshot, PreconditionFailed, type SavedSnapshot } from '@prox-ops/operations';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access';
 import { Blocked, ExitCode } from '../../run/exit';
@@ -16,7 +16,7 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
   const config = await stackConfig(stack);
   const { controlPlanes } = planCluster(config);
   const stamp = new Date().toISOString().replaceAll(/[:.]/g, '-');
-  const defaultPath = join(
+  const defaultPath = resolve(
     project.directory,
     config.rollout.snapshotDirectory,
     `etcd-${config.cluster.name}-${stamp}.db`,

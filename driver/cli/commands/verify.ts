@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import {
   connect,
   ProxmoxClient,
@@ -33,7 +33,7 @@ export async function runVerification(project: Project, stack: Stack, config: St
   const access = await clusterAccess(stack, config);
   const session = await connect(access, realClock);
   const schematics = wantedSchematics(await readState(stack));
-  const directory = join(project.directory, config.rollout.snapshotDirectory);
+  const directory = resolve(project.directory, config.rollout.snapshotDirectory);
   return verifyCluster(
     { session, access, settings: stepSettings(config), clock: realClock },
     expectedCluster(config, access, schematics, directory),

@@ -60,12 +60,63 @@ export function runContext(env: Environment = process.env): Readonly<RunContext>
   const text = env[VARIABLE] ?? '';
   if (text === '') return {};
   if (text === last?.text) return last.context;
+  last = { text, context: parsed(text) };
+  return last.context;
+}
+
+type Form = [expected: string, matches: (value: unknown) => boolean];
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+const isText = (value: unknown): boolean => typeof value === 'string';
+const TEXT: Form = ['text', isText];
+const FLAG: Form = ['true or false', (value) => typeof value === 'boolean'];
+const NAMES: Form = ['a list of names', (value) => Array.isArray(value) && value.every(isText)];
+
+function byName(expected: string, matches: Form[1]): Form {
+  return [`${expected} for each name`, (value) => isObject(value) && Object.values(value).every(matches)];
+}
+
+const FORMS: Record<keyof RunContext, Form> = {
+  runId: TEXT,
+  planOnly: FLAG,
+  acceptUsedIds: FLAG,
+  overrides: byName('settings', isObject),
+  steps: ['the settings of the steps', (value) => isObject(value) && isObject(value['settings'])],
+  batch: NAMES,
+  wholeBatch: FLAG,
+  slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
+  onlyNodes: NAMES,
+  replacedVms: NAMES,
+  upgradedInPlace: NAMES,
+  restored: byName('a node', (node) => isObject(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
+  keptKubelets: byName('a version', isText),
+  importSecrets: TEXT,
+  beforeKubernetes: FLAG,
+};
+
+/** An unknown key is refused: it may be all that keeps the engine from replacing a node. */
+function parsed(text: string): RunContext {
+  let context: unknown;
   try {
-    last = { text, context: JSON.parse(text) as RunContext };
-    return last.context;
+    context = JSON.parse(text);
   } catch {
-    throw new Error(`${VARIABLE}: expected the JSON that prox-ops sets, found other text. Next: unset ${VARIABLE}`);
+    context = text;
   }
+  if (!isObject(context)) throw invalid(VARIABLE, 'the JSON that prox-ops sets', 'other text');
+  for (const [key, value] of Object.entries(context)) {
+    if (!Object.hasOwn(FORMS, key)) throw invalid(VARIABLE, 'only keys of this release', key);
+    const [expected, matches] = FORMS[key as keyof RunContext];
+    if (!matches(value)) throw invalid(`${VARIABLE}.${key}`, expected, JSON.stringify(value).slice(0, 80));
+  }
+  return context;
+}
+
+function invalid(where: string, expected: string, found: string): Error {
+  const next = `unset ${VARIABLE}, and use the release of the project: npx prox-ops`;
+  return new Error(`${where}: expected ${expected}, found ${found}. Next: ${next}`);
 }
 
 /** The environment of an engine with that context. */

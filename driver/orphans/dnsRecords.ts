@@ -2,9 +2,8 @@ import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Kubernetes, KubeObject } from '@prox-ops/operations';
 import { ask, type Evidence } from './evidence';
-import type { Leftover, Machine } from './leftover';
+import type { Leftover, Machine, Survey } from './leftover';
 import type { Own } from './own';
-import type { Survey } from './survey';
 
 type Gone = Pick<Machine, 'name' | 'address'>;
 type DnsEndpoint = KubeObject<{ endpoints?: { dnsName?: string; targets?: string[] }[] }>;

@@ -63,3 +63,9 @@ export function byKind(left: Leftover, right: Leftover): number {
   if (order !== 0) return order;
   return `${left.name} ${left.where}` < `${right.name} ${right.where}` ? -1 : 1;
 }
+
+export interface Survey {
+  leftovers: Leftover[];
+  /** Sources that could not be read. */
+  unknown: string[];
+}

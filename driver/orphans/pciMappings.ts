@@ -1,7 +1,6 @@
 import { optionParts, type ProxmoxClient } from '@prox-ops/operations';
 import { ask, type Evidence } from './evidence';
-import type { Leftover } from './leftover';
-import type { Survey } from './survey';
+import type { Leftover, Survey } from './leftover';
 
 interface Mapping {
   id: string;

@@ -9,15 +9,9 @@ import { goneMachines, staleRecords } from './dnsRecords';
 import { gather } from './gather';
 import { judge } from './judge';
 import { judgeMembers } from './judgeMembers';
-import { byKind, type Leftover } from './leftover';
+import { byKind, type Survey } from './leftover';
 import { ownOf } from './own';
 import { stalePci } from './pciMappings';
-
-export interface Survey {
-  leftovers: Leftover[];
-  /** Sources that could not be read. */
-  unknown: string[];
-}
 
 export interface Surveyed {
   stack: Stack;

@@ -1,6 +1,5 @@
 import { bytesText } from '../run/format';
-import type { Leftover } from './leftover';
-import type { Survey } from './survey';
+import type { Leftover, Survey } from './leftover';
 import { textTable } from '../show/table';
 
 /** The survey as text. */

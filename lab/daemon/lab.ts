@@ -9,8 +9,9 @@ import { ControlServer } from './control-server.js';
 import { labEnvironment, resolveEnvironment, type LabEnvironment } from './environment.js';
 import { FaultDesk } from './fault-desk.js';
 import { EMULATED, type InstalledPlugins, linkPlugins } from './installed-plugins.js';
-import { routes } from './routes.js';
-import { labStatus, type LabStatus } from './status.js';
+import { routes, type Controls } from './routes.js';
+import { labStatus } from './read-status.js';
+import type { LabStatus } from './status.js';
 import { productionInventory } from '../inventory/production.js';
 import { LAB_STACK } from '../inventory/project.js';
 import type { Judgement, SafetyMonitor } from '../monitor/index.js';
@@ -54,19 +55,12 @@ interface CommonOptions {
 }
 
 /** A running lab. */
-export interface Lab {
+export interface Lab extends Controls {
   readonly directory: LabDirectory;
   readonly world: World;
   readonly parts: Composition;
-  readonly monitor: SafetyMonitor;
-  readonly faults: FaultDesk;
-  /** Variables for a shell, without secrets. */
-  readonly environment: LabEnvironment;
   /** Environment for a child process that uses the lab. Contains secrets. */
   processEnvironment(base?: NodeJS.ProcessEnv): NodeJS.ProcessEnv;
-  status(): LabStatus;
-  /** Resolves when the cluster is complete, runs its workloads and is monitored. */
-  armed(): Promise<void>;
   /** Stops the lab. @returns the monitor's final verdicts. */
   close(): Promise<Judgement>;
 }

@@ -1,6 +1,8 @@
 import { EXIT, LabError } from './errors.js';
 import type { Route } from './control-server.js';
-import type { Lab } from './lab.js';
+import type { LabEnvironment } from './environment.js';
+import type { FaultDesk } from './fault-desk.js';
+import type { LabStatus } from './status.js';
 import type { SafetyMonitor } from '../monitor/index.js';
 
 /** Planned changes that can be announced to the monitor, with their effect. */
@@ -9,8 +11,19 @@ export const ANNOUNCEMENTS = {
   TALOS_DESTROY_SECRETS: 'the Talos secrets may change once',
 } as const;
 
+/** The parts of a lab that other processes can use. */
+export interface Controls {
+  readonly monitor: SafetyMonitor;
+  readonly faults: FaultDesk;
+  /** Variables for a shell, without secrets. */
+  readonly environment: LabEnvironment;
+  status(): LabStatus;
+  /** Resolves when the cluster is complete, runs its workloads and is monitored. */
+  armed(): Promise<void>;
+}
+
 /** The routes of the control API. */
-export function routes(lab: Lab): Record<string, Route> {
+export function routes(lab: Controls): Record<string, Route> {
   const { environment, faults, monitor } = lab;
   return {
     'GET /status': () => lab.status(),

@@ -1,5 +1,5 @@
 import type { KubernetesObject, V1NodeSelectorTerm, V1PersistentVolume, V1Pod } from '@kubernetes/client-node';
-import type { VolumeCopy } from './last-copies.js';
+import type { VolumeCopy } from './kubernetes.js';
 
 /**
  * Finds complete copies of volumes in the objects of storage systems. It shares no code with the guards that it checks.

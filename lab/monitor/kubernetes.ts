@@ -1,5 +1,3 @@
-import type { VolumeCopy } from './last-copies.js';
-
 /** Whether a Kubernetes node is available. */
 export interface NodeStatus {
   ready: boolean;
@@ -59,4 +57,14 @@ function fits({ operator, values = [] }: { operator: string; values?: string[] }
     default:
       return false;
   }
+}
+
+/** A complete copy of a volume on a node's disk. */
+export interface VolumeCopy {
+  volume: string;
+  node: string;
+  /** The directory that it is in; absent if it is on a separate device. */
+  path?: string;
+  /** Nothing replicates it: what other nodes have under this name is other data. */
+  unique?: true;
 }

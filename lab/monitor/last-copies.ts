@@ -1,15 +1,6 @@
 import type { Fleet } from './fleet.js';
 import type { Moment, Report } from './verdict.js';
-
-/** A complete copy of a volume on a node's disk. */
-export interface VolumeCopy {
-  volume: string;
-  node: string;
-  /** The directory that it is in; absent if it is on a separate device. */
-  path?: string;
-  /** Nothing replicates it: what other nodes have under this name is other data. */
-  unique?: true;
-}
+import type { VolumeCopy } from './kubernetes.js';
 
 /** Talos mounts the volumes of the data disk here. Everything else is on the system disk. */
 const ON_DATA_DISK = /^\/var\/mnt\//;

@@ -1,6 +1,6 @@
 import type { V1PersistentVolume, V1Pod } from '@kubernetes/client-node';
 import { at, isCache, localCopy } from './copies.js';
-import type { VolumeCopy } from './last-copies.js';
+import type { VolumeCopy } from './kubernetes.js';
 
 /** On Talos, only these directories keep what is written to them. Some belong to the system, or to a storage system. */
 const PERSISTENT = /^\/(var|opt)\/(?!(run|log|cni|lib\/(kubelet|containerd|cni|longhorn|rook|linstor\.d))(\/|$))/;

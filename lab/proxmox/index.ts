@@ -14,6 +14,7 @@ import { poolRoutes } from './routes/pools.js';
 import { qemuRoutes } from './routes/qemu.js';
 import { storageRoutes } from './routes/storage.js';
 import { taskRoutes } from './routes/tasks.js';
+import { demandPrivileges, visible } from './access/needs.js';
 
 export { ByHand, type HandMadeVm } from './by-hand.js';
 export { ProxmoxCluster } from './cluster.js';
@@ -50,7 +51,11 @@ export async function startProxmox(
     poolRoutes,
   ];
   if (authority !== undefined) cluster.site.authority = authority;
-  const api = { site: cluster.site, router: new Router(routes.flat()), tokens: cluster.site.tokens };
+  const api = {
+    site: cluster.site,
+    router: new Router(routes.flat(), { demandPrivileges, visible }),
+    tokens: cluster.site.tokens,
+  };
   for (const token of tokens) cluster.site.tokens.add(token);
   const servers: Server[] = [];
   try {

@@ -2,11 +2,10 @@ import { randomUUID } from 'node:crypto';
 import type { Machine } from '../world/world.js';
 import { BootLog } from './boot-log.js';
 import { MachineConfiguration } from './configuration.js';
-import type { FleetContext } from './context.js';
+import type { FleetContext, Guest, Boot, Outcome } from './context.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
 import { type EtcdService } from './etcd/service.js';
 import { atLeast } from './factory/version.js';
-import type { Guest } from './guest.js';
 import { MachineApi } from './machine-api.js';
 import { NodeServices } from './node-services.js';
 import { resourceFacts } from './resources/facts.js';
@@ -16,14 +15,8 @@ import { ServiceTable, type Service } from './services.js';
 import { machineStatus, type MachineStatus, type Stage } from './status.js';
 import { forever, isAbort } from './waiting.js';
 
-/**
- * How a boot ended. reboot: by Talos; reset: by the hypervisor; halt: shut down by Talos; off: shut down at the
- * hypervisor's request. A power cut rejects the promise instead.
- */
-export type Outcome = 'reboot' | 'reset' | 'halt' | 'off';
-
 /** One boot of a machine, until it reboots or powers off. */
-export class Boot {
+export class EmulatedBoot implements Boot {
   readonly id = randomUUID();
   readonly log: BootLog;
   readonly services: ServiceTable;

@@ -1,11 +1,17 @@
-import type { Hypervisors, Kubernetes, Storage, World } from '../world/world.js';
+import type { Hardware, Hypervisors, Kubernetes, Machine, Storage, World } from '../world/world.js';
 import type { EtcdRegistry } from './etcd/registry.js';
 import type { ImageFactory } from './factory/image-factory.js';
-import type { Guest } from './guest.js';
-import type { Methods } from './rpc/call.js';
-import type { Peers } from './rpc/router.js';
 import type { Trust } from './trust.js';
 import type { VipElection } from './vip-election.js';
+import type { BootLog } from './boot-log.js';
+import type { MachineConfiguration } from './configuration.js';
+import type { InstalledSystem, SystemDisk } from './disk.js';
+import type { EtcdService } from './etcd/service.js';
+import type { ResourceStore } from './resources/store.js';
+import type { ServiceTable } from './services.js';
+import type { Stage } from './status.js';
+
+// The fleet, its machines and their API refer to each other. They do so through the types of this file.
 
 /** What all machines of a fleet share. */
 export interface FleetContext {
@@ -31,4 +37,99 @@ export interface FleetContext {
   failed(part: string, error: unknown): void;
   /** Whether any Kubernetes API server is available. */
   kubernetesServes(): boolean;
+}
+
+/** Information about the caller of an API method. */
+export interface CallContext {
+  /** os:admin, os:operator, os:reader, os:etcd:backup */
+  roles: readonly string[];
+  /** Aborted when the caller disconnects or the machine stops. */
+  signal: AbortSignal;
+}
+
+/** Handles a unary call. The request is the decoded message with default values. */
+export type Unary = (guest: Guest, request: never, context: CallContext) => object | Promise<object>;
+
+export type Send = (message: object) => Promise<void>;
+
+/** Handles a streaming call. The stream ends when the promise resolves. */
+export type Streaming = (guest: Guest, request: never, send: Send, context: CallContext) => Promise<void>;
+
+/** Handlers by method path, for example /machine.MachineService/Reboot. */
+export interface Methods {
+  unary: Record<string, Unary>;
+  streaming: Record<string, Streaming>;
+}
+
+/** Finds other machines to forward calls to. */
+export interface Peers {
+  /** @throws RpcError Unavailable when the address cannot be reached. */
+  reach(from: Guest, address: string): Guest;
+}
+
+/**
+ * How a boot ended. reboot: by Talos; reset: by the hypervisor; halt: shut down by Talos; off: shut down at the
+ * hypervisor's request. A power cut rejects the promise instead.
+ */
+export type Outcome = 'reboot' | 'reset' | 'halt' | 'off';
+
+export interface PodSettings {
+  /** Of Kubernetes. */
+  version: string;
+  /** Differs when the configuration of the pods does. */
+  revision: string;
+}
+
+/** A machine, as its services and its API see it. See `guest.ts`. */
+export interface Guest {
+  readonly boot: Boot | undefined;
+  readonly vmid: number;
+  readonly generation: number;
+  readonly hardware: Hardware;
+  readonly address: string;
+  readonly node: string;
+}
+
+/** The same for one boot. See `boot.ts`. */
+export interface Boot {
+  readonly id: string;
+  readonly fleet: FleetContext;
+  readonly guest: Guest;
+  readonly disk: SystemDisk;
+  readonly log: BootLog;
+  readonly services: ServiceTable;
+  readonly resources: ResourceStore;
+  readonly system: InstalledSystem;
+  readonly node: NodeControls;
+  readonly signal: AbortSignal;
+  readonly stage: Stage;
+  readonly reachable: boolean;
+  configuration: MachineConfiguration | undefined;
+  etcd: EtcdService | undefined;
+  up: boolean;
+  finish(outcome: Outcome): void;
+  beginSequence(): boolean;
+  endSequence(): void;
+  configure(configuration: MachineConfiguration): void;
+  reconfigure(next: MachineConfiguration): Promise<void>;
+  setStage(stage: Stage): void;
+  refresh(): void;
+  machine(): Machine;
+  serves(path: string): boolean;
+  announceWrite(path: string): void;
+}
+
+/** See `node-services.ts` and `static-pods.ts`. */
+interface NodeControls {
+  readonly kubeletVersion: string;
+  readonly staticPods: {
+    readonly defined: PodSettings | undefined;
+    readonly started: PodSettings | undefined;
+    readonly serves: boolean;
+    stopApiServer(): void;
+    remove(): void;
+  };
+  stop(): void;
+  startKubelet(): void;
+  stopKubelet(): void;
 }

@@ -1,9 +1,8 @@
 import type { Hypervisors, Kubernetes, Machine, Machines, Storage, World } from '../world/world.js';
-import type { FleetContext } from './context.js';
+import type { FleetContext, Peers } from './context.js';
 import { EtcdRegistry } from './etcd/registry.js';
 import { type ImageFactory } from './factory/image-factory.js';
-import { Guest } from './guest.js';
-import type { Peers } from './rpc/router.js';
+import { EmulatedGuest } from './guest.js';
 import { METHODS } from './rpc/methods.js';
 import { unavailable } from './rpc/status.js';
 import { Trust } from './trust.js';
@@ -22,7 +21,7 @@ export interface FleetDependencies {
 
 /** The Talos machines on the lab's VMs. They follow the VMs' power state. */
 export class TalosFleet implements Machines, Peers {
-  private readonly guestsByVm = new Map<number, Guest>();
+  private readonly guestsByVm = new Map<number, EmulatedGuest>();
   private readonly listeners = new Set<() => void>();
   private readonly context: FleetContext;
   private readonly unsubscribe: () => void;
@@ -80,7 +79,7 @@ export class TalosFleet implements Machines, Peers {
     );
   }
 
-  reach(from: Guest, address: string): Guest {
+  reach(from: EmulatedGuest, address: string): EmulatedGuest {
     const guest = this.booted().find((candidate) => candidate.address === address);
     const dialling = `transport: Error while dialing: dial tcp ${address}:50000`;
     if (!guest?.boot?.listens) throw unavailable(`connection error: desc = "${dialling}: connect: connection refused"`);
@@ -122,7 +121,8 @@ export class TalosFleet implements Machines, Peers {
     const hardware = this.deps.hypervisors.hardware(vmid);
     if (!hardware) return;
     let guest = this.guestsByVm.get(vmid);
-    if (guest?.generation !== generation) this.guestsByVm.set(vmid, (guest = new Guest(this.context, hardware)));
+    if (guest?.generation !== generation)
+      this.guestsByVm.set(vmid, (guest = new EmulatedGuest(this.context, hardware)));
     guest.powerOn(hardware);
   }
 
@@ -134,11 +134,11 @@ export class TalosFleet implements Machines, Peers {
     guest.deleted();
   }
 
-  private poweredOn(): Guest[] {
+  private poweredOn(): EmulatedGuest[] {
     return [...this.guestsByVm.values()].filter((guest) => guest.poweredOn);
   }
 
-  private booted(): Guest[] {
+  private booted(): EmulatedGuest[] {
     return this.poweredOn().filter(({ boot }) => boot?.reacts);
   }
 

@@ -1,6 +1,6 @@
 import type { Hardware } from '../world/world.js';
-import { Boot, type Outcome } from './boot.js';
-import type { FleetContext } from './context.js';
+import { EmulatedBoot } from './boot.js';
+import type { FleetContext, Outcome, Guest } from './context.js';
 import { SystemDisk } from './disk.js';
 import { shutdownFromOutside } from './sequences.js';
 import { forever } from './waiting.js';
@@ -12,9 +12,9 @@ import { forever } from './waiting.js';
 const MIN_REBOOT_DURATION = 1800;
 
 /** The operating system on a VM. Boots whenever the VM is powered on. */
-export class Guest {
+export class EmulatedGuest implements Guest {
   /** The current boot; undefined while the VM is off or rebooting. */
-  boot: Boot | undefined;
+  boot: EmulatedBoot | undefined;
   private power: AbortController | undefined;
   private running: Promise<void> = Promise.resolve();
 
@@ -103,7 +103,7 @@ export class Guest {
     const disk = SystemDisk.of(this.currentHardware);
     // Without Talos on the disk, the firmware waits for a boot device.
     if (!disk) return forever(signal);
-    const boot = new Boot(this.fleet, this, disk, before === 'reboot');
+    const boot = new EmulatedBoot(this.fleet, this, disk, before === 'reboot');
     this.boot = boot;
     try {
       return await boot.live(signal);

@@ -1,6 +1,5 @@
 import type { MachineConfiguration } from './configuration.js';
-import type { FleetContext } from './context.js';
-import type { Guest } from './guest.js';
+import type { FleetContext, Guest } from './context.js';
 import { Listener } from './rpc/listener.js';
 import { Router } from './rpc/router.js';
 import type { ServerIdentity } from './trust.js';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Boot } from './boot.js';
+import type { Boot } from './context.js';
 import type { MachineConfiguration } from './configuration.js';
 import { EtcdService } from './etcd/service.js';
 import { parseVersion } from './factory/version.js';

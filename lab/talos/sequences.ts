@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Boot, Outcome } from './boot.js';
+import type { Outcome, Boot } from './context.js';
 import type { InstalledSystem } from './disk.js';
 import type { Stage } from './status.js';
 import { isAbort } from './waiting.js';

@@ -1,11 +1,4 @@
-import type { Boot } from './boot.js';
-
-export interface PodSettings {
-  /** Of Kubernetes. */
-  version: string;
-  /** Differs when the configuration of the pods does. */
-  revision: string;
-}
+import type { Boot, PodSettings } from './context.js';
 
 /**
  * The static pods of a control plane during one boot. Talos defines them once etcd is healthy, the kubelet finds them some

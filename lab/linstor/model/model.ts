@@ -3,15 +3,8 @@ import { ErrorReports } from './error-reports.js';
 import { Replies, type Context } from './replies.js';
 import { Cluster, isDiskless, keyOf, type LinstorNode, type Migration, type Replica } from './state.js';
 import { updateTieBreaker } from './tie-breaker.js';
-import { completeSync, reconcileSync, syncEnd, type SyncWorld } from './sync.js';
-
-/** What the model needs from the lab: the clock and the active faults. */
-export interface ModelEnvironment extends SyncWorld {
-  /** No pool has room for another replica. */
-  noCapacity(): boolean;
-  /** One replica of the node should fail. */
-  faultyOn(node: string): boolean;
-}
+import { completeSync, reconcileSync, syncEnd } from './sync.js';
+import type { ModelEnvironment, ReplicaStore } from './store.js';
 
 /** Node events of the controller's event stream. */
 export type NodeEvent = 'node-create' | 'node-delete' | 'node-evacuate' | 'node-evicted' | 'node-restored';
@@ -20,7 +13,7 @@ export type NodeEvent = 'node-create' | 'node-delete' | 'node-evacuate' | 'node-
  * State of the controller and its satellites. After each operation and when time has passed, `update` applies the
  * consequences. It has no timers and no HTTP.
  */
-export class Model {
+export class Model implements ReplicaStore {
   cluster = new Cluster();
   readonly reports: ErrorReports;
   /** Nodes whose workloads have opened a resource, by resource key, in the order of opening. */

@@ -1,5 +1,5 @@
 import { lvmSizeOf } from './drbd.js';
-import type { Model } from './model.js';
+import type { ReplicaStore } from './store.js';
 import {
   isDiskless,
   keyOf,
@@ -35,7 +35,7 @@ export interface Request {
  * The result is ordered by node name, as in the real controller. Source: linstor-server
  * autoplacer/{StorPoolFilter,Selector,SelectionManager}.java.
  */
-export function autoplace(model: Model, request: Request): Candidate[] | undefined {
+export function autoplace(model: ReplicaStore, request: Request): Candidate[] | undefined {
   const wanted = replicasWanted(request);
   if (wanted === 0) return undefined;
   const chosen: Candidate[] = [];
@@ -57,7 +57,7 @@ export function replicasWanted(request: Request): number {
 }
 
 /** Free space of a pool in KiB; 0 everywhere during the fault evacuation-no-capacity. */
-export function freeSpace(model: Model, node: LinstorNode, pool: StoragePool): number {
+export function freeSpace(model: ReplicaStore, node: LinstorNode, pool: StoragePool): number {
   if (model.world.noCapacity()) return 0;
   const used = model.cluster
     .replicasOn(node)
@@ -79,7 +79,7 @@ function counted({ definition, ignore = [] }: Request): Replica[] {
 }
 
 /** Pools that could hold a replica, best first. */
-function candidates(model: Model, request: Request): Candidate[] {
+function candidates(model: ReplicaStore, request: Request): Candidate[] {
   const ignored = new Set((request.ignore ?? []).map(keyOf));
   const replicas = [...request.definition.replicas.values()];
   const present = new Set(replicas.map(({ node }) => node).filter((node) => !ignored.has(keyOf(node.name))));
@@ -92,7 +92,7 @@ function candidates(model: Model, request: Request): Candidate[] {
   return fitting.filter(({ node }, index) => fitting.findIndex((other) => other.node === node) === index);
 }
 
-function isTarget(model: Model, node: LinstorNode, { filter, within }: Request): boolean {
+function isTarget(model: ReplicaStore, node: LinstorNode, { filter, within }: Request): boolean {
   if (!node.online || node.flags.size > 0) return false;
   if (node.props['AutoplaceTarget']?.toLowerCase() === 'false') return false;
   if (!namedOrAll(within, node.name) || !namedOrAll(filter.node_name_list, node.name)) return false;
@@ -103,7 +103,7 @@ function namedOrAll(names: string[] | undefined, name: string): boolean {
   return names === undefined || names.length === 0 || names.some((other) => keyOf(other) === keyOf(name));
 }
 
-function poolFits(model: Model, request: Request, node: LinstorNode, pool: StoragePool): boolean {
+function poolFits(model: ReplicaStore, request: Request, node: LinstorNode, pool: StoragePool): boolean {
   if (request.diskless) return pool.kind === 'DISKLESS';
   if (pool.kind === 'DISKLESS' || !namedOrAll(poolNames(request.filter), pool.name)) return false;
   return freeSpace(model, node, pool) >= lvmSizeOf(request.definition);

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { CODE, OBJECT, OP } from './codes.js';
 import { isRunning, isUpToDate, peersOf } from './drbd.js';
-import type { Model } from './model.js';
+import type { ReplicaStore } from './store.js';
 import type { Candidate } from './placement.js';
 import { warnNotConnected, type Context, type Replies } from './replies.js';
 import { adjusted } from './satellites.js';
@@ -23,7 +23,7 @@ import { completeSync, invalidate } from './sync.js';
  * peer.
  */
 export function addReplica(
-  model: Model,
+  model: ReplicaStore,
   definition: Definition,
   { node, pool }: Candidate,
   flags: ReplicaFlag[] = [],

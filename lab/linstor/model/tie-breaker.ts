@@ -1,5 +1,5 @@
 import { CODE, OBJECT, OP } from './codes.js';
-import type { Model } from './model.js';
+import type { ReplicaStore } from './store.js';
 import { autoplace } from './placement.js';
 import { addReplica, reportDeployed, type Ready } from './replicas.js';
 import type { Replies } from './replies.js';
@@ -16,7 +16,7 @@ const TIE_BREAKER_FLAGS = ['DISKLESS', 'DRBD_DISKLESS', 'TIE_BREAKER'] as const;
  * CtrlRscAutoQuorumHelper.java.
  */
 export function updateTieBreaker(
-  model: Model,
+  model: ReplicaStore,
   replies: Replies,
   definition: Definition,
   deployed: Replies = replies,
@@ -33,7 +33,7 @@ export function updateTieBreaker(
   if (made) reportDeployed(deployed, [made], readyDetails(replies, definition, made));
 }
 
-export function wantsTieBreaker(model: Model, definition: Definition): boolean {
+export function wantsTieBreaker(model: ReplicaStore, definition: Definition): boolean {
   const enabled = model.cluster.propertyOf(definition, 'DrbdOptions/auto-add-quorum-tiebreaker');
   if (enabled?.toLowerCase() !== 'true') return false;
   const active = sorted(definition.replicas).filter(isActive);
@@ -42,7 +42,7 @@ export function wantsTieBreaker(model: Model, definition: Definition): boolean {
   return diskful >= 2 && diskful % 2 === 0 && clients === 0;
 }
 
-function createTieBreaker(model: Model, replies: Replies, definition: Definition): Replica | undefined {
+function createTieBreaker(model: ReplicaStore, replies: Replies, definition: Definition): Replica | undefined {
   const filter = { ...definition.group.filter, place_count: 0, additional_place_count: 1 };
   const [place] = autoplace(model, { filter, definition, diskless: true }) ?? [];
   if (place === undefined) {
@@ -65,7 +65,7 @@ function readyDetails(replies: Replies, definition: Definition, made: Replica): 
   return { details: `Node: ${made.node.name}`, context: { operation: OP.modify, object: OBJECT.node, refs } };
 }
 
-function removeTieBreaker(model: Model, replies: Replies, tieBreaker: Replica): void {
+function removeTieBreaker(model: ReplicaStore, replies: Replies, tieBreaker: Replica): void {
   const { definition, node } = tieBreaker;
   adjusted(replies, tieBreaker, 'deleted');
   reportCleanUp(replies, tieBreaker);
@@ -80,7 +80,7 @@ function removeTieBreaker(model: Model, replies: Replies, tieBreaker: Replica): 
  * Keeps a replica that is marked for deletion as the tie breaker, if the resource needs one. If it has a disk, it loses
  * it. On a node that is being evacuated or was evicted, the replica is always deleted.
  */
-export function takeOver(model: Model, replies: Replies, replica: Replica): boolean {
+export function takeOver(model: ReplicaStore, replies: Replies, replica: Replica): boolean {
   const { definition, node } = replica;
   const present = sorted(definition.replicas).some((other) => other.flags.has('TIE_BREAKER'));
   if (present || node.flags.size > 0 || !node.online || !wantsTieBreaker(model, definition)) return false;

@@ -1,4 +1,3 @@
-import { demandPrivileges, visible } from '../access/needs.js';
 import { badParameters, PveError } from '../errors.js';
 import type { Site } from '../site.js';
 import type { Vm } from '../vm/model.js';
@@ -43,11 +42,20 @@ export function vmOf({ site, vars }: Call): Vm {
   return site.vms.get(Number(vmid), vars.node!);
 }
 
+/** Decides what a caller may do and see. */
+interface Privileges {
+  demandPrivileges: (route: Route, call: Call) => void;
+  visible: (route: Route, call: Call, answer: unknown) => unknown;
+}
+
 /** Finds the route of a request and runs it. */
 export class Router {
   private readonly routes: { route: Route; parts: string[] }[];
 
-  constructor(routes: Route[]) {
+  constructor(
+    routes: Route[],
+    private readonly privileges: Privileges,
+  ) {
     this.routes = routes.map((route) => ({ route, parts: split(route.path) }));
   }
 
@@ -61,11 +69,11 @@ export class Router {
     const own = withoutRepeated(raw, vars);
     if (vars.node === 'localhost') vars.node = local;
     if (vars.node !== undefined) site.hosts.reach(vars.node);
-    demandPrivileges(route, { site, user, local, vars, params: Params.checked(own, undefined) });
+    this.privileges.demandPrivileges(route, { site, user, local, vars, params: Params.checked(own, undefined) });
     const call = { site, user, local, vars, params: Params.checked(own, route.params) };
     // Look it up now: after a DELETE it has no name.
     const subject = subjectOf(call);
-    const result = visible(route, call, await route.run(call));
+    const result = this.privileges.visible(route, call, await route.run(call));
     if (method !== 'GET' && !route.harmless) {
       const decoded = `/${segments.join('/')}`;
       site.world.events.emit({ type: 'api.write', api: 'proxmox', method, path: decoded, subject });

@@ -1,6 +1,6 @@
 import { staticPodsOf } from '../../kubernetes/static-pods.js';
 import { talosManifests } from '../../kubernetes/workloads/system.js';
-import type { Boot } from '../boot.js';
+import type { Boot } from '../context.js';
 import { extensionVersion } from '../factory/releases.js';
 import type { MachineStatus } from '../status.js';
 import type { Facts } from './content.js';

@@ -1,11 +1,9 @@
 import { whyReboot } from '../configuration-changes.js';
 import { MachineConfiguration } from '../configuration.js';
 import { atLeast } from '../factory/version.js';
-import type { Boot } from '../boot.js';
-import type { Guest } from '../guest.js';
 import { reboot } from '../sequences.js';
 import { ConfigurationRefused, validateConfiguration } from '../validation.js';
-import type { CallContext, Methods } from './call.js';
+import type { CallContext, Methods, Guest, Boot } from '../context.js';
 import { ADMIN } from './roles.js';
 import { invalidArgument, permissionDenied, unimplemented } from './status.js';
 

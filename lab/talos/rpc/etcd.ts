@@ -1,10 +1,9 @@
 import type { KeyValue } from '../../world/world.js';
-import type { Guest } from '../guest.js';
 import { EtcdError, NOT_FOR_LEARNERS, asRpcError, notListening } from '../etcd/errors.js';
 import type { EtcdCluster, Member } from '../etcd/cluster.js';
 import type { EtcdService } from '../etcd/service.js';
 import { databaseSize, restoreSnapshot, takeSnapshot } from '../etcd/snapshot.js';
-import type { Methods } from './call.js';
+import type { Methods, Guest } from '../context.js';
 import { failedPrecondition, notFound, unimplemented, unknown } from './status.js';
 
 const M = '/machine.MachineService';

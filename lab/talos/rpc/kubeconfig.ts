@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
-import type { Methods } from './call.js';
+import type { Methods } from '../context.js';
 import { unimplemented } from './status.js';
 
 /** Returns the administrator's kubeconfig as a tar.gz archive. */

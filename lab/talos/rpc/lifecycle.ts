@@ -1,7 +1,6 @@
 import { preflight } from '../factory/preflight.js';
 import { ImageError } from '../factory/image-factory.js';
-import type { Guest } from '../guest.js';
-import type { CallContext, Methods, Send } from './call.js';
+import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { RpcError, failedPrecondition, invalidArgument, notFound } from './status.js';
 
 /** The installer's exit code when its preflight checks fail. */

@@ -14,7 +14,7 @@ import {
 } from '@grpc/grpc-js';
 import { SERVICES, serviceDefinition } from '../protocol.js';
 import type { ServerIdentity } from '../trust.js';
-import type { Send } from './call.js';
+import type { Send } from '../context.js';
 import { toRpcError } from './status.js';
 
 /** A received gRPC call. */

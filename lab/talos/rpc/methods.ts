@@ -1,4 +1,4 @@
-import type { Methods } from './call.js';
+import type { Methods } from '../context.js';
 import { configurationMethods } from './configuration.js';
 import { etcdMethods } from './etcd.js';
 import { kubeconfigMethods } from './kubeconfig.js';

@@ -1,8 +1,7 @@
-import type { Guest } from '../guest.js';
 import { reboot, shutdown, upgrade } from '../sequences.js';
 import { validateForUpgrade } from '../etcd/upgrade-check.js';
 import { preflight } from '../factory/preflight.js';
-import type { Methods } from './call.js';
+import type { Methods, Guest } from '../context.js';
 import { unknown } from './status.js';
 
 const M = '/machine.MachineService';

@@ -1,6 +1,5 @@
 import type { Metadata } from '@grpc/grpc-js';
-import type { Guest } from '../guest.js';
-import type { Methods, Send } from './call.js';
+import type { Methods, Send, Guest, Peers } from '../context.js';
 import type { CallHandler, WireCall } from './listener.js';
 import { READER, authorize, rolesOf } from './roles.js';
 import { invalidArgument, permissionDenied, toRpcError, unavailable, unimplemented, type RpcError } from './status.js';
@@ -25,12 +24,6 @@ const WRITES = new Set([
   '/machine.ImageService/Pull',
   '/machine.LifecycleService/Upgrade',
 ]);
-
-/** Finds other machines to forward calls to. */
-export interface Peers {
-  /** @throws RpcError Unavailable when the address cannot be reached. */
-  reach(from: Guest, address: string): Guest;
-}
 
 type Route = { kind: 'local' } | { kind: 'one'; target: string } | { kind: 'many'; targets: string[] };
 

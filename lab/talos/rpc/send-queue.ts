@@ -1,5 +1,5 @@
 import { forever } from '../waiting.js';
-import type { Send } from './call.js';
+import type { Send } from '../context.js';
 
 /** Sends messages to a stream in order. */
 export class SendQueue {

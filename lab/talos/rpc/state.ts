@@ -1,5 +1,5 @@
 import type { Resource } from '../resources/store.js';
-import type { Methods } from './call.js';
+import type { Methods } from '../context.js';
 import { SendQueue } from './send-queue.js';
 import { TYPES, type ResourceType } from '../resources/types.js';
 import { ADMIN } from './roles.js';

@@ -1,8 +1,7 @@
 import { deviceName } from '../resources/content.js';
 import { timestamp } from '../resources/store.js';
 import type { Service } from '../services.js';
-import type { Guest } from '../guest.js';
-import type { CallContext, Methods, Send } from './call.js';
+import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { SendQueue } from './send-queue.js';
 import { notFound, unknown } from './status.js';
 

@@ -1,7 +1,6 @@
 import { parseAllDocuments } from 'yaml';
-import type { Guest } from '../guest.js';
 import { timestamp } from '../resources/store.js';
-import type { Methods } from './call.js';
+import type { Methods, Guest } from '../context.js';
 
 const T = '/time.TimeService';
 /** Talos' default time server. */

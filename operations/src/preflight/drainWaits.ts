@@ -7,7 +7,7 @@ import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, byWorkload } from '../workloads/replicas.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
-import type { Drain } from './pods.js';
+import { deleteCommand, type Drain } from './pods.js';
 import { namespaceOf } from './scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 
@@ -34,10 +34,6 @@ export function drainWaitFindings(
     ...lastReplicas(node, state, settings, now),
     ...stuckVolumes(node, state, now),
   ];
-}
-
-export function deleteCommand(pod: Pod): string {
-  return `kubectl delete pod -n ${namespaceOf(pod)} ${pod.metadata.name}`;
 }
 
 function silentKubelet(node: string): Finding {

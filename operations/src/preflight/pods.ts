@@ -7,7 +7,6 @@ import type { Settings } from '../lifecycle/contract.js';
 import { ownerOf, workloadOf } from '../storage/objects.js';
 import type { Controllers } from '../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';
-import { deleteCommand } from './drainWaits.js';
 import { type Finding, findingsAbout, type Found } from './finding.js';
 import type { PreflightRequest } from './request.js';
 import { type Fit, fitOf, withoutRoom } from './scheduler/fit.js';
@@ -133,4 +132,8 @@ function crowding(node: string, movable: Pod[], emptied: Scene): Found {
     found: `no room left for ${listed(left.map(fullName))} (an estimate: the scheduler may place them better)`,
     remedy: `these stay Pending until ${node} is back; to avoid this, scale a workload down`,
   });
+}
+
+export function deleteCommand(pod: Pod): string {
+  return `kubectl delete pod -n ${namespaceOf(pod)} ${pod.metadata.name}`;
 }

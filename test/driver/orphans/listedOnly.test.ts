@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { goneMachines, staleRecords } from '../../../driver/orphans/dnsRecords';
-import type { Leftover } from '../../../driver/orphans/leftover';
+import type { Leftover, Survey } from '../../../driver/orphans/leftover';
 import { stalePci } from '../../../driver/orphans/pciMappings';
-import type { Survey } from '../../../driver/orphans/survey';
 import { evidence, guest, OWN } from '../../support/orphans';
 
 const lines = ({ leftovers }: Survey) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { CephCopies, localCopy, longhornCopy } from '../../../lab/monitor/copies.js';
-import type { VolumeCopy } from '../../../lab/monitor/last-copies.js';
+import type { VolumeCopy } from '../../../lab/monitor/kubernetes.js';
 import { Scene } from './scene.js';
 
 describe('safety monitor, I9: the last copy of a volume', () => {

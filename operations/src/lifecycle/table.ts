@@ -20,6 +20,11 @@ export type LifecycleStep = (typeof LIFECYCLE)[number]['step'];
 export type LeavingPhase = (typeof LIFECYCLE)[number]['leaving'];
 export type JoiningPhase = (typeof LIFECYCLE)[number]['joining'];
 
+/** The steps of a node with this role, in the order in which it leaves. */
+export function stepsOf(role: 'controlplane' | 'worker'): LifecycleStep[] {
+  return LIFECYCLE.map(({ step }) => step).filter((step) => step !== 'etcd' || role === 'controlplane');
+}
+
 /** Type token of a step's resource. */
 export function lifecycleType(step: LifecycleStep): string {
   return typeToken(entryOf(step).resource);

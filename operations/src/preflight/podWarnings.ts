@@ -12,6 +12,17 @@ const { warning } = findingsAbout('scheduling');
 const SCRATCH = /\b(tmp|temp|scratch|cache|run|shm|sockets?|logs?|certs?|tls|bin|plugins?)\b/;
 const DATA = /data\b|\b(db|database|storage|wal|uploads?)\b|\/var\/lib\//;
 
+const RETURNING: Text = {
+  expected: 'pods that stay off a cordoned node',
+  found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
+  remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
+};
+const NOT_EVALUATED: Text = {
+  expected: 'pods placed by the default scheduler, without dynamic resource claims',
+  found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
+  remedy: 'check yourself whether they can run on other nodes',
+};
+
 /** What the drains cost, once for each workload, with lost data first. */
 export function podWarnings(drains: Drain[]): Finding[] {
   const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
@@ -26,8 +37,10 @@ export function podWarnings(drains: Drain[]): Finding[] {
     ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
     ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
     ...each((pod) => down.has(pod)).map((pods) => pending(pods, pods.map((pod) => fits.get(pod)?.why)[0] ?? '')),
-    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map(returning),
-    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
+    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map((pods) =>
+      warningAbout(pods, RETURNING),
+    ),
+    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map((pods) => warningAbout(pods, NOT_EVALUATED)),
   ]);
 }
 
@@ -89,9 +102,14 @@ function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 
+type Text = Pick<Finding, 'expected' | 'found' | 'remedy'> & Partial<Pick<Finding, 'topic' | 'object'>>;
+
+function warningAbout(pods: Pod[], text: Text): Finding {
+  return warning({ ...about(pods), ...text });
+}
+
 function lostData(pods: Pod[]): Finding {
-  return warning({
-    ...about(pods),
+  return warningAbout(pods, {
     topic: 'pod',
     expected: 'its data on a PersistentVolume',
     found: `an emptyDir, whose data is deleted (deleteEmptyDirData): ${listed(pods.map(fullName))}`,
@@ -101,8 +119,7 @@ function lostData(pods: Pod[]): Finding {
 
 /** The list is never cut: any of them may have data. */
 function lostFiles(groups: Pod[][]): Finding {
-  return warning({
-    ...about(groups.flat()),
+  return warningAbout(groups.flat(), {
     topic: 'pod',
     object: 'emptyDir volumes',
     expected: 'only temporary files in them',
@@ -112,8 +129,7 @@ function lostFiles(groups: Pod[][]): Finding {
 }
 
 function notRecreated(pods: Pod[]): Finding {
-  return warning({
-    ...about(pods),
+  return warningAbout(pods, {
     topic: 'pod',
     object: 'unmanaged pods',
     expected: 'no pod lost',
@@ -123,20 +139,10 @@ function notRecreated(pods: Pod[]): Finding {
 }
 
 function pending(pods: Pod[], why: string): Finding {
-  return warning({
-    ...about(pods),
+  return warningAbout(pods, {
     expected: 'another node that can run it',
     found: why,
     remedy: `it stays Pending until ${about(pods).node ?? 'its node'} is back`,
-  });
-}
-
-function returning(pods: Pod[]): Finding {
-  return warning({
-    ...about(pods),
-    expected: 'pods that stay off a cordoned node',
-    found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
-    remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
   });
 }
 
@@ -144,13 +150,4 @@ function isPlacedOtherwise({ spec }: Pod): boolean {
   return (
     (spec?.schedulerName ?? 'default-scheduler') !== 'default-scheduler' || (spec?.resourceClaims ?? []).length > 0
   );
-}
-
-function notEvaluated(pods: Pod[]): Finding {
-  return warning({
-    ...about(pods),
-    expected: 'pods placed by the default scheduler, without dynamic resource claims',
-    found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
-    remedy: 'check yourself whether they can run on other nodes',
-  });
 }

@@ -119,8 +119,8 @@ describe("data on the nodes' own disks", () => {
     await stopUser(engine, 'pvc-single');
     for (const volume of [...expendable, 'longhorn-system/pvc-single']) engine.lab.monitor.allowLoss(volume);
     const stopped = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(stopped.code, 4, stopped.output);
-    assert.match(stopped.output, /delete the claim and the volume of default\/pvc-single/);
+    assert.equal(stopped.code, 2, stopped.output);
+    assert.match(stopped.output, /default\/pvc-single[^]*lost volume exists/);
     await deleteLonghornVolume(engine, 'pvc-single');
     const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
     assert.equal(roll.code, 0, roll.output);
@@ -136,7 +136,8 @@ describe("data on the nodes' own disks", () => {
     moveTo(node);
     // Its OSD starts with an empty disk there.
     planMove(engine, node);
-    const roll = await engine.proxOps('roll', '--yes', '--json', '--nodes', node);
+    const accepted = ['--set', 'rollout.expendableVolumes=rook-ceph/osd.*'];
+    const roll = await engine.proxOps('roll', '--yes', '--json', '--nodes', node, ...accepted);
     assert.equal(roll.code, 0, roll.output);
     assert.match(roll.output, /waiting for storage to recover/);
     assert.doesNotMatch(roll.output, /rollback\.started/);

@@ -36,7 +36,14 @@ config:
     evacuationTimeout: 900
     settleTimeout: 600
   prox-ops:rollout:
-    { strategy: replace, networkProbe: false, nodeReadyTimeout: 300, etcdTimeout: 300, suspendFlux: [apps] }
+    {
+      strategy: replace,
+      networkProbe: false,
+      nodeReadyTimeout: 300,
+      etcdTimeout: 300,
+      suspendFlux: [apps],
+      expendableVolumes: ['rook-ceph/osd.*'],
+    }
   prox-ops:nodes:
     c1: { role: controlplane, vmId: 101, host: odin, address: 10.0.0.1 }
     c2: { role: controlplane, vmId: 102, host: thor, address: 10.0.0.2 }

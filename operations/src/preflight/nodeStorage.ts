@@ -75,7 +75,7 @@ export function nodeStorageFindings(
   const copies = others.flatMap((system) => system.lastCopies(node, [], earlier));
   const kept = keepsDataDisk ? sortLastCopies(copies, snapshot.dataDisks[node] ?? []) : { lost: copies, waiting: [] };
   const departure = departureIn(change, snapshot);
-  const obstacles = obstaclesToLeaving(systems, node, departure);
+  const obstacles = obstaclesToLeaving(systems, node, departure, { settings, earlier });
   const lost = keepsVm ? [] : kept.lost;
   const directories = directoriesOn(node, systems);
   // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
@@ -94,7 +94,8 @@ export function nodeStorageFindings(
     ...lossFindings(lost, node, settings, keepsDataDisk === true && snapshot.dataDisks[node] === undefined),
     ...systems
       .flatMap((system) => system.notices?.(node, departure) ?? [])
-      .map((notice) => warning({ node, ...notice })),
+      .filter((notice) => !obstacles.some(({ found }) => found === notice.found))
+      .map(({ object, expected, found, remedy }) => warning({ node, object, expected, found, remedy })),
     ...obstacles.map(({ object, found, remedy, temporary }) =>
       (temporary ? warning : blocker)({
         ...unavailable(node, object),

@@ -1,7 +1,7 @@
 import type { Settings } from '../lifecycle/contract.js';
 import type { LastCopy } from './backend.js';
 
-type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
+export type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
 
 /** The entry of the stack file that accepts the loss of the volume, or that its CSI driver is not known. */
 export function acceptedBy(
@@ -20,8 +20,22 @@ export function isAccepted(copy: LastCopy, settings: Accepting): boolean {
   return copy.dispensable !== undefined || acceptedBy(copy, settings) !== undefined;
 }
 
+/**
+ * How to accept those of the names that are not accepted yet; undefined if all are. A pattern must spell the name up to
+ * its dot (`rook-ceph/osd.*`), so that one for claims never counts.
+ */
+export function missingConsent(names: readonly string[], { expendableVolumes = [] }: Accepting): string | undefined {
+  const accepts = (name: string, pattern: string): boolean =>
+    pattern.startsWith(name.slice(0, name.indexOf('.') + 1)) && isNamedBy({ name }, pattern);
+  const missing = names.filter((name) => !expendableVolumes.some((pattern) => accepts(name, pattern)));
+  return missing.length > 0 ? `--set rollout.expendableVolumes=${missing.join(',')}` : undefined;
+}
+
 /** `*` does not match the colon, so a pattern for claims never accepts a directory. */
-function isNamedBy({ name, storageClass, wholeSystem }: LastCopy, pattern: string): boolean {
+function isNamedBy(
+  { name, storageClass, wholeSystem }: Pick<LastCopy, 'name' | 'storageClass' | 'wholeSystem'>,
+  pattern: string,
+): boolean {
   if (wholeSystem) return name === pattern;
   const parts = pattern.replace(/\/+$/, '').split(/\*+/);
   const expression = new RegExp(`^${parts.map((part) => part.replace(/\W/g, '\\$&')).join('[^:]*')}$`);
@@ -30,7 +44,9 @@ function isNamedBy({ name, storageClass, wholeSystem }: LastCopy, pattern: strin
 
 /** How to save these copies, and how to accept the loss of only these. */
 export function waysOut(copies: readonly LastCopy[]): string {
-  const names = copies.filter(({ wholeSystem }) => !wholeSystem).map(({ name }) => name);
+  const names = copies
+    .filter(({ wholeSystem, mustBeDeleted }) => !wholeSystem && !mustBeDeleted)
+    .map(({ name }) => name);
   const accept = `to accept the loss, add to prox-ops:rollout in the stack file: ${setting('expendableVolumes', names)}`;
   return [...new Set(copies.map(({ remedy }) => remedy)), ...(names.length > 0 ? [accept] : [])].join('; ');
 }

@@ -46,6 +46,8 @@ export interface LastCopy {
   dispensable?: string;
   /** What the user must do after an accepted loss. */
   afterLoss?: string;
+  /** While the lost volume exists, its system cannot use the node's next disk: accepting the loss is not enough. */
+  mustBeDeleted?: true;
   /** It holds many volumes: no pattern accepts its loss, and no message proposes that. */
   wholeSystem?: true;
 }
@@ -66,6 +68,8 @@ export type Earlier = ReadonlyMap<string, Departure>;
 /** What the user should know before a node leaves. */
 export interface Notice extends Omit<Obstacle, 'temporary'> {
   expected: string;
+  /** The rollout cannot end without the user. It begins only if `rollout.expendableVolumes` has these names. */
+  consent?: string[];
 }
 
 /** Why a node may not be away now, although no data would be lost. */

@@ -1,9 +1,16 @@
-import type { Absence, Departure, Obstacle, StorageSystem } from './backend.js';
-import { isOnDataDisk } from './dataDisk.js';
+import type { Absence, Departure, Earlier, LastCopy, Notice, Obstacle, StorageSystem } from './backend.js';
+import { isOnDataDisk, mayBeOnDataDisk } from './dataDisk.js';
+import { type Accepting, isAccepted, missingConsent } from './acceptance.js';
 
 /** @param paths directories on the node's data disk */
 export function departureOf(way: Omit<Departure, 'deletes'>, paths: readonly string[]): Departure {
   return { ...way, deletes: (place) => !way.keepsVm && !(way.keepsDataDisk && isOnDataDisk(place, paths)) };
+}
+
+interface Circumstances {
+  settings: Accepting;
+  others?: Absence['others'];
+  earlier?: Earlier;
 }
 
 /** Why a node that is in service may not leave now. Both the plan and the first step of the node ask this. */
@@ -11,10 +18,36 @@ export function obstaclesToLeaving(
   systems: readonly StorageSystem[],
   node: string,
   departure: Departure,
-  others: Absence['others'] = [],
+  { settings, others = [], earlier }: Circumstances,
 ): Obstacle[] {
   return systems.flatMap((system) => [
     ...(system.refusals?.(node, departure) ?? []),
+    ...withoutConsent(system.notices?.(node, departure) ?? [], settings),
+    ...undeleted(system.lastCopies(node, others, earlier), departure, settings),
     ...(departure.keepsDataDisk ? (system.obstacles?.(node, { others, drained: false }) ?? []) : []),
   ]);
+}
+
+function withoutConsent(notices: Notice[], settings: Accepting): Obstacle[] {
+  return notices.flatMap(({ object, found, remedy, consent = [] }) => {
+    const option = missingConsent(consent, settings);
+    return option === undefined ? [] : [{ object, found, remedy: `${remedy}. To accept that, add ${option}` }];
+  });
+}
+
+/** Losses that are not accepted block anyway. */
+function undeleted(
+  copies: LastCopy[],
+  { returns, deletes, keepsDataDisk }: Departure,
+  settings: Accepting,
+): Obstacle[] {
+  // A silent machine cannot confirm what is on its data disk: never ask to delete that.
+  const isLost = (copy: LastCopy): boolean => deletes(copy.place) && !(keepsDataDisk && mayBeOnDataDisk(copy));
+  return copies
+    .filter((copy) => copy.mustBeDeleted && returns && isLost(copy) && isAccepted(copy, settings))
+    .map(({ name, object, remedy }) => ({
+      object: `${name} (${object})`,
+      found: "its loss is accepted, but the node's new disk could not be used while the lost volume exists",
+      remedy,
+    }));
 }

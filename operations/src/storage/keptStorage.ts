@@ -114,7 +114,9 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
   const others = await otherMembersOut(step);
   const way = { keepsVm: ctx.keepsVm === true, keepsDataDisk: keepsDataDisk(step), returns: ctx.successor !== null };
   const departure = departureOf(way, way.keepsDataDisk ? await keptPaths(step) : []);
-  const systems = await waitForObstacles(step, (all) => obstaclesToLeaving(all, node.name, departure, others));
+  const systems = await waitForObstacles(step, (all) =>
+    obstaclesToLeaving(all, node.name, departure, { settings: step.settings, others }),
+  );
   for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
     step.report(`${describeObstacle(notice)}: ${notice.remedy}`);
   return systems;

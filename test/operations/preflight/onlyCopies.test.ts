@@ -72,6 +72,24 @@ describe('preflight of a node that has the only copy of data', () => {
       assert.match(blockers(await preflight(world, [change(world, 'w1')], { settings })).join(), separated);
     });
 
+    it('blocks until a volume that is given up is deleted, unless its node leaves for good', async () => {
+      const [refused] = await preflight(world, [change(world, 'w1')]);
+      assert.match(refused?.remedy ?? '', /delete its claim and its volume$/);
+      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
+      const blocked = async (how = {}) => blockers(await preflight(world, [change(world, 'w1', how)], { settings }));
+      assert.match((await blocked()).join(), /new disk could not be used while the lost volume exists/);
+      assert.deepEqual(await blocked({ action: 'remove' }), []);
+      world.machine('w1').reachable = false;
+      assert.deepEqual(await blocked({ keepsDataDisk: true }), []);
+      for (const path of [
+        `${LONGHORN}/volumes/pvc-1`,
+        `${LONGHORN}/replicas/pvc-1-r`,
+        '/api/v1/persistentvolumes/pvc-1',
+      ])
+        world.kubernetes.remove(path);
+      assert.deepEqual(await blocked(), []);
+    });
+
     it('accepts a pod that waits for its node', async () => {
       pod({ nodeSelector: { 'kubernetes.io/hostname': 'w1' } });
       const found = await preflight(world, [change(world, 'w1', { keepsDataDisk: true })]);

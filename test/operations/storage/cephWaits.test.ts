@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from '../../../operations/src/index';
 import { HOST, LivedIn, ownedBy, writing } from './livedIn';
+import { rollout } from '../../../config/shapes/rollout';
 
 const KEPT = { keepsDataDisk: true } as const;
 const DOWN = { conditions: [{ type: 'Ready', status: 'False' }] };
@@ -33,6 +34,7 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
 
   beforeEach(() => {
     home = new LivedIn();
+    home.world.set({ expendableVolumes: ['default/osd.*'] });
     for (const node of ['w1', 'w2', 'w3'])
       for (const kind of ['osd', 'mon', 'exporter', 'crashcollector']) daemon(kind, node);
     warns({});
@@ -66,11 +68,25 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('name the setting that accepts another warning, but never accept missing copies', async () => {
     warns({ MON_DISK_LOW: '' });
     assert.match(await home.plan(['w1'], KEPT), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
-    home.world.set({ acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'], expendableVolumes: ['*/*'] });
+    home.world.set({
+      acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'],
+      expendableVolumes: ['*/*', 'default/osd.1'],
+    });
     assert.equal(await home.plan(['w1'], KEPT), '');
     warns({ PG_DEGRADED: '' });
     assert.equal((await home.plan()).match(/^blocker/gm)?.length, 2);
     assert.doesNotMatch(await home.plan(), /accept/);
+  });
+
+  it('delete the disk of an OSD only if its name is accepted, because the user must purge it', async () => {
+    home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2'] });
+    const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/;
+    assert.match(await home.plan(), /^blocker w1 [^\n]*$/);
+    assert.match(await home.plan(), wayOut);
+    await assert.rejects(home.firstStep(), wayOut);
+    home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: ['default/osd.1'] }).expendableVolumes });
+    assert.doesNotMatch(await home.plan(), /blocker/);
+    await home.firstStep();
   });
 
   it('name the OSD that must be purged if its disk is deleted', async () => {

@@ -339,13 +339,13 @@ describe('a node whose data disk outlives its VM', () => {
       assert.deepEqual(settings(), USUAL);
     });
 
-    it('is drained with a last replica on the system disk once the stack file gives it up', async () => {
+    it('is removed with a last replica on the system disk once the stack file gives it up', async () => {
       const path = `${LONGHORN}/settings/node-drain-policy`;
       world.kubernetes.put(path, { ...world.kubernetes.at(path), value: 'block-if-contains-last-replica' });
       replica('w1', {}, '/var/lib/longhorn');
       replica('w2', { failedAt: NOW });
       world.set({ expendableVolumes: ['longhorn-system/pvc-1'] });
-      await world.clock.run(leave('turn', world.inputs('w1'), run.ctx, run.deps));
+      await world.clock.run(leave('turn', world.inputs('w1'), { ...run.ctx, successor: null }, run.deps));
       assert.deepEqual(settings(), ['600', 30, 'allow-if-replica-is-stopped']);
     });
 

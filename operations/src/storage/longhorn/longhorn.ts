@@ -1,5 +1,5 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
-import type { KubeObject } from '../../clients/kubernetesObjects.js';
+import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
 import { listed } from '../../runtime/errors.js';
 import {
   BACK_UP,
@@ -104,7 +104,18 @@ class Longhorn implements StorageSystem {
   }
 
   lastCopies(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
-    return [...this.lastReplicas(node, away, earlier), ...withoutReplicas(node, this.objects, this.cluster)];
+    const replicas = this.lastReplicas(node, away, earlier).map((copy): LastCopy => {
+      const remedy = `${copy.remedy}; or, only if you do not need its data, stop its workload and delete its claim and its volume`;
+      return this.outlivesDrain(copy, node) ? { ...copy, remedy, mustBeDeleted: true } : copy;
+    });
+    return [...replicas, ...withoutReplicas(node, this.objects, this.cluster)];
+  }
+
+  /** Whether the last replica is still on the node after the drain, and counts as healthy: then Longhorn never deletes it. */
+  private outlivesDrain({ name }: LastCopy, node: string): boolean {
+    const claim = this.cluster.claims.find((one) => fullName(one) === name);
+    const endsWithPod = claim?.metadata.ownerReferences?.some(({ kind }) => kind === 'Pod') === true;
+    return !endsWithPod && this.replicas.isReady(node) && this.drainPolicy(/^block-for-eviction/).length === 0;
   }
 
   private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {

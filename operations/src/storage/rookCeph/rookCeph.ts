@@ -201,6 +201,7 @@ function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: 
       object: `Ceph cluster ${fullName(ceph)}`,
       expected: 'OSDs that return with their disks',
       found: `OSD ${osds.map(idOf).join(', ')} loses its disk, and never starts again`,
+      consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
       remedy: returns
         ? `${purge}; then restart Rook's operator, which creates a new OSD, and run prox-ops roll again`
         : purge,

@@ -19,23 +19,16 @@ import { stackConfig } from '../stack/stackFile';
 import { noWayBack } from './wayBack';
 
 /** With a batch, the caller restores pods, storage and the lease itself. */
-export type AbortOptions = Pick<ReplacementOptions, 'stack' | 'log' | 'runId' | 'holder' | 'batch'>;
+type AbortOptions = Pick<ReplacementOptions, 'stack' | 'log' | 'runId' | 'holder' | 'batch'>;
 
 /**
  * Returns a node to service whose replacement stopped before its VM was deleted: one update of this node, with the
  * release that its VM runs. It recreates only the lifecycle steps that were undone (storage, uncordon, lease).
- * @throws CommandError when the VM no longer exists, or the stack file no longer has the node or its release.
+ * @throws CommandError when the VM no longer exists, or the stack file no longer has its release.
  */
 export async function abortNode(options: AbortOptions, node: string): Promise<void> {
   const { stack, log } = options;
-  await refuseRemoved(stack, node);
   const restored = await restoredResources(options, node);
-  const problem = await onlyForwards(stack, node);
-  if (problem !== undefined)
-    throw new CommandError(
-      `${node}: cannot be restored: ${problem}. To finish its replacement: prox-ops roll`,
-      ExitCode.outOfService,
-    );
   const tracker = new PhaseTracker(node, log);
   const onEvent: UpdateOptions['onEvent'] = (event) => {
     tracker.add(event);

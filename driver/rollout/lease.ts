@@ -1,10 +1,11 @@
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes } from '../engine/access';
+import type { RolloutContext } from '../plan/rolloutContext';
 import { stackConfig } from '../stack/stackFile';
 
 /** The cluster's rollout lease. Undefined before the first rollout. @throws when the cluster does not answer. */
-export async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
+async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
   const config = await stackConfig(stack);
   return readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
 }
@@ -14,6 +15,12 @@ export async function readLease(stack: Stack): Promise<RolloutLease | undefined>
  */
 export function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
   return readLease(stack).catch(() => undefined);
+}
+
+/** The rollout lease when the plan was made. Undefined also when the cluster did not answer. */
+export function leaseIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
+  if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return undefined;
+  return snapshot.kubernetes.value.lease;
 }
 
 /** False also when the cluster does not answer. */

@@ -1,103 +1,154 @@
-import { StepError, type RolloutLease } from '@prox-ops/operations';
-import { abortNode, isConfigurationPending, onlyForwards, refuseRemoved, type AbortOptions } from './abort';
-import { runningNode } from './runningNode';
-import { InPlaceUpdate } from './inPlaceUpdate';
-import { tryReadLease } from './lease';
-import type { PlannedNode } from '../plan/plan';
-import type { ReplacementOptions } from './update';
-import { stackConfig } from '../stack/stackFile';
+import { isHeld, ORPHAN_STEP, realClock, realProcesses, type RolloutLease } from '@prox-ops/operations';
+import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
+import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { readState } from '../engine/state';
-import { Blocked } from '../run/exit';
+import type { PlannedNode, RollPlan } from '../plan/plan';
+import { CommandError, messageOf } from '../run/exit';
+import { stackConfig } from '../stack/stackFile';
+import { isConfigurationPending, refuseRemoved } from './abort';
+import { replacements } from './changeBatch';
+import { cleanUpAfterCrash } from './endRollout';
+import { tryReadLease } from './lease';
+import { Leftover } from './methods/replace';
+import { exitCodeOf } from './outcome';
+import { runningNode } from './runningNode';
+import type { ReplacementOptions } from './update';
 
-/**
- * The node whose in-place change was interrupted: the lease names it, but nothing of it is half replaced in the state.
- */
-export function interruptedInPlace(lease: RolloutLease | undefined, halfReplaced: string[]): string | undefined {
-  const node = lease?.inProgress[0]?.node;
-  return node === undefined || halfReplaced.includes(node) ? undefined : node;
+/** What earlier runs have left out of service. Only the lease shows a change in place. */
+export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
+  const held = (lease?.inProgress ?? []).filter(({ step }) => step !== ORPHAN_STEP);
+  return [...new Set([...held.map(({ node }) => node), ...halfReplaced])];
 }
 
 /**
- * Returns a node to service whose in-place change was interrupted.
- * @throws StepError; CommandError when the stack file no longer has the node.
+ * Restores every node that is out of service, or only `node`. Call `reconcile` first.
+ * @throws CommandError when a node cannot be restored, after all others were.
  */
-export async function restoreInPlace(options: ReplacementOptions, node: string): Promise<void> {
-  await refuseRemoved(options.stack, node);
-  await new InPlaceUpdate(options, node).restore((await runningNode(options.stack, node)).inputs);
+export async function abortRollout(options: ReplacementOptions, node?: string): Promise<void> {
+  const { stack, log } = options;
+  if (node !== undefined) await refuseRemoved(stack, node);
+  const lease = await tryReadLease(stack);
+  const names = node === undefined ? namesInProgress(lease, (await readState(stack)).halfReplacedNodes()) : [node];
+  if (names.length === 0) log.progress('nothing to abort');
+  const methods = names.map((name) => new Leftover(inBatchOf(lease, name, options), name));
+  const { ending, problems } = await recover(options, methods, 'abort');
+  if (ending === 'unfinished') throw failure(options, await tryReadLease(stack), ending, problems);
+  await cleanUpAfterCrash(options, await stackConfig(stack), 'aborted');
 }
 
 /**
- * Puts nodes that an interrupted run left in progress before all others, because only one node may be out of service. A
- * node is finished first when its VM cannot return, when it is removed for good, or when its next change is in place as
- * well. Any other is restored here, and replaced when its place in the order comes. The first node needs no restore.
+ * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
+ * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
  */
-export async function nodesInProgressFirst(
-  options: ReplacementOptions & AbortOptions,
+export async function resume(
+  options: ReplacementOptions,
+  plan: RollPlan,
   nodes: PlannedNode[],
 ): Promise<PlannedNode[]> {
-  const state = await readState(options.stack);
+  const { stack, log } = options;
+  const lease = await tryReadLease(stack);
+  const batch = lease?.batch ? namesInProgress(lease) : [];
+  const finished = batch.length > 0 ? await resumeBatch(options, lease, plan) : [];
+  const state = await readState(stack);
   const halfReplaced = state.halfReplacedNodes();
-  const [first] = nodes;
-  // Past the last check, its VM may be off, and is deleted next.
-  if (first?.action === 'replace' && halfReplaced.includes(first.name) && !state.isPastLastCheck(first.name))
-    await correctConfiguration(options, first.name);
-  const open = halfReplaced.filter((name) => name !== first?.name);
-  const { nodes: known } = await stackConfig(options.stack);
-  const finished = open.filter((name) => !state.hasVm(name) || known[name] === undefined);
-  for (const name of open.filter((candidate) => !finished.includes(candidate))) {
-    if ((await onlyForwards(options.stack, name)) !== undefined) {
-      finished.push(name);
-      continue;
+  const { nodes: known } = await stackConfig(stack);
+  const first: PlannedNode[] = [];
+  for (const name of namesInProgress(lease, halfReplaced).filter((one) => !batch.includes(one))) {
+    // A control plane may be in the list twice, for two parts of a Kubernetes update. Only its first entry moves.
+    const node = nodes.find((one) => one.name === name);
+    const wasInPlace = !halfReplaced.includes(name);
+    const continues = wasInPlace
+      ? node?.action === 'upgrade' || node?.action === 'kubernetes'
+      : name === nodes[0]?.name;
+    // With a wrong machine configuration, it may keep the cluster from being healthy enough for its replacement.
+    const isStale =
+      continues &&
+      node?.action === 'replace' &&
+      !state.isPastLastCheck(name) &&
+      (await isConfigurationPending(options, name));
+    const isNext = known[name] === undefined || (continues && !isStale);
+    const method = new Leftover(options, name);
+    const { action } = decideRecovery(name, { ...(await method.inspect()), cause: 'resume', isNext });
+    if (node && (action === 'finish' || wasInPlace)) first.push(node);
+    if (action !== 'restore') continue;
+    log.reconciled(
+      `${name} was left in progress${isStale ? ' with an old machine configuration' : ''}: returning it to service`,
+    );
+    try {
+      // Fails at once if its machine is off.
+      if (wasInPlace) await runningNode(stack, name);
+      await method.restore();
+    } catch (error) {
+      const problem = stillOut(name, messageOf(error));
+      if (!node || !wasInPlace) throw failure(options, await tryReadLease(stack), 'unfinished', [problem, NO_OTHER]);
+      // Its replacement comes next, and may be the cure.
+      log.progress(messageOf(error), name);
     }
-    reportRestore(options, name);
-    await abortNode(options, name);
   }
-  const inPlace = interruptedInPlace(await tryReadLease(options.stack), halfReplaced);
-  if (inPlace !== undefined && !(await isResumed(options, nodes, inPlace))) await tryRestoreInPlace(options, inPlace);
-  return withFirst(nodes, [...finished, ...(inPlace === undefined ? [] : [inPlace])]);
+  const others = nodes.filter((node) => !first.includes(node));
+  return [
+    ...first,
+    ...others.map((node) => (finished.includes(node.name) ? { ...node, action: 'finish' as const } : node)),
+  ];
 }
 
-/** With a wrong machine configuration, the node may keep the cluster from being healthy enough for its replacement. */
-async function correctConfiguration(options: ReplacementOptions & AbortOptions, name: string): Promise<void> {
-  if (!(await isConfigurationPending(options, name))) return;
-  if ((await onlyForwards(options.stack, name)) !== undefined) return;
-  options.log.reconciled(`${name} was left in progress with an old machine configuration: returning it to service`);
-  await abortNode(options, name);
+const NO_OTHER = 'No other node was changed. Fix this, then: prox-ops roll';
+
+/** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
+async function resumeBatch(
+  options: ReplacementOptions,
+  lease: RolloutLease | undefined,
+  plan: RollPlan,
+): Promise<string[]> {
+  const names = namesInProgress(lease);
+  if (isInUse(options, lease))
+    throw new CommandError(`${lease?.holder} is replacing these nodes now: ${names.join(', ')}`, exitCodeOf('locked'));
+  options.log.reconciled(`an interrupted run left ${names.join(', ')} out of service: returning them to service`);
+  const methods = names.flatMap((name) => {
+    const node = plan.nodes.find((one) => one.name === name);
+    const run = inBatchOf(lease, name, options);
+    return node ? replacements(run, [node]) : new Leftover(run, name);
+  });
+  const { ending, problems, changed } = await recover(options, methods, 'resume');
+  if (problems.length === 0) return changed;
+  const text =
+    ending === 'unfinished' ? [...problems, NO_OTHER].join('\n') : `${names.join(', ')}: not all were replaced`;
+  throw new CommandError(text, exitCodeOf(ending));
 }
 
-/** Whether this run resumes the node: with another in-place change, or by removing it for good. */
-async function isResumed(options: ReplacementOptions, nodes: PlannedNode[], name: string): Promise<boolean> {
-  return nodes.some((node) => node.name === name && isChangedInPlace(node)) || (await isRemoved(options, name));
+async function recover(
+  { log }: ReplacementOptions,
+  methods: Method[],
+  cause: 'resume' | 'abort',
+): Promise<{ ending: Ending; problems: string[]; changed: string[] }> {
+  const problems: string[] = [];
+  const changed: string[] = [];
+  const ended = (name: string, ending: Ending, message = ''): void => {
+    if (ending === 'unfinished') problems.push(stillOut(name, message));
+    if (ending === 'changed') changed.push(name);
+  };
+  const ending = await returnToService(methods, { ended, report: (text, name) => log.progress(text, name) }, cause);
+  return { ending, problems, changed };
 }
 
-async function isRemoved({ stack }: Pick<ReplacementOptions, 'stack'>, name: string): Promise<boolean> {
-  return (await stackConfig(stack)).nodes[name] === undefined;
+function inBatchOf(lease: RolloutLease | undefined, name: string, options: ReplacementOptions): ReplacementOptions {
+  return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
 }
 
-/**
- * When another run holds the lease, this fails, and so does the first replacement, with a message that names the
- * holder. When the machine is off, its replacement continues without it.
- */
-async function tryRestoreInPlace(options: ReplacementOptions & AbortOptions, node: string): Promise<void> {
-  reportRestore(options, node);
-  try {
-    await restoreInPlace(options, node);
-  } catch (error) {
-    if (!(error instanceof StepError || error instanceof Blocked)) throw error;
-    options.log.progress(error.message, node);
-  }
+/** Whether another run is at work. */
+function isInUse({ runId }: ReplacementOptions, lease: RolloutLease | undefined): boolean {
+  return lease?.run !== runId && isHeld(lease, realClock.now(), (holder) => realProcesses.gone(holder));
 }
 
-function reportRestore({ log }: AbortOptions, name: string): void {
-  log.reconciled(`${name} was left in progress, and others come first: returning it to service`);
+function failure(
+  options: ReplacementOptions,
+  lease: RolloutLease | undefined,
+  ending: Ending,
+  lines: string[],
+): CommandError {
+  return new CommandError(lines.join('\n'), exitCodeOf(isInUse(options, lease) ? 'locked' : ending));
 }
 
-function isChangedInPlace({ action }: PlannedNode): boolean {
-  return action === 'upgrade' || action === 'kubernetes';
-}
-
-/** A control plane may be in the list twice, for two parts of a Kubernetes update. Only its first entry moves. */
-function withFirst(nodes: PlannedNode[], names: string[]): PlannedNode[] {
-  const first = names.flatMap((name) => nodes.find((node) => node.name === name) ?? []);
-  return [...first, ...nodes.filter((node) => !first.includes(node))];
+function stillOut(name: string, why: string): string {
+  return `${name} is still out of service: ${why}`;
 }

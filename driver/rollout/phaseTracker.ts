@@ -2,7 +2,6 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { clean } from '../engine/engine';
 import { phaseOf, type Phase, type PhaseEvent } from '../run/phases';
 import type { RunLog } from '../run/runLog';
-import type { Outcome, RunNode } from '../run/events';
 
 /** Logs the phases and the progress of one node's update, from the engine's events. */
 export class PhaseTracker {
@@ -15,6 +14,15 @@ export class PhaseTracker {
   /** No phase was started: the engine refused the update. */
   get untouched(): boolean {
     return this.started.size === 0;
+  }
+
+  get begun(): Phase[] {
+    return [...this.started.keys()];
+  }
+
+  /** A phase has neither finished nor failed. */
+  get isUnderWay(): boolean {
+    return this.failed === undefined && this.begun.some((phase) => !this.done.includes(phase));
   }
 
   constructor(
@@ -60,24 +68,4 @@ export class PhaseTracker {
       if (match?.[2] !== undefined) this.log.progress(match[2], match[1]);
     }
   }
-}
-
-/** How the change of a node ended. */
-export interface NodeResult {
-  outcome: Outcome;
-  message?: string | undefined;
-}
-
-/** Logs the start and the end of a node's change. */
-export async function logNode(
-  log: RunLog,
-  { name, from, to }: Pick<RunNode, 'name' | 'from' | 'to'>,
-  [index, of]: [index: number, of: number],
-  change: () => Promise<NodeResult>,
-): Promise<Outcome> {
-  const started = Date.now();
-  log.emit({ type: 'node.started', node: name, index, of, from, to });
-  const { outcome, message } = await change();
-  log.emit({ type: 'node.finished', node: name, outcome, ms: Date.now() - started, message });
-  return outcome;
 }

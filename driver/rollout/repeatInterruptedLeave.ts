@@ -1,10 +1,71 @@
-import { repeatLeave, StepError, type NodeTarget } from '@prox-ops/operations';
+import {
+  LIFECYCLE,
+  lifecycleType,
+  repeatLeave,
+  runEnvironment,
+  StepError,
+  type InPlaceOptions,
+  type NodeTarget,
+} from '@prox-ops/operations';
+import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import { targetOf } from '../../config/plan';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
-import { IDENTITY_TYPE, NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../engine/state';
+import {
+  CONFIGURATION_TYPE,
+  DATA_DISK_TYPE,
+  IDENTITY_TYPE,
+  NODE_READY_TYPE,
+  readState,
+  type StackState,
+  VM_TYPE,
+} from '../engine/state';
 import { recordLeft } from '../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
+import type { PlannedNode } from '../plan/plan';
+import { nodeInputs } from './runningNode';
 import type { ReplacementOptions } from './update';
+
+/**
+ * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
+ * recreated: after a failed join, all of them. By now, the node may have pods, data and an etcd member again.
+ * @throws StepError when the VM must not be deleted now.
+ */
+export async function repeatSkippedSteps(
+  { stack, log }: ReplacementOptions,
+  { name, keepsDataDisk }: PlannedNode,
+  options: InPlaceOptions,
+): Promise<void> {
+  const state = await readState(stack);
+  const resources = state.ofNode(name);
+  const deleted = resources.filter(({ pendingReplacement }) => pendingReplacement).map(({ type }) => type);
+  const skipped = LIFECYCLE.map(({ step }) => step).filter((step) => deleted.includes(lifecycleType(step)));
+  if (skipped.length === 0) return;
+  const { inputs, planned } = await nodeInputs(stack, name);
+  const successor = { ...targetOf(planned), ...(keepsDataDisk && { keepsDataDisk }) };
+  const node = ownerOfVm(state, name) ?? inputs.node;
+  const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
+  const env = { ...process.env, ...runEnvironment({ steps: { settings: inputs.settings } }) };
+  await new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } }).leave(skipped, {
+    successor,
+    wantsDataDisk,
+  });
+  // Its VM was deleted without the engine. The next one needs the configuration, even if that is the same.
+  if (!state.hasVm(name) && skipped.includes('gate') && !deleted.includes(CONFIGURATION_TYPE))
+    await recordLeft(stack, name, { report: log.reconciled });
+}
+
+/** The node as it last joined, unless its VM is the next one already. */
+function ownerOfVm(state: StackState, name: string): NodeTarget | undefined {
+  const inputsOf = (wanted: string): Record<string, unknown> =>
+    state.ofNode(name).find(({ type }) => type === wanted)?.inputs ?? {};
+  const vm = inputsOf(VM_TYPE);
+  const joined = inputsOf(NODE_READY_TYPE).node as NodeTarget | undefined;
+  const uuid = (vm.smbios as { uuid?: string } | undefined)?.uuid;
+  return (
+    [joined, identityOf(state, name)].find((node) => node && node.uuid === uuid && node.host === vm.nodeName) ?? joined
+  );
+}
 
 /**
  * Call before the update that removes a node for good. If an earlier run was interrupted, some leave steps are no longer

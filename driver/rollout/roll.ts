@@ -12,40 +12,25 @@ import { readState, VM_TYPE } from '../engine/state';
 import type { HalfMade } from '../engine/halfMade';
 import { CommandError, ExitCode } from '../run/exit';
 import type { ExpectedDuration } from '../plan/history';
-import { interruptedBatch, leaseIn, resumeBatch, type InterruptedBatch } from './resumeBatch';
-import { nodesInProgressFirst } from './nodesInProgress';
+import { changeBatch } from './changeBatch';
+import { namesInProgress, resume } from './nodesInProgress';
+import { exitCodeOf } from './outcome';
 import { isDrained, ownNodeLast } from './ownNode';
 import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import { planDigest } from '../plan/planDigest';
 import { checkUnknownNodes } from './policyChecks';
 import { findBlockers } from './blockers';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
-import { isLeaseHeldByAnotherRun } from './lease';
+import { isLeaseHeldByAnotherRun, leaseIn } from './lease';
 import { reconcile } from './reconcile';
-import { leaveWithoutVm, repeatInterruptedLeave } from './repeatInterruptedLeave';
-import { rollBackAfterFailure } from './rollback';
 import { RolloutStatus } from './rolloutStatus';
 import { applyUpdate, contextOf, type RollOptions } from './update';
-import type { Outcome, RunEvent } from '../run/runLog';
-import { updateKubernetes } from './kubernetesUpdate';
+import type { RunEvent } from '../run/runLog';
 import { settingsOf } from '../stack/settings';
-import { forgetAdopted, stackConfig, stackFileOf } from '../stack/stackFile';
+import { stackConfig } from '../stack/stackFile';
 import { withStrategy } from './strategy';
 import { plannedComponents, updateComponents } from './talosManifests';
-import { BatchReplacement } from './batchReplacement';
-import { NodeReplacement } from './nodeReplacement';
-import { upgradeNode } from './upgrade';
 import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
-import { logNode } from './phaseTracker';
-
-/** Outcomes of a node that end the rollout, with its exit code. */
-const STOPS: Partial<Record<Outcome, ExitCode>> = {
-  refused: ExitCode.blocked,
-  locked: ExitCode.held,
-  restored: ExitCode.restored,
-  'rolled back': ExitCode.restored,
-  unfinished: ExitCode.outOfService,
-};
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
@@ -82,7 +67,11 @@ async function run(options: RollOptions): Promise<Result> {
   const { config } = context;
   const nodes = ownNodeLast(withStrategy(chosen(plan, options), config, options), options.ownNode);
   if (halfMade.length > 0) return removeHalfMadeFirst(options, { ...plan, nodes }, halfMade);
-  const interrupted = interruptedBatch(leaseIn(context));
+  // No preview shows a node that only has to return to service.
+  const lease = leaseIn(context);
+  const interrupted = namesInProgress(lease).some(
+    (name) => lease?.batch ?? !plan.nodes.some((node) => node.name === name),
+  );
   // Changes in place wait until no node is left to replace.
   const others = plan.nodes.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
   const components = await plannedComponents(options.stack, plan, context);
@@ -99,12 +88,12 @@ async function run(options: RollOptions): Promise<Result> {
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in context.snapshot && { suspendFlux: [] };
-  return rollOut({ ...options, ...flux, planDigest: digest }, config, plan, { nodes, interrupted });
+  return rollOut({ ...options, ...flux, planDigest: digest }, config, plan, nodes);
 }
 
 /** This run would not change these nodes, so it cannot finish them. */
 function adviceFor(inProgress: string[]): string {
-  const names = [...new Set(inProgress)].join(', ');
+  const names = inProgress.join(', ');
   return `An earlier run left ${names} out of service, which may be the reason. Next: prox-ops abort, then prox-ops roll`;
 }
 
@@ -118,11 +107,7 @@ async function finishOnly(
   context: RolloutContext,
   blocked: string,
 ): Promise<Result> {
-  // The state does not show an interrupted change in place.
-  const inProgress = [
-    ...(await readState(options.stack)).halfReplacedNodes(),
-    ...(leaseIn(context)?.inProgress ?? []).map(({ node }) => node),
-  ];
+  const inProgress = namesInProgress(leaseIn(context), (await readState(options.stack)).halfReplacedNodes());
   const planned = [...new Set(nodes.map(({ name }) => name))];
   const unfinished = planned.filter((name) => inProgress.includes(name));
   if (unfinished.length === 0 || unfinished.length === planned.length) {
@@ -151,23 +136,22 @@ interface InCluster {
   status: RolloutStatus;
 }
 
-interface Work {
-  nodes: PlannedNode[];
-  /** Left by an earlier run. It is resumed before any other node is replaced. */
-  interrupted: InterruptedBatch | undefined;
-}
-
 /** Suspends Flux, changes the nodes, and resumes Flux however that ends. */
-async function rollOut(options: RollOptions, config: StackConfig, plan: RollPlan, work: Work): Promise<Result> {
+async function rollOut(
+  options: RollOptions,
+  config: StackConfig,
+  plan: RollPlan,
+  nodes: PlannedNode[],
+): Promise<Result> {
   const kubernetes = await connectKubernetes(options.stack, config);
   const flux = new FluxSuspension(kubernetes, options);
   const status = new RolloutStatus(kubernetes, options);
   await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-  await status.reportStart(work.nodes.length);
+  await status.reportStart(nodes.length);
   let result = stopped(ExitCode.error, 'stopped by an unexpected error');
   try {
     const beforeUpdate = (): Promise<void> => flux.suspendAgain();
-    result = await changeNodes({ ...options, beforeUpdate }, plan, work, { flux, status });
+    result = await prepareAndChange({ ...options, beforeUpdate }, plan, nodes, { flux, status });
     return result;
   } finally {
     // Flux and the labels of nodes belong to the run that holds the lease.
@@ -176,10 +160,10 @@ async function rollOut(options: RollOptions, config: StackConfig, plan: RollPlan
   }
 }
 
-async function changeNodes(
+async function prepareAndChange(
   options: RollOptions,
   plan: RollPlan,
-  { nodes, interrupted }: Work,
+  nodes: PlannedNode[],
   cluster: InCluster,
 ): Promise<Result> {
   let checked: PlannedNode[];
@@ -191,39 +175,40 @@ async function changeNodes(
     const what = error instanceof UpdateError ? 'templates and images: ' : '';
     return stopped(ExitCode.blocked, `${what}${error.message}\nNo node was changed. Fix this, then: prox-ops roll`);
   }
-  const failure = interrupted && (await resumeBatch(options, interrupted, plan));
-  if (failure) return stopped(failure.exitCode, failure.message);
-  return replaceNodes(options, plan, checked, cluster);
+  try {
+    checked = await resume(options, plan, checked);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return stopped(error.exitCode, error.message);
+  }
+  return changeBatches(options, plan, checked, cluster);
 }
 
 function stopped(exitCode: ExitCode, message?: string): Result {
   return { outcome: 'stopped', exitCode, ...(message !== undefined && { message }) };
 }
 
-async function replaceNodes(
+async function changeBatches(
   options: RollOptions,
   plan: RollPlan,
-  planned: PlannedNode[],
+  nodes: PlannedNode[],
   { flux, status }: InCluster,
 ): Promise<Result> {
-  const nodes = await nodesInProgressFirst(options, planned);
   for (let left = nodes; left.length > 0;) {
-    const [first] = left as [PlannedNode];
-    if (options.signal.aborted)
-      return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: prox-ops roll`);
-    if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
     const { nodes: batch, alone } = await planNextBatch(options, left);
-    if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
+    const stop = await stopBefore(options, batch, status);
+    if (stop) return stop;
+    if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, batch[0]?.name);
     const names = batch.map(({ name }) => name).join(', ');
     const index = nodes.length - left.length;
     await status.reportReplacement(names, index, nodes.length);
     await flux.suspendAgain();
-    const stop = STOPS[await replaceBatch(options, batch, index, nodes.length)];
-    if (stop !== undefined && options.signal.aborted && stop !== ExitCode.outOfService)
-      return stopped(ExitCode.interrupted, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
-    if (stop === ExitCode.outOfService)
-      return stopped(stop, `${names}: not finished. Next: fix the cause, then: prox-ops roll`);
-    if (stop !== undefined) return stopped(stop);
+    const exitCode = exitCodeOf(await changeBatch(options, batch, [index, nodes.length]), options.signal);
+    if (exitCode === ExitCode.interrupted)
+      return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
+    if (exitCode === ExitCode.outOfService)
+      return stopped(exitCode, `${names}: not finished. Next: fix the cause, then: prox-ops roll`);
+    if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
   }
   if (new Set(nodes.map(({ name }) => name)).size >= plan.nodes.length) {
@@ -232,6 +217,19 @@ async function replaceNodes(
     if (failure !== undefined) return stopped(options.signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
   }
   return { outcome: 'done', exitCode: ExitCode.ok };
+}
+
+/** The place between two batches where a run can end cleanly. @returns undefined to continue. */
+async function stopBefore(
+  options: RollOptions,
+  batch: PlannedNode[],
+  status: RolloutStatus,
+): Promise<Result | undefined> {
+  const [first] = batch as [PlannedNode];
+  if (options.signal.aborted)
+    return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: prox-ops roll`);
+  if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
+  return undefined;
 }
 
 /** The next node is the one that this driver runs on. A driver on another node has to continue. */
@@ -246,30 +244,6 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
     `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
       `the affinity in ${packagePath('docs/automation.md')}, or run elsewhere: prox-ops roll`,
   );
-}
-
-async function replaceBatch(options: RollOptions, batch: PlannedNode[], index: number, of: number): Promise<Outcome> {
-  const [first, ...others] = batch as [PlannedNode];
-  if (others.length === 0) return replaceNode(options, first, index, of);
-  return new BatchReplacement(options, batch).run(index, of);
-}
-
-/** Replaces the node or updates it in place, depending on the planned action. */
-async function replaceNode(options: RollOptions, node: PlannedNode, index: number, of: number): Promise<Outcome> {
-  const place: [number, number] = [index, of];
-  if (node.action === 'upgrade') {
-    const outcome = await logNode(options.log, node, place, () => upgradeNode(options, node));
-    if (outcome === 'upgraded') await forgetAdopted(stackFileOf(options.stack), node.name);
-    return outcome;
-  }
-  if (node.action === 'kubernetes') return logNode(options.log, node, place, () => updateKubernetes(options, node));
-  if (node.action === 'remove') await repeatInterruptedLeave(options, node.name);
-  if (node.action === 'finish') await leaveWithoutVm(options, node.name);
-  const replacement = new NodeReplacement(options, node);
-  const outcome = await replacement.run(index, of);
-  if (replacement.vmIsGone) await forgetAdopted(stackFileOf(options.stack), node.name);
-  if (outcome !== 'unfinished' || !replacement.failure) return outcome;
-  return rollBackAfterFailure(options, node, replacement.failure.phase, replacement.failure.message);
 }
 
 /** Without this check, a misspelt node name would end as "nothing to do". */

@@ -7,26 +7,36 @@ import {
   type NodeTarget,
   type ReleaseTarget,
 } from '@prox-ops/operations';
+import type { StepInputs } from '@prox-ops/operations/lifecycle/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
-import { readState } from '../engine/state';
+import { NODE_READY_TYPE, readState } from '../engine/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 
-/** A node that will be changed in place, with the release that it runs now. */
-export interface RunningNode {
+interface KnownNode {
   config: StackConfig;
   planned: NodePlan;
+  inputs: StepInputs;
+  /** Its release in the state. */
+  joined: ReleaseTarget | undefined;
+}
+
+/** A node that will be changed in place, with the release that it runs now. */
+export interface RunningNode extends KnownNode {
   inputs: LifecycleInputs;
 }
 
-/**
- * Reads the inputs of the lifecycle steps from the node itself. For a replacement the engine has them in its state.
- * @throws CommandError for an unknown node, or when the machine does not report its release.
- */
+/** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
+  const { inputs, ...known } = await nodeInputs(stack, name);
+  return { ...known, inputs: { ...inputs, release: await releaseOf(inputs.access, inputs.node), vm: '' } };
+}
+
+/** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
+export async function nodeInputs(stack: Stack, name: string): Promise<KnownNode> {
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const { nodes } = planCluster(config);
   const planned = nodes.find((node) => node.name === name);
@@ -37,7 +47,8 @@ export async function runningNode(stack: Stack, name: string): Promise<RunningNo
   const access = await clusterAccess(stack, config);
   const node = { ...targetOf(planned), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
   const settings = settingsOfSteps(stack, config);
-  return { config, planned, inputs: { node, access, settings, release: await releaseOf(access, node), vm: '' } };
+  const joined = state.ofNode(name).find(({ type }) => type === NODE_READY_TYPE)?.inputs.release as KnownNode['joined'];
+  return { config, planned, joined, inputs: { node, access, settings } };
 }
 
 async function releaseOf(access: ClusterAccess, node: NodeTarget): Promise<ReleaseTarget> {

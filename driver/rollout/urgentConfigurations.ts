@@ -4,7 +4,7 @@ import { UpdateError } from '../engine/engine';
 import { CONFIGURATION_TYPE } from '../engine/state';
 import type { RollPlan } from '../plan/plan';
 import type { RolloutContext } from '../plan/rolloutContext';
-import { leaseIn } from './resumeBatch';
+import { leaseIn } from './lease';
 import { applyUpdate, type RollOptions } from './update';
 
 /**

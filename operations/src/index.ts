@@ -10,15 +10,9 @@ export * from './lifecycle/contract.js';
 export * from './migrations/exports.js';
 export { LIFECYCLE, lifecycleType, typeToken } from './lifecycle/table.js';
 export { DEFAULT_SETTINGS, stepSettings } from './lifecycle/settings.js';
-export {
-  abortInPlace,
-  changeInPlace,
-  drainMember,
-  type InPlaceChange,
-  type InPlaceOptions,
-  type InPlaceResult,
-} from './inPlace/inPlace.js';
-export { changeKubernetes, type KubernetesChange, type KubernetesPart } from './inPlace/kubernetesInPlace.js';
+export * from './migrations/inPlace.js';
+export type { InPlaceOptions } from './inPlace/nodeSteps.js';
+export type { KubernetesChange, KubernetesPart } from './inPlace/kubernetesInPlace.js';
 export { runningRelease } from './node/runningRelease.js';
 export { saveSnapshot, type SavedSnapshot } from './etcd/saveSnapshot.js';
 export { listed, PreconditionFailed } from './runtime/errors.js';

@@ -14,6 +14,6 @@ describe('the recordings of the real engine, which the simulation follows', () =
     it(name, async () => {
       const found = await record(updates);
       if (process.env['PROX_OPS_WRITE_DOCS'] === undefined) return assert.deepEqual(found, recordings[name]);
-      writeFileSync(FILE, `${JSON.stringify({ ...recordings, [name]: found }, null, 2)}\n`);
+      writeFileSync(FILE, `${JSON.stringify(Object.assign(recordings, { [name]: found }), null, 2)}\n`);
     });
 });

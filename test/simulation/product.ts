@@ -22,13 +22,11 @@ export interface Product {
   'build/driver/plan/history': typeof import('../../driver/plan/history');
   'build/driver/plan/planDigest': typeof import('../../driver/plan/planDigest');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
-  'build/driver/rollout/abortRollout': typeof import('../../driver/rollout/abortRollout');
   'build/driver/rollout/endRollout': typeof import('../../driver/rollout/endRollout');
   'build/driver/rollout/lease': typeof import('../../driver/rollout/lease');
   'build/driver/rollout/nodesInProgress': typeof import('../../driver/rollout/nodesInProgress');
   'build/driver/rollout/reboot': typeof import('../../driver/rollout/reboot');
   'build/driver/rollout/reconcile': typeof import('../../driver/rollout/reconcile');
-  'build/driver/rollout/resumeBatch': typeof import('../../driver/rollout/resumeBatch');
   'build/driver/rollout/roll': typeof import('../../driver/rollout/roll');
   'build/driver/rollout/runningNode': typeof import('../../driver/rollout/runningNode');
   'build/driver/run/exit': typeof import('../../driver/run/exit');

@@ -21,7 +21,7 @@ const { roll } = product('build/driver/rollout/roll');
 const { reconcile } = product('build/driver/rollout/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
 const { runningNode } = product('build/driver/rollout/runningNode');
-const { abortRollout } = product('build/driver/rollout/abortRollout');
+const { abortRollout } = product('build/driver/rollout/nodesInProgress');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
 

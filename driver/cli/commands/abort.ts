@@ -1,4 +1,4 @@
-import { abortRollout } from '../../rollout/abortRollout';
+import { abortRollout } from '../../rollout/nodesInProgress';
 import { ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';

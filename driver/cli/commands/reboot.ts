@@ -3,14 +3,11 @@ import { ExitCode } from '../../run/exit';
 import { runningNode } from '../../rollout/runningNode';
 import { refuseOwnNode } from '../../rollout/ownNode';
 import { openToChange } from '../../engine/project';
-import { type RebootMode, rebootNode } from '../../rollout/reboot';
+import { type RebootOptions, rebootNode } from '../../rollout/reboot';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
-export interface RebootCommandOptions extends RunOptions {
-  mode: RebootMode;
-  /** Seconds. */
-  timeout?: number;
+export interface RebootCommandOptions extends RunOptions, RebootOptions {
   yes?: boolean;
 }
 

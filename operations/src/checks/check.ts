@@ -11,6 +11,8 @@ export interface CheckContext {
   probe?: Probe;
   /** Names of nodes that this run has drained: problems with them and their pods are expected. */
   excused?: readonly string[];
+  /** Those of them that are in the same batch. They return with their replicas, and are checked then. */
+  away?: readonly string[];
 }
 
 /** Whether problems of this node count. */

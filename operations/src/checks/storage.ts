@@ -44,10 +44,13 @@ interface Part {
   problems: (string | Problem)[];
 }
 
-async function linstorPart({ session, excused = [] }: CheckContext): Promise<Part | undefined> {
+async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {
   if (!session.linstor) return undefined;
   const [resources, nodes] = await Promise.all([session.linstor.resources(), session.linstor.nodes()]);
-  return { name: `LINSTOR (${nodes.length} nodes)`, problems: [...faults(resources), ...nodeFaults(nodes, excused)] };
+  return {
+    name: `LINSTOR (${nodes.length} nodes)`,
+    problems: [...faults(resources, away), ...nodeFaults(nodes, excused)],
+  };
 }
 
 async function cephPart(ctx: CheckContext): Promise<Part | undefined> {

@@ -6,14 +6,14 @@ import { tryReadEtcd } from './etcd.js';
 /**
  * Call before a machine that has booted with a newer etcd gets its previous Talos back. An etcd that does not answer may
  * have converted its data already.
- * @param why the upgrade has failed. @throws PreconditionFailed unless the cluster still has the older version.
+ * @throws PreconditionFailed unless the cluster still has the older version.
  */
-export async function assertOlderEtcdStarts(step: Step, older: string, why: string): Promise<void> {
+export async function assertOlderEtcdStarts(step: Step, older: string): Promise<void> {
   const view = await tryReadEtcd(step);
   const cluster = 'waiting' in view ? undefined : new EtcdVersions(view).cluster;
   if (cluster !== undefined && !isOlderEtcd(older, cluster)) return;
   throw new PreconditionFailed(
     `data of etcd ${older}, for a rollback to the previous Talos`,
-    `${cluster ?? 'an unknown version'}, so the node keeps the new Talos. The upgrade failed with: ${why}`,
+    `${cluster ?? 'an unknown version'}, so the node keeps the new Talos`,
   );
 }

@@ -1,8 +1,10 @@
 import { awaitApiServer, handOverApi } from '../apiServer/apiServer.js';
 import { kubeletRuns, staticPodsRun } from './kubernetesRuns.js';
 import { readEtcd } from '../checks/etcdView.js';
-import { StepError, type LifecycleInputs } from '../lifecycle/contract.js';
-import { InPlaceRun, reasonOf, type InPlaceOptions, type InPlaceResult } from './inPlace.js';
+import type { LifecycleInputs } from '../lifecycle/contract.js';
+import { messageOf } from '../runtime/errors.js';
+import { InPlace } from './inPlace.js';
+import type { InPlaceOptions } from './nodeSteps.js';
 import type { Step } from '../lifecycle/step.js';
 
 /** Kubernetes is upgraded in two parts, as `talosctl upgrade-k8s` does it: all API servers first, then the kubelets. */
@@ -17,58 +19,58 @@ export interface KubernetesChange {
 
 /**
  * Upgrades one part of Kubernetes on a running machine. Nothing is drained, because containers keep running while their
- * kubelet restarts, and no etcd member leaves. Runs under the rollout lease, with preflight before and health checks
- * after it.
- * @param inputs their release is the new version. @throws StepError; the lease is then still held for the node.
+ * kubelet restarts.
  */
-export async function changeKubernetes(
-  inputs: LifecycleInputs,
-  change: KubernetesChange,
-  options: InPlaceOptions = {},
-): Promise<InPlaceResult> {
-  return new KubernetesUpdate(inputs, change, options).run();
-}
-
-class KubernetesUpdate extends InPlaceRun {
-  protected override readonly next = 'fix the problem, then npx prox-ops roll, which resumes here';
-
+export class KubernetesUpdate extends InPlace {
+  /** @param inputs their release is the new version. @param withoutApi see `isWithoutApi`. */
   constructor(
-    inputs: LifecycleInputs,
-    private readonly change: KubernetesChange,
+    private readonly inputs: LifecycleInputs,
     options: InPlaceOptions,
+    private readonly update: KubernetesChange,
+    private readonly withoutApi = false,
   ) {
     super(inputs, options);
+    this.steps.next = 'fix the problem, then npx prox-ops roll, which resumes here';
   }
 
-  async run(): Promise<InPlaceResult> {
-    try {
-      await this.phase('preflight', () => this.leave('turn', { keepsVm: true, keepsRunning: true }));
-    } catch (error) {
-      if (error instanceof StepError) return { outcome: 'restored', why: error.message };
-      throw error;
-    }
-    // One step for both: while a control plane's own API server restarts, no further lease could be taken.
-    const refused = await this.step('kubernetes', (step) => this.applied(step));
-    await this.phase('health', () => this.join('turn'));
-    return refused === undefined ? { outcome: 'changed' } : { outcome: 'restored', why: refused };
+  override async leave(): Promise<void> {
+    if (!this.withoutApi) await this.preflight({ keepsRunning: true });
   }
 
-  /** @returns why the machine rejected its configuration; it is unchanged then. */
-  private async applied(step: Step): Promise<string | undefined> {
-    try {
-      await this.phase('change', async () => {
-        if (this.change.part === 'control plane')
-          await handOverApi(step, await readEtcd(step.session.talos, this.inputs.access.controlPlanes));
-        await this.change.apply();
-      });
-    } catch (error) {
-      return reasonOf(error);
-    }
-    const runs = this.change.part === 'kubelet' ? kubeletRuns : staticPodsRun;
-    await this.phase('join', async () => {
-      await runs(step, this.inputs.release.kubernetes);
-      await awaitApiServer(step, true);
+  /** One step for both phases: while a control plane's own API server restarts, no further lease could be taken. */
+  async change(): Promise<void> {
+    const { steps, update, withoutApi } = this;
+    const refusal = await steps[withoutApi ? 'withoutLease' : 'underLease']('kubernetes', async (step) => {
+      try {
+        await steps.phase('change', async () => {
+          if (update.part === 'control plane')
+            await handOverApi(step, await readEtcd(step.session.talos, this.inputs.access.controlPlanes));
+          await update.apply();
+        });
+      } catch (error) {
+        return step.redact(messageOf(error));
+      }
+      this.machine = 'changed';
+      await this.awaitVersion(step);
+      return undefined;
     });
-    return undefined;
+    if (refusal !== undefined) throw new Error(refusal);
+  }
+
+  override async join(): Promise<void> {
+    if (this.steps.failed === 'join') await this.steps.underLease('kubernetes', (step) => this.awaitVersion(step));
+    await this.steps.join(['turn']);
+  }
+
+  override restore(): Promise<void> {
+    return this.steps.join(['turn']);
+  }
+
+  private awaitVersion(step: Step): Promise<void> {
+    const runs = this.update.part === 'kubelet' ? kubeletRuns : staticPodsRun;
+    return this.steps.phase('join', async () => {
+      await runs(step, this.inputs.release.kubernetes);
+      await awaitApiServer(step, !this.withoutApi);
+    });
   }
 }

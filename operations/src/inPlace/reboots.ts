@@ -13,16 +13,20 @@ export async function rebootMachine(step: Step, mode: RebootMode): Promise<void>
  * Installs another Talos and waits until the machine has booted. If the installer fails, this throws and the machine is
  * unchanged: it reboots only after a successful installation.
  */
-export async function upgradeMachine(step: Step, image: string): Promise<void> {
+export async function upgradeMachine(step: Step, image: string, write = fenced): Promise<void> {
   step.report(`installing ${image}`);
-  await rebootAndWait(step, () => step.session.talos.upgrade(step.node.address, image));
+  await rebootAndWait(step, () => step.session.talos.upgrade(step.node.address, image), write);
 }
 
 /** Waits for a new boot id: the Talos API may still answer while the machine shuts down. */
-async function rebootAndWait(step: Step, act: () => Promise<void>): Promise<void> {
+async function rebootAndWait(step: Step, act: () => Promise<void>, write = fenced): Promise<void> {
   const { session, node, settings } = step;
   const before = await session.talos.bootId(node.address);
-  await fenced(step, act);
+  await write(step, act).catch((error: unknown) => {
+    // Only the answer may be lost. Then the machine reboots, and must not get pods before that.
+    if (!(error instanceof TalosError && error.trouble === 'unreachable')) throw error;
+    step.report(`talosctl ended with: ${error.message}`);
+  });
   step.report('rebooting the machine');
   const look = async (): Promise<Look<void>> => {
     try {

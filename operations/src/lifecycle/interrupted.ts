@@ -2,7 +2,7 @@ import { nodePath } from '../drain/cordon.js';
 import { readLeaseRecord, type NodeInProgress } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
 import type { LifecycleInputs } from './contract.js';
-import type { InPlaceOptions } from '../inPlace/inPlace.js';
+import type { InPlaceOptions } from '../inPlace/nodeSteps.js';
 import { LIFECYCLE } from './table.js';
 import { isOfARun } from './planRefusal.js';
 import type { Environment } from './runContext.js';
@@ -13,8 +13,8 @@ import { leave } from './steps.js';
 import { isTornDown } from './teardown.js';
 
 /*
- * The engine repeats the leave steps of an interrupted replacement before it deletes the VM. It does not repeat those of
- * a node that is removed for good: their resources are no longer in the state. By now, the node may hold data again.
+ * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
+ * So only prox-ops may continue, which repeats them itself.
  */
 
 type Owner = Pick<LifecycleInputs, 'access' | 'settings'>;

@@ -34,6 +34,7 @@ import {
   acquireLease,
   assertNotRestored,
   type HeldLease,
+  otherMembersOut,
   readRolloutLease,
   recordProgress,
   releaseLease,
@@ -162,7 +163,11 @@ async function undoAll(steps: StepActions[], step: Step, lease: HeldLease): Prom
 }
 
 /** Runs one step of returning a node to service. A node that never left needs no restore. @throws StepError. */
-export async function join(stepName: LifecycleStep, inputs: LifecycleInputs, ...run: Run): Promise<JoinResult> {
+export async function join(
+  stepName: LifecycleStep,
+  inputs: StepInputs | LifecycleInputs,
+  ...run: Run
+): Promise<JoinResult> {
   if (stepName === 'gate') {
     const [ctx, deps] = run;
     const current = withStepSettings(inputs, deps?.env ?? process.env);
@@ -196,7 +201,7 @@ export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
 }
 
 function finishOrRollBack({ node }: Step): string {
-  return `${FINISH}; or npx prox-ops rollback ${node.name}, which replaces it by the previous release`;
+  return `${FINISH}; or npx prox-ops rollback ${node.name}, which gives it the previous release`;
 }
 
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
@@ -211,6 +216,18 @@ export async function continueStep<T>(
     await acquireLease(step);
     return { act: () => act(step), undo: () => Promise.resolve('the rollout lease is still held for this node') };
   });
+}
+
+/** Runs an extra step that needs no Kubernetes API, and so no lease. @throws StepError. */
+export function stepWithoutLease<T>(
+  name: string,
+  inputs: StepInputs,
+  next: string,
+  act: (step: Step) => Promise<T>,
+  ...run: Run
+): Promise<T> {
+  const undo = (): Promise<string> => Promise.resolve('the rollout lease is unchanged');
+  return withStepError(name, inputs, run, next, (step) => Promise.resolve({ act: () => act(step), undo }));
 }
 
 /**
@@ -368,7 +385,8 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const { session, settings, ctx } = step;
   const { access } = step.inputs;
   const probe = probeDuringJoin(step);
-  const context = { session, settings, access, clock: ctx.clock, probe, excused: await excusedNodes(step) };
+  const away = await otherMembersOut(step);
+  const context = { session, settings, access, clock: ctx.clock, probe, away, excused: await excusedNodes(step) };
   const baseline = (await ownRecord(step))?.before;
   const checks = afterChange(CHECKS, await expectedBack(step));
   const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });

@@ -28,7 +28,8 @@ export {
   suspendKustomizations as suspend,
   type SuspendedKustomizations as Suspended,
 } from '../addOns/fluxSuspension.js';
-export { drainMember as takeOut, type InPlaceOutcome, type InPlacePhase } from '../inPlace/inPlace.js';
+export { drainMember as takeOut } from './inPlace.js';
+export type { InPlacePhase } from '../procedure/recovery.js';
 export { KUBERNETES_PARTS } from '../inPlace/kubernetesInPlace.js';
 export { findProblems as assess } from '../preflight/findProblems.js';
 export type { NodeChange as TurnRequest } from '../preflight/request.js';

@@ -119,7 +119,7 @@ class BatchPlanner {
   /** Why these nodes cannot be replaced together, although none of them must be replaced alone. */
   private conflict(changes: NodeChange[]): string | undefined {
     const names = changes.map(({ name }) => name);
-    return storageConflict(names, this.snapshot, this.request.settings) ?? this.workloadConflict(names);
+    return storageConflict(changes, this.snapshot, this.request.settings) ?? this.workloadConflict(names);
   }
 
   private workloadConflict(names: string[]): string | undefined {

@@ -52,7 +52,7 @@ export function preconditions(facts: Facts, intent: Intent): Finding[] {
   // If no node changes, the cluster does not need to be healthy.
   if (!first) return ofNodes;
   const present = changes.filter(({ action }) => action !== 'add');
-  const next = { node: first.name, excused: [...away, ...accepted], begun };
+  const next = { node: first.name, excused: [...away, ...accepted], away, begun };
   return distinct([
     ...ofNodes,
     ...apiServerFindings(facts.apiServers, changes),

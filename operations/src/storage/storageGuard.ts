@@ -43,7 +43,8 @@ export async function assertEvacuated(step: Step, { systems, cluster }: StorageS
     if (!system.evacuation || (await keptSystems(step)).includes(system.name)) continue;
     // Several VMs are deleted at once: a faulty copy could then mean data loss. An offline node without copies cannot.
     const excused = [...batchOf(step), ...cluster.nodes.map(({ metadata }) => metadata.name)];
-    if (batchOf(step).length > 0) refuseBlockers(system.faults?.({ node, excused, kept: false, begun: false }) ?? []);
+    const absence = { node, excused, away: batchOf(step), kept: false, begun: false };
+    if (batchOf(step).length > 0) refuseBlockers(system.faults?.(absence) ?? []);
     const left = system.evacuation.left(node, step.settings);
     const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
     if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), next);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { leaseText } from '../../../driver/cli/commands/status';
-import { interruptedBatch } from '../../../driver/rollout/resumeBatch';
+import { namesInProgress } from '../../../driver/rollout/nodesInProgress';
 import { messageFor } from '../../../driver/show/notify/messages';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/plan';
 import { planJson, planMarkdown, planText } from '../../../driver/show/plan';
@@ -72,14 +72,9 @@ describe('driver: several workers at the same time', () => {
     const out = (node: string, step: string) => ({ node, vm: '', step, evacuated: false, places: {} });
     const one = { ...lease, inProgress: [out('w1', 'drain')] };
     assert.equal(leaseText({ lease: one }), 'Rollout: interrupted; node w1 is out of service, last step: drain.');
-    assert.equal(interruptedBatch(one), undefined);
     const two = { ...lease, inProgress: [...one.inProgress, out('w2', 'gate')], batch: ['w1', 'w2'] };
     assert.match(leaseText({ lease: two }), /node w1 .* drain; node w2 is out of service, last step: gate\.$/);
-    assert.deepEqual(
-      interruptedBatch(two)?.inProgress.map(({ node }) => node),
-      ['w1', 'w2'],
-    );
-    assert.equal(interruptedBatch({ ...lease, batch: ['w1', 'w2'] }), undefined);
+    assert.deepEqual(namesInProgress(two, ['w2']), ['w1', 'w2']);
   });
 
   it('may be deleted at any moment after their last check, even if the state still has their VM', () => {

@@ -127,6 +127,6 @@ describe('the API server of a control plane', () => {
     const inputs = { ...world.inputs('c1'), release: { ...RELEASE, talos: 'v1.13.1' } };
     const change = { kind: 'upgrade', image: 'v1.13.1', previous: { image: RELEASE.talos, release: RELEASE } } as const;
     assert.equal((await world.clock.run(changeInPlace(inputs, change, run))).outcome, 'rolled back');
-    assert.deepEqual(verbs(), ['pull', 'restart', 'forfeit', 'upgrade', 'upgrade']);
+    assert.deepEqual(verbs(), ['pull', 'restart', 'forfeit', 'upgrade', 'forfeit', 'upgrade']);
   });
 });

@@ -38,7 +38,7 @@ describe('health checks after a join', () => {
   it('blame the node for a crashing DaemonSet pod on it', async () => {
     await leaveTurn();
     world.pod('cni', 'w1', { metadata: ownedBy('DaemonSet'), status: crashing });
-    await expectStepError(joinTurn(), /prox-ops rollback w1, which replaces it by the previous release/);
+    await expectStepError(joinTurn(), /prox-ops rollback w1, which gives it the previous release/);
     assert.equal(fault(), 'default/cni: CrashLoopBackOff');
   });
 

@@ -100,7 +100,7 @@ export class EngineModel {
       if (op === 'same') continue;
       if (op === 'update') await this.change(goal, old as Entry);
       else {
-        // All that depends on it is deleted first, also what an interrupted update has deleted before.
+        // All that depends on it is deleted first, except what an interrupted update has deleted before.
         if (!replaced.has(goal.urn)) await this.deleteWith(goals, goal, replaced);
         await this.create(goal, old);
       }
@@ -145,7 +145,7 @@ export class EngineModel {
     for (const { urn } of dependents) replaced.add(urn);
     for (const one of [goal, ...dependents].reverse()) {
       const old = this.find(one.urn);
-      if (!old || (one === goal && old.pendingReplacement === true)) continue;
+      if (!old || old.pendingReplacement === true) continue;
       await this.delete(old, one.provider);
     }
   }

@@ -15,7 +15,7 @@ import { closeToReplicas } from './target.js';
 import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../lifecycle/batch.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
-import { requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 import { refuseBlockers } from '../../preflight/finding.js';
 import { trustedStorage } from '../stepStorage.js';
 import { evacuationFindings, faultFindings } from './findings.js';
@@ -64,7 +64,8 @@ async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
 }
 
 async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
-  const next = { node: step.node.name, excused: await excusedNodes(step), kept: false, begun: false };
+  const away = await otherMembersOut(step);
+  const next = { node: step.node.name, excused: await excusedNodes(step), away, kept: false, begun: false };
   refuseBlockers(
     // Do not place replicas on batch members: those are evacuated next.
     [...faultFindings(view, next), ...evacuationFindings(view, next.node, step.settings, batchOf(step))],

@@ -31,11 +31,14 @@ export function wrongController(found: string): Finding {
   });
 }
 
-export function faultFindings(view: LinstorView, { node, excused, kept, begun }: NextAbsence): Finding[] {
+export function faultFindings(
+  view: LinstorView,
+  { node, excused, away = [], kept, begun }: NextAbsence & { away?: readonly string[] },
+): Finding[] {
   // A dead machine that has its data on a kept disk: its replacement is the cure.
   const isDead = kept && view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'OFFLINE');
   // Replicas look faulty while they move, and while their node is away. Later steps check them again.
-  return [begun ? [] : faulty(view, isDead ? [node] : []), satellites(view, [node, ...excused])].flat();
+  return [begun ? [] : faulty(view, isDead ? [node, ...away] : away), satellites(view, [node, ...excused])].flat();
 }
 
 export function evacuationOf(view: LinstorView): Evacuation {
@@ -68,7 +71,7 @@ export function evacuationFindings(
   ].flat();
 }
 
-function faulty(view: LinstorView, away: string[]): Found {
+function faulty(view: LinstorView, away: readonly string[]): Found {
   const found = faults(view.resources, away);
   if (found.length === 0) return [];
   return blocker({

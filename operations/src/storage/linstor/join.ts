@@ -9,7 +9,7 @@ import { LINSTOR } from './linstor.js';
 import { waitForPools } from './pools.js';
 import { openToReplicas } from './target.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
-import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
@@ -18,15 +18,16 @@ const FAULTY_AT_REST = 60_000;
 export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
   const { clock } = step.ctx;
   const away = [step.node.name, ...(await excusedNodes(step))];
+  const members = await otherMembersOut(step);
   let restedAt: number | undefined;
   const look = async (): Promise<Look<void>> => {
     const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
-    const moving = unsettled(resources);
+    const moving = unsettled(resources, members);
     if (moving.length > 0) restedAt = undefined;
     // Without the percentage, which would print a new line of progress at every check.
     const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
     if (moving.length > 0) return { waiting: `still moving: ${listed(names, 3)}` };
-    const wrong = [...faults(resources), ...nodeFaults(nodes, away)];
+    const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
     if (clock.elapsed() - restedAt >= FAULTY_AT_REST)

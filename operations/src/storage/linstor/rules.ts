@@ -115,10 +115,10 @@ function diskFault(resource: LinstorResource, { state }: LinstorVolume): string[
   return GOOD_DISK_STATES.has(disk) ? [] : [disk];
 }
 
-/** Replicas that are still connecting, synchronising or being deleted. */
-export function unsettled(resources: LinstorResource[]): string[] {
+/** Replicas that are still connecting, synchronising or being deleted. @param away as in `faults`. */
+export function unsettled(resources: LinstorResource[], away: readonly string[] = []): string[] {
   return resources.flatMap((resource) => {
-    const why = [...deletions(resource), ...connecting(resource), ...syncing(resource)];
+    const why = [...deletions(resource), ...connecting(resource, away), ...syncing(resource)];
     return why.length > 0 ? [`${resource.name} on ${resource.node_name}: ${[...new Set(why)].join(', ')}`] : [];
   });
 }
@@ -128,8 +128,9 @@ function deletions(resource: LinstorResource): string[] {
 }
 
 /** Connections of a replica that are being opened or closed. */
-export function connecting(resource: LinstorResource): string[] {
+export function connecting(resource: LinstorResource, away: readonly string[] = []): string[] {
   return connectionsOf(resource)
+    .filter(([peer]) => !away.some((other) => sameName(other, peer)))
     .filter(([, { message = '' }]) => ['Connecting', 'Unconnected', 'Disconnecting', 'TearDown'].includes(message))
     .map(([peer, { message }]) => `${message} to ${peer}`);
 }

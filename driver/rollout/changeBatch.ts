@@ -1,0 +1,69 @@
+import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { PlannedNode } from '../plan/plan';
+import type { Outcome } from '../run/events';
+import { KubernetesPartUpdate, talosRollback, TalosUpgrade, wantedRelease } from './methods/inPlace';
+import { Replacement } from './methods/replace';
+import { procedureRun, type Place } from './procedureRun';
+import { leaveWithoutVm, repeatInterruptedLeave } from './repeatInterruptedLeave';
+import { withRollback } from './rollback';
+import { runningNode } from './runningNode';
+import type { ReplacementOptions, RollOptions } from './update';
+
+const SUCCESS: Record<PlannedNode['action'], Outcome> = {
+  replace: 'replaced',
+  upgrade: 'upgraded',
+  kubernetes: 'updated',
+  'roll back': 'rolled back',
+  finish: 'finished',
+  add: 'added',
+  remove: 'removed',
+};
+
+/** Runs the procedure with the method of the planned action. Only replacements share a batch. */
+export async function changeBatch(options: RollOptions, nodes: PlannedNode[], place: Place): Promise<Ending> {
+  const [first] = nodes as [PlannedNode];
+  const run = procedureRun(options, nodes, SUCCESS[first.action], place);
+  if (nodes.length === 1) return changeNodes(await methodOf(options, first), run);
+  const batch = nodes.map(({ name }) => name);
+  options.log.emit({ type: 'batch.started', nodes: batch, limit: options.parallel ?? 1 });
+  return changeNodes(replacements({ ...options, batch }, nodes), run);
+}
+
+async function methodOf(options: ReplacementOptions, node: PlannedNode): Promise<Method[]> {
+  if (node.action === 'upgrade') return [await upgrade(options, node)];
+  if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
+  if (node.action === 'remove') await repeatInterruptedLeave(options, node.name);
+  if (node.action === 'finish') await leaveWithoutVm(options, node.name);
+  return replacements(options, [node]);
+}
+
+export function replacements(options: ReplacementOptions, nodes: PlannedNode[]): Method[] {
+  return Replacement.together(options, nodes).map((method, index) => {
+    const node = nodes[index] as PlannedNode;
+    return withRollback(method, options, node, (run, { withoutApi }) =>
+      withoutApi && !method.hasCreatedVm
+        ? 'an earlier run has created its VM, which may have data by now'
+        : new Replacement(run, { ...node, action: 'roll back' }, withoutApi),
+    );
+  });
+}
+
+async function upgrade(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+  const running = await runningNode(options.stack, node.name);
+  const release = await wantedRelease(options, running);
+  const method = new TalosUpgrade(options, node, running, release);
+  const from = running.joined?.talos ?? node.from;
+  return withRollback(method, options, { ...node, from }, (run, { withoutApi }) =>
+    talosRollback(run, running, release, withoutApi),
+  );
+}
+
+async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+  options.log.progress(node.why.join('; '), node.name);
+  const running = await runningNode(options.stack, node.name);
+  return withRollback(new KubernetesPartUpdate(options, node, running), options, node, (run, { slot, withoutApi }) =>
+    withoutApi && node.part === 'control plane' && running.config.releases[slot]?.kubernetes === node.kubernetes?.from
+      ? new KubernetesPartUpdate(run, node, running, slot)
+      : 'Kubernetes does not support a downgrade in place',
+  );
+}

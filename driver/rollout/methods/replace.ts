@@ -1,0 +1,188 @@
+import { discardNewVm } from '@prox-ops/operations/apiServer/withoutApi';
+import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
+import { readState } from '../../engine/state';
+import { replacedVms, type PlannedNode } from '../../plan/plan';
+import { Blocked } from '../../run/exit';
+import { isReversible, phaseOf, type Phase } from '../../run/phases';
+import { forgetAdopted, stackFileOf } from '../../stack/stackFile';
+import { abortNode, onlyForwards, refuseRemoved } from '../abort';
+import { PhaseTracker } from '../phaseTracker';
+import { policyPacksFor } from '../policyChecks';
+import { stepOptions } from '../procedureRun';
+import { reconcile } from '../reconcile';
+import { repeatSkippedSteps } from '../repeatInterruptedLeave';
+import { nodeInputs } from '../runningNode';
+import { applyUpdate, type ReplacementOptions } from '../update';
+
+/** In a batch, the driver runs these one node at a time. The engine, which works on all at once, finds them done. */
+const DRIVER_PHASES: readonly Phase[] = ['preflight', 'drain', 'evacuate', 'restore', 'uncordon', 'health'];
+
+/** A node that an earlier run has left out of service, with whatever method. It can only return as it is. */
+export class Leftover implements Method {
+  protected readonly tracker: PhaseTracker;
+
+  constructor(
+    protected readonly options: ReplacementOptions,
+    readonly name: string,
+  ) {
+    this.tracker = new PhaseTracker(name, options.log);
+  }
+
+  leave(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  change(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  join(): Promise<void> {
+    return Promise.reject(new Blocked('its replacement is not in the plan. Check it with: prox-ops plan'));
+  }
+
+  /** The engine recreates the steps that it has deleted. The driver undoes the others. */
+  async restore(): Promise<void> {
+    const { options, name } = this;
+    await refuseRemoved(options.stack, name);
+    const isHalfReplaced = (await readState(options.stack)).halfReplacedNodes().includes(name);
+    if (isHalfReplaced) await abortNode(options, name);
+    if (!isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
+  }
+
+  async inspect(): Promise<Progress> {
+    const { stack } = this.options;
+    const state = await readState(stack);
+    if (!state.halfReplacedNodes().includes(this.name)) return { machine: 'old' };
+    if (!state.hasVm(this.name)) return { machine: 'changed' };
+    return { machine: 'old', onlyForwards: await onlyForwards(stack, this.name) };
+  }
+
+  protected async steps(): Promise<NodeSteps> {
+    const { options, name, tracker } = this;
+    return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+  }
+}
+
+/** Gives a node a new VM; also adds or removes one. For a node alone, one engine update runs all steps. */
+export class Replacement extends Leftover {
+  /** The nodes whose VMs are replaced in the same update. */
+  private batch: { members: Replacement[]; update?: Promise<void> } = { members: [this] };
+  /** The engine has finished with it. */
+  private isUpdated = false;
+  /** False if this run only continues what an earlier one has begun. */
+  private hasBegun = false;
+
+  /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
+  constructor(
+    options: ReplacementOptions,
+    private readonly node: PlannedNode,
+    private readonly withoutApi = false,
+  ) {
+    super(options, node.name);
+  }
+
+  static together(options: ReplacementOptions, nodes: PlannedNode[]): Replacement[] {
+    const batch = { members: nodes.map((node) => new Replacement(options, node)) };
+    for (const member of batch.members) member.batch = batch;
+    return batch.members;
+  }
+
+  get hasCreatedVm(): boolean {
+    return this.tracker.done.includes('create VM');
+  }
+
+  override async leave(): Promise<void> {
+    const { stack, log, batch } = this.options;
+    this.hasBegun = true;
+    if (this.withoutApi) await (await this.steps()).withoutLease('roll back', discardNewVm);
+    if (this.node.action === 'roll back') await reconcile({ stack, log });
+    if (!batch) return this.repeatLeave(this.options.signal);
+    const steps = await this.steps();
+    // Its disk does not follow it to another host.
+    if (!this.node.keepsDataDisk) delete steps.inputs.node.keepsDataDisk;
+    await steps.leave(['turn', 'drain', 'evacuation']);
+  }
+
+  override change(): Promise<void> {
+    return (this.batch.update ??= this.update(this.batch.members, this.options.signal));
+  }
+
+  override async join(): Promise<void> {
+    this.tracker.failed = undefined;
+    if (!this.isUpdated) {
+      await this.repeatLeave(new AbortController().signal);
+      await this.update([this], undefined);
+    }
+    if (this.options.batch) await (await this.steps()).undoDrain();
+  }
+
+  override async inspect(): Promise<Progress> {
+    const { stack, log } = this.options;
+    const { name, tracker, hasBegun } = this;
+    const { failed, done } = tracker;
+    // If the first step fails, it has released the lease again.
+    if (hasBegun && (tracker.untouched || (failed === 'preflight' && done.length === 0)))
+      return { machine: 'untouched' };
+    // The engine may have been killed, or the VM deleted by hand.
+    if (tracker.isUnderWay || failed === 'delete VM') await reconcile({ stack, log });
+    const state = await readState(stack);
+    if (this.hasNoOldVm() || !state.hasVm(name)) return { machine: 'changed', failed };
+    const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : state.isPastLastCheck(name);
+    if (isDeleting) return { machine: 'deleting', failed };
+    return { machine: 'old', failed, onlyForwards: await onlyForwards(stack, name) };
+  }
+
+  private async repeatLeave(signal: AbortSignal): Promise<void> {
+    const { options, node, tracker } = this;
+    if (replacedVms([node]).length === 0 || this.hasNoOldVm()) return;
+    await repeatSkippedSteps(options, node, stepOptions({ ...options, signal }, node.name, tracker));
+  }
+
+  private hasNoOldVm(): boolean {
+    const { begun, done } = this.tracker;
+    const isJoining = begun.some((phase) => !isReversible(phase) && phase !== 'delete VM');
+    return isJoining || done.includes('delete VM') || this.node.action === 'finish';
+  }
+
+  /** @param signal undefined: Ctrl-C does not interrupt it. */
+  private async update(members: Replacement[], signal: AbortSignal | undefined): Promise<void> {
+    const { options } = this;
+    const nodes = members.map(({ node }) => node);
+    const names = nodes.map(({ name }) => name);
+    const state = nodes.some(({ forced }) => forced) ? await readState(options.stack) : undefined;
+    // Not a second time.
+    const forced = members.flatMap((one) =>
+      state?.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],
+    );
+    try {
+      await applyUpdate(options, {
+        targets: nodes.flatMap(({ urns }) => urns),
+        ...(forced.length > 0 && { replace: forced }),
+        run: { onlyNodes: names, replacedVms: replacedVms(nodes), ...(options.batch && { wholeBatch: true }) },
+        onEvent: (event) => {
+          const urn = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata.urn;
+          // An event without a resource is a line that a step printed. It names its node, so any tracker will do.
+          const isAnyone = urn === undefined || members.length === 1;
+          members.find(({ node }) => isAnyone || node.urns.includes(urn))?.observe(event);
+        },
+        message: `prox-ops roll: ${names.join(', ')}`,
+        signal,
+        policyPacks: policyPacksFor(options, nodes),
+      });
+      for (const member of members) member.isUpdated = true;
+    } finally {
+      // An adopted node's entry in the stack file describes its old VM.
+      for (const { name } of members.filter((one) => one.hasNoOldVm()))
+        await forgetAdopted(stackFileOf(options.stack), name);
+    }
+  }
+
+  private observe(event: EngineEvent): void {
+    const change = this.options.batch && phaseOf(event);
+    if (!change || change.state === 'failed' || !DRIVER_PHASES.includes(change.phase)) this.tracker.add(event);
+    else if (change.phase === 'health' && change.state === 'finished') this.isUpdated = true;
+  }
+}

@@ -1,0 +1,86 @@
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import type { Slot } from '../../config/schema';
+import { proxmoxToken } from '../engine/access';
+import { readState, VM_TYPE } from '../engine/state';
+import { planRoll } from '../plan/plan';
+import { Blocked, ExitCode } from '../run/exit';
+import { stackConfig } from '../stack/stackFile';
+import { refuseUncreatable } from './blockers';
+import { tryReadLease } from './lease';
+import { talosRollback } from './methods/inPlace';
+import { Replacement } from './methods/replace';
+import { exitCodeOf } from './outcome';
+import { forRollback, otherSlot, rollBack } from './rollback';
+import { runningNode } from './runningNode';
+import type { ReplacementOptions } from './update';
+import { noWayBack } from './wayBack';
+
+/** Gives a node the release of the other slot. Call `reconcile` first. @throws Blocked; then nothing was changed. */
+export async function rollBackOnRequest(
+  run: ReplacementOptions,
+  name: string,
+  confirm: (question: string) => Promise<boolean>,
+): Promise<ExitCode> {
+  const options = forRollback(run);
+  const { stack } = options;
+  const config = await stackConfig(stack);
+  const kept = config.nodes[name]?.release;
+  // After a rollback that failed, the other slot is the one with the broken release.
+  if (kept !== undefined && (await readState(stack)).halfReplacedNodes().includes(name))
+    throw new Blocked(
+      `${name}: its rollback to slot ${kept} is not finished. Nothing was changed. Next: prox-ops roll --nodes ${name}`,
+    );
+  const slot = otherSlot(config, name);
+  const release = config.releases[slot];
+  if (!release) throw new Blocked(`${name} cannot be rolled back: slot ${slot} of the stack file has no release.`);
+  const { talos: to, kubernetes } = release;
+  const { method, from } = await methodFor(options, name, slot, to);
+  const replaces = method instanceof Replacement;
+  const rollback = {
+    atFault: false,
+    manual: true,
+    obstacle: await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish'),
+  };
+  const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
+  if (action === 'refuse')
+    throw new Blocked(
+      `${name} cannot be rolled back: ${reason}. Nothing was changed. See ${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`,
+    );
+  const question = `${replaces ? 'Replace' : 'Reinstall'} ${name} with slot ${slot} (Talos ${to}, Kubernetes ${kubernetes}) and keep it there?`;
+  if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
+  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'requested with prox-ops rollback' }));
+}
+
+async function methodFor(
+  options: ReplacementOptions,
+  name: string,
+  slot: Slot,
+  to: string,
+  forced?: string[],
+): Promise<{ method: Method; from: string }> {
+  const { stack, policyPacks } = options;
+  const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
+  const node = plan.nodes.find((one) => one.name === name);
+  if (node) {
+    const back = { ...node, action: 'roll back' as const };
+    await refuseUncreatable(await proxmoxToken(stack), await stackConfig(stack), node);
+    return { method: new Replacement(options, back), from: node.from ?? '' };
+  }
+  // The state gets a change in place only when the node is healthy.
+  const running = await runningNode(stack, name).catch(() => undefined);
+  const runs = running?.inputs.release;
+  if (running && runs && runs.talos !== to) return { method: talosRollback(options, running, runs), from: runs.talos };
+  const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
+  if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}: nothing to roll back.`);
+  // Its machine does not boot, or has a new Kubernetes.
+  const vms = (await readState(stack)).ofNode(name).filter(({ type }) => type === VM_TYPE);
+  return methodFor(
+    options,
+    name,
+    slot,
+    to,
+    vms.map(({ urn }) => urn),
+  );
+}

@@ -1,0 +1,77 @@
+import type { LifecycleStep, StepContext } from '../lifecycle/contract.js';
+import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../lifecycle/step.js';
+import { continueStep, join, leave, stepWithoutLease } from '../lifecycle/steps.js';
+import { entryOf } from '../lifecycle/table.js';
+import type { InPlacePhase } from '../procedure/recovery.js';
+
+export interface InPlaceOptions {
+  /** Its signal stops the change only before the machine is touched; then the node is restored. */
+  ctx?: Partial<StepContext>;
+  deps?: Partial<StepDeps>;
+  onPhase?: (phase: InPlacePhase, state: 'started' | 'finished' | 'failed') => void;
+}
+
+/** Runs lifecycle steps of a node in this process, without the engine, and reports their phases. All throw StepError. */
+export class NodeSteps {
+  /** The last phase that failed. */
+  failed: InPlacePhase | undefined;
+  /** The next command after a failure. */
+  next = 'fix the problem, then run the same command again, which resumes here';
+  private readonly deps: Partial<StepDeps>;
+  /** For what must finish once begun: the restore, and everything from the change on. */
+  private readonly unstoppable: Partial<StepContext>;
+
+  constructor(
+    readonly inputs: StepInputs,
+    private readonly options: InPlaceOptions,
+  ) {
+    this.deps = { ...OWN_RUN, ...options.deps };
+    this.unstoppable = { ...options.ctx, signal: new AbortController().signal };
+  }
+
+  get isStopped(): boolean {
+    return this.options.ctx?.signal?.aborted === true;
+  }
+
+  /** Returns early after Ctrl-C. */
+  async leave(steps: LifecycleStep[], ctx: Partial<StepContext> = {}): Promise<void> {
+    for (const step of steps)
+      if (!this.isStopped)
+        await this.phase(entryOf(step).leaving, () =>
+          leave(step, this.inputs, { ...this.options.ctx, ...ctx }, this.deps),
+        );
+  }
+
+  /** A join does nothing when its leave never ran. */
+  async join(steps: LifecycleStep[], inputs = this.inputs): Promise<void> {
+    for (const step of steps)
+      await this.phase(entryOf(step).joining, () => join(step, inputs, this.unstoppable, this.deps));
+  }
+
+  /** Allows replicas and pods on a running node again, checks the cluster's health, and releases the lease. */
+  undoDrain(): Promise<void> {
+    return this.join(['evacuation', 'drain', 'turn']);
+  }
+
+  underLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {
+    return continueStep(name, this.inputs, this.next, act, this.unstoppable, this.deps);
+  }
+
+  /** For reads, and for the only control plane while its API server is down. */
+  withoutLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {
+    return stepWithoutLease(name, this.inputs, this.next, act, this.unstoppable, this.deps);
+  }
+
+  async phase(phase: InPlacePhase, act: () => Promise<unknown>): Promise<void> {
+    const { onPhase } = this.options;
+    onPhase?.(phase, 'started');
+    try {
+      await act();
+      onPhase?.(phase, 'finished');
+    } catch (error) {
+      this.failed = phase;
+      onPhase?.(phase, 'failed');
+      throw error;
+    }
+  }
+}

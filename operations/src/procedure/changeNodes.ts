@@ -1,0 +1,175 @@
+import { StepError } from '../lifecycle/contract.js';
+import { messageOf } from '../runtime/errors.js';
+import {
+  decideRecovery,
+  rollbackMayHelp,
+  type Decision,
+  type Facts,
+  type Progress,
+  type RollbackFacts,
+} from './recovery.js';
+
+/** One way to change one node. It throws when something fails, and makes no decision about what follows. */
+export interface Method {
+  readonly name: string;
+  /** Takes the lease, and the node out of service. May return early after Ctrl-C. */
+  leave(): Promise<void>;
+  /** Changes its machine, at the same time as the others of its batch. */
+  change(): Promise<void>;
+  /** Returns the changed node to service, and releases the lease. */
+  join(): Promise<void>;
+  /** The same for a node whose machine is unchanged. */
+  restore(): Promise<void>;
+  inspect(): Promise<Progress>;
+  /** Changes nothing. Absent if there is no previous release. */
+  planRollback?: (failed: Progress['failed']) => Promise<Rollback>;
+}
+
+export interface Rollback extends RollbackFacts {
+  /** Runs the procedure again, with the previous release. */
+  run: (why: string) => Promise<Ending>;
+}
+
+/** A batch ends with the first of these that one of its nodes has. */
+const WORST_FIRST = ['unfinished', 'restored', 'rolled back', 'locked', 'refused', 'changed'] as const;
+export type Ending = (typeof WORST_FIRST)[number];
+
+/** The run that the procedure belongs to. */
+export interface Run {
+  /** Ctrl-C. It never leaves a node half changed. */
+  signal?: AbortSignal | undefined;
+  started?: (node: string) => void;
+  ended: (node: string, ending: Ending, message: string | undefined, error: unknown) => void;
+  report: (message: string, node: string) => void;
+  /** Whether another run is the reason for a refusal. */
+  isLocked?: (error: unknown) => Promise<boolean>;
+}
+
+/** A node that has begun to leave. */
+interface Open {
+  method: Method;
+  /** Undefined while all goes well. */
+  cause?: Facts['cause'];
+  error?: unknown;
+}
+
+/** Changes a batch of nodes, which is usually one. Failures are reported, not thrown. */
+export async function changeNodes(batch: Method[], run: Run): Promise<Ending> {
+  return (await takeOutOfService(batch, run)) ?? returnToService(batch, run);
+}
+
+/**
+ * The first half. Nodes leave one after the other, so that budgets and storage are checked for each.
+ * @returns undefined if all machines are changed. The lease then names the nodes until `returnToService`.
+ */
+export async function takeOutOfService(batch: Method[], run: Run): Promise<Ending | undefined> {
+  const open: Open[] = [];
+  for (const method of batch) {
+    run.started?.(method.name);
+    const node = await attempt(method, () => method.leave());
+    open.push(node);
+    if (node.cause || run.signal?.aborted) {
+      const why = node.cause ? `${method.name} of the same batch could not be drained` : 'stopped by Ctrl-C';
+      return conclude(
+        open.map((one): Open => ({ cause: 'stop', error: why, ...one })),
+        run,
+      );
+    }
+  }
+  const changed = await Promise.all(batch.map((method) => attempt(method, () => method.change())));
+  return changed.some(({ cause }) => cause) ? conclude(changed, run) : undefined;
+}
+
+/** The second half. It may run in a later process. @param cause if it is not known how far the first half has come. */
+export function returnToService(batch: Method[], run: Run, cause?: 'resume' | 'abort'): Promise<Ending> {
+  return conclude(
+    batch.map((method) => ({ method, ...(cause && { cause }) })),
+    run,
+  );
+}
+
+/** Restores unchanged nodes, lets changed ones join, then holds or rolls back those that have failed. */
+async function conclude(open: Open[], run: Run): Promise<Ending> {
+  const decided: (Open & Decision)[] = [];
+  for (const node of open) decided.push({ ...node, ...(await decide(node, run)) });
+  const due = (wanted: Decision['action']): (Open & Decision)[] => decided.filter(({ action }) => action === wanted);
+  const endings: Ending[] = [];
+  const end = ({ method, error }: Open, ending: Ending, ...more: (string | undefined)[]): void => {
+    const why = error === undefined ? undefined : (ending === 'restored' ? reasonOf : messageOf)(error);
+    endings.push(ending);
+    run.ended(method.name, ending, [why, ...more].filter(Boolean).join('\n') || undefined, error);
+  };
+
+  for (const node of due('refuse')) end(node, (await run.isLocked?.(node.error)) ? 'locked' : 'refused');
+
+  for (const node of due('restore').reverse()) {
+    run.report('abort: returning the node to service', node.method.name);
+    const { cause, error } = await attempt(node.method, () => node.method.restore());
+    if (cause) end(node, 'unfinished', `abort failed: ${messageOf(error)}`);
+    else end(node, 'restored');
+  }
+
+  const failed: (Open & Partial<Decision>)[] = due('hold');
+  for (const { method, error, reason } of due('finish')) {
+    if (error !== undefined && reason !== undefined)
+      run.report(`${reasonOf(error)}: ${reason}, so this node is finished first`, method.name);
+    const node = await attempt(method, () => method.join());
+    if (node.cause) failed.push(node);
+    else end(node, 'changed');
+  }
+
+  const othersOut = failed.length > 1 || endings.includes('unfinished');
+  for (const node of failed) end(node, 'unfinished', node.reason);
+  for (const node of failed.filter(({ cause }) => cause === 'failure'))
+    endings[endings.indexOf('unfinished')] = await rollBackOrHold(node, othersOut, run);
+
+  return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'changed';
+}
+
+/** Never a rollback: that waits until the other nodes of the batch are back. */
+async function decide({ method, cause }: Open, { signal }: Run): Promise<Decision & Partial<Open>> {
+  if (cause === undefined) return { action: 'finish' };
+  try {
+    const progress = await method.inspect();
+    if (cause === 'failure' && signal?.aborted)
+      return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: 'stopped by Ctrl-C' };
+    const isBystander = cause === 'failure' && progress.failed === undefined;
+    return decideRecovery(method.name, { ...progress, cause: isBystander ? 'stop' : cause });
+  } catch (error) {
+    // What cannot be decided counts as unsafe.
+    return { action: 'hold', cause: 'stop', reason: messageOf(error) };
+  }
+}
+
+async function rollBackOrHold({ method, error }: Open, othersOut: boolean, run: Run): Promise<Ending> {
+  try {
+    const progress = await method.inspect();
+    if (!method.planRollback || !rollbackMayHelp(progress.failed)) return 'unfinished';
+    const rollback = await method.planRollback(progress.failed);
+    const { action, reason } = decideRecovery(method.name, { ...progress, cause: 'failure', othersOut, rollback });
+    if (reason !== undefined) run.report(reason, method.name);
+    if (action !== 'roll back') return 'unfinished';
+    const ending = await rollback.run(reasonOf(error));
+    if (ending !== 'refused' && ending !== 'locked') return ending === 'changed' ? 'rolled back' : ending;
+    run.report('not rolled back: the rollback could not start. The rollout lease is still held for it', method.name);
+  } catch (trouble) {
+    run.report(`not rolled back: ${messageOf(trouble)}`, method.name);
+  }
+  return 'unfinished';
+}
+
+async function attempt(method: Method, act: () => Promise<void>): Promise<Open> {
+  try {
+    await act();
+    return { method };
+  } catch (error) {
+    return { method, cause: 'failure', error };
+  }
+}
+
+/** Without state and next command, which the recovery makes outdated. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof StepError)) return messageOf(error);
+  const { node, step, details } = error;
+  return `${node}: ${step} stopped. Expected: ${details.expected}. Found: ${details.found}`;
+}

@@ -1,0 +1,85 @@
+import type { JoiningPhase, LeavingPhase } from '../lifecycle/table.js';
+
+/** The phases of a change that keeps the VM. */
+export type InPlacePhase = LeavingPhase | JoiningPhase | 'pull' | 'etcd quorum' | 'change' | 'roll back';
+export type Phase = InPlacePhase | 'delete VM' | 'create VM' | 'configure';
+
+/** How far the change of a node has come. */
+export interface Progress {
+  /**
+   * - untouched: no step has changed anything.
+   * - old: the node may be out of service, but its machine is as before.
+   * - deleting: its VM exists, and may be gone at any moment.
+   * - changed: its old VM is deleted, or runs something else.
+   */
+  machine: 'untouched' | 'old' | 'deleting' | 'changed';
+  /** The phase in which the node itself failed. */
+  failed?: Phase | undefined;
+  /** Why its old machine cannot return to service. */
+  onlyForwards?: string | undefined;
+}
+
+export interface RollbackFacts {
+  /** The checks have failed because of the node itself. */
+  atFault: boolean;
+  /** `rollout.rollback: manual` */
+  manual: boolean;
+  /** Why it cannot get its previous release. */
+  obstacle?: string | undefined;
+}
+
+export interface Facts extends Progress {
+  /**
+   * - failure: a phase of this node failed.
+   * - stop: Ctrl-C, or something else failed, such as another node of its batch.
+   * - resume, abort, rollback: that command has found the node as it is.
+   */
+  cause: 'failure' | 'stop' | 'resume' | 'abort' | 'rollback';
+  /** The run continues with this node anyway. */
+  isNext?: boolean;
+  /** Other nodes of its batch stay out of service. */
+  othersOut?: boolean;
+  /** Undefined: the change has no previous release, like a reboot. */
+  rollback?: RollbackFacts | undefined;
+}
+
+export interface Decision {
+  /** refuse: change nothing. hold: leave the node as it is and keep the lease, so that no other node is touched. */
+  action: 'refuse' | 'restore' | 'finish' | 'roll back' | 'hold';
+  reason?: string | undefined;
+}
+
+/** Their steps record in the lease what is wrong with the node itself. */
+const KNOWS_FAULT: readonly (Phase | undefined)[] = ['join', 'etcd join', 'health'];
+
+/** Not the phases of storage: if that does not recover, another change would only move more data. */
+export function rollbackMayHelp(failed: Phase | undefined): boolean {
+  return failed === 'create VM' || failed === 'configure' || KNOWS_FAULT.includes(failed);
+}
+
+/** What happens to a node whose change did not simply succeed. The first row that applies decides. */
+export function decideRecovery(node: string, facts: Facts): Decision {
+  const { cause, machine, failed, onlyForwards, isNext, othersOut, rollback } = facts;
+  const { atFault, manual, obstacle } = rollback ?? {};
+  const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: prox-ops roll`;
+  const kept = (why = ''): string => `not rolled back: ${why}. The rollout lease is still held for it`;
+  const table: [applies: boolean | undefined, action: Decision['action'], reason?: string | undefined][] = [
+    [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],
+    [cause === 'rollback', 'roll back'],
+    [machine === 'untouched', 'refuse'],
+    [isNext, 'finish'],
+    [machine === 'old' && onlyForwards === undefined, 'restore'],
+    [cause === 'abort', 'hold', noRestore],
+    [cause !== 'failure', 'finish', onlyForwards ?? 'its machine is changed already'],
+    [machine === 'old', 'hold', noRestore],
+    // Someone else has deleted it.
+    [failed === 'delete VM' && machine === 'changed', 'finish'],
+    [!rollback || !rollbackMayHelp(failed), 'hold'],
+    [othersOut, 'hold', kept('another node of its batch is out of service, too')],
+    [KNOWS_FAULT.includes(failed) && !atFault, 'hold', kept(`the failure is not caused by ${node} itself`)],
+    [manual, 'hold', kept('rollout.rollback is manual')],
+    [obstacle !== undefined, 'hold', kept(obstacle)],
+  ];
+  const [, action = 'roll back', reason] = table.find(([applies]) => applies) ?? [];
+  return { action, reason };
+}

@@ -1,6 +1,7 @@
 import { watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { EventLog, Recorded } from '../world/events.js';
+import { ApiServerRule } from './api-servers.js';
 import { parseAuditLine } from './audit-log.js';
 import { AvailabilityRule } from './availability.js';
 import { EvictionRule } from './evictions.js';
@@ -38,13 +39,14 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
+ * Checks I1 to I7, I9 and I10, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
  * log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
   private readonly book: VerdictBook;
   private readonly fleet = new Fleet();
   private readonly availability: AvailabilityRule;
+  private readonly apiServers: ApiServerRule;
   private readonly order: OrderRule;
   private readonly quorum: QuorumRule;
   private readonly storage: StorageRule;
@@ -68,6 +70,7 @@ export class SafetyMonitor {
     );
     const { report } = this.book;
     this.availability = new AvailabilityRule(this.fleet, report, (name) => this.readNode(name));
+    this.apiServers = new ApiServerRule(this.fleet, report);
     this.order = new OrderRule(this.fleet, report);
     this.quorum = new QuorumRule(this.fleet, report);
     this.storage = new StorageRule(this.fleet, report, options.guardedPool ?? 'lvm-thick');
@@ -90,6 +93,7 @@ export class SafetyMonitor {
     this.armedAt = this.options.now();
     this.armedOnce = true;
     this.availability.arm();
+    this.apiServers.arm();
     this.order.arm();
     this.quorum.arm();
     this.write();
@@ -191,6 +195,7 @@ export class SafetyMonitor {
     this.fleet.apply(event);
     this.quorum.onEvent(event, this.armed);
     this.storage.onEvent(event, this.armed);
+    this.apiServers.onEvent(event);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
@@ -214,6 +219,9 @@ export class SafetyMonitor {
   }
 
   private onNode(name: string, status: NodeStatus | undefined): void {
+    const wasCordoned = this.fleet.reasons(name).includes('cordoned');
+    if (status?.cordoned !== true) this.apiServers.returns(name);
+    else if (this.armed && !wasCordoned) this.apiServers.leaves(name);
     this.fleet.applyNode(name, status);
     if (this.armed) this.fleetChanged(this.moment());
   }
@@ -268,6 +276,7 @@ export class SafetyMonitor {
       ['I4', early ?? noKubernetes ?? noAudit],
       ['I5', early],
       ['I9', early ?? noKubernetes],
+      ['I10', early ?? noKubernetes],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

@@ -10,6 +10,7 @@ export const INVARIANTS = {
   I6: 'the Talos secrets are deleted only on explicit request',
   I7: 'no secret in a log, event, report, preview, process list or message',
   I9: 'the last copy of a volume is never destroyed, whatever its storage system',
+  I10: 'no node leaves before the API server of an earlier one is back',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

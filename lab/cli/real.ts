@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureTools, printProgress } from '../../tools/index.js';
 import { EXIT, LabError } from '../daemon/errors.js';
 import { installedPlugins } from '../daemon/installed-plugins.js';
@@ -12,10 +11,10 @@ import { RELEASES } from '../real/site.js';
 import { addLabSettings } from '../real/stack-patches.js';
 import { LabNetwork } from '../world/network.js';
 import { clientWith, type Output, projectDirectory, type Target } from './context.js';
-import { down } from './down.js';
-import { interruptions, proxOps, runInLab } from './in-lab.js';
+import { proxOps, runInLab } from './in-lab.js';
 import { startDaemon } from './start-daemon.js';
 import type { UpOptions } from './up.js';
+import { stayInForeground } from './foreground.js';
 
 /** Always free: a lab with real machines has its own loopback. */
 const NETWORK = new LabNetwork(20);
@@ -51,13 +50,10 @@ export async function upReal(target: Target, options: UpOptions, output: Output)
       `Describe a cluster:    ${commandFor('init', name)}`,
       `Build it:              ${commandFor('run', name)} prox-ops up`,
       `Shell in its network:  ${commandFor('run', name)}`,
-      `Stop the lab:          ${options.foreground ? 'Ctrl-C' : commandFor('down', name)}`,
+      `Stop the lab:          ${commandFor('down', name)}`,
     ].join('\n'),
   );
-  if (!options.foreground) return EXIT.done;
-  const { signal } = interruptions();
-  while (!signal.aborted && labState(directory).state === 'running') await sleep(200);
-  return signal.aborted ? down(target, output) : EXIT.done;
+  return options.foreground ? stayInForeground(target, output) : EXIT.done;
 }
 
 /** @param args further options of `prox-ops init`, which override the lab's. */

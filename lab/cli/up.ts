@@ -1,4 +1,4 @@
-import { EXIT, LabError } from '../daemon/errors.js';
+import { EXIT } from '../daemon/errors.js';
 import { installedPlugins } from '../daemon/installed-plugins.js';
 import type { LabOptions } from '../daemon/lab.js';
 import { alreadyRunning, commandFor, DEFAULT_NAME, labState } from '../daemon/record.js';
@@ -8,6 +8,7 @@ import { projectDirectory, type Output, type Target } from './context.js';
 import { freeNetwork } from './free-network.js';
 import { baseOf, moveToNetwork, nodeNames, stackFileOf } from './stack-file.js';
 import { startDaemon } from './start-daemon.js';
+import { stayInForeground } from './foreground.js';
 
 export interface UpOptions {
   /** A free network when absent. */
@@ -19,14 +20,12 @@ export interface UpOptions {
   foreground?: boolean;
 }
 
-/** Starts the lab in the background, or in this process with `foreground`. */
-export async function up(target: Target, options: UpOptions, { out }: Output): Promise<number> {
+/** Starts the lab in the background. With `foreground`, it ends with this command. */
+export async function up(target: Target, options: UpOptions, output: Output): Promise<number> {
   const labOptions = await prepare(target, options);
-  const ready = (): void => out([...updateStackFile(options, labOptions), upText(labOptions)].join('\n'));
-  if (options.foreground) return foreground(labOptions, ready, out);
-  await startDaemon(labOptions, target.directory);
-  ready();
-  return EXIT.done;
+  await startDaemon(labOptions, target.directory, options.foreground);
+  output.out([...updateStackFile(options, labOptions), upText(labOptions)].join('\n'));
+  return options.foreground ? stayInForeground(target, output) : EXIT.done;
 }
 
 /** Checks the options before anything is started, and builds missing tools. */
@@ -59,21 +58,6 @@ function updateStackFile({ stackFile }: UpOptions, { name, base }: LabOptions): 
   const file = stackFileOf(projectDirectory(), stackFile);
   if (name !== DEFAULT_NAME || !moveToNetwork(file, base)) return [];
   return [`${file}: changed the addresses to 127.${base}.0.0/16`];
-}
-
-async function foreground(options: LabOptions, ready: () => void, out: Output['out']): Promise<number> {
-  const stopping = new AbortController();
-  const stop = (): void => stopping.abort(new LabError('stopped before the lab was ready'));
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, stop);
-  // Loaded on demand: this import loads the whole lab, which would slow down the other commands.
-  const { startLab } = await import('../daemon/lab.js');
-  const lab = await startLab(options, stopping.signal);
-  ready();
-  out('Press Ctrl-C to stop the lab.');
-  if (!stopping.signal.aborted)
-    await new Promise((resolve) => stopping.signal.addEventListener('abort', resolve, { once: true }));
-  await lab.close();
-  return EXIT.done;
 }
 
 function upText({ name, base, directory, plugins }: LabOptions): string {

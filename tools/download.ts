@@ -4,7 +4,9 @@ import { basename } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import type { Response } from 'undici';
 import { reason } from './errors';
+import { get } from './request';
 import type { Download } from './spec';
 
 /** Time limit for the response. Short, because an unreachable site only means that the tool is built instead. */
@@ -91,7 +93,7 @@ export class Downloader {
     const known = this.unreachable.get(host);
     if (known !== undefined) throw new Error(known);
     limit.restart(RESPONSE_TIMEOUT_MS, `${host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
-    const response = await fetch(url, { signal: limit.signal }).catch((error: unknown) => {
+    const response = await get(url, limit.signal).catch((error: unknown) => {
       limit.throwIfCancelled();
       const message = `${host} is unreachable (${reason(error)})`;
       this.unreachable.set(host, message);

@@ -1,10 +1,4 @@
-/** A semantic version without build metadata. `preRelease` is the part after the hyphen, for example 'rc.1'. */
-export interface Version {
-  readonly major: number;
-  readonly minor: number;
-  readonly patch: number;
-  readonly preRelease: string;
-}
+import { parse, type SemVer } from 'semver';
 
 /** Versions from `from` (included) to `below` (excluded). */
 export interface VersionRange {
@@ -12,18 +6,9 @@ export interface VersionRange {
   readonly below: string;
 }
 
-const VERSION = /^v?(\d+)\.(\d+)(?:\.(\d+))?(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
-
-/** Parses '1.2.3', 'v1.2.3', '1.26' or 'v1.2.3-rc.1+build'. */
-export function parseVersion(text: string): Version | undefined {
-  const match = VERSION.exec(text.trim());
-  if (!match) return undefined;
-  return {
-    major: Number(match[1]),
-    minor: Number(match[2]),
-    patch: Number(match[3] ?? 0),
-    preRelease: match[4] ?? '',
-  };
+/** Parses '1.2.3', 'v1.2.3', 'v1.2.3-rc.1+build', and Go's '1.26'. */
+export function parseVersion(text: string): SemVer | undefined {
+  return parse(text.trim().replace(/^v?\d+\.\d+(?![.\d])/, '$&.0'), { loose: true }) ?? undefined;
 }
 
 /**
@@ -34,9 +19,9 @@ export function fits(found: string, range: VersionRange): boolean {
   const version = parseVersion(found);
   return (
     version !== undefined &&
-    version.preRelease === '' &&
-    compare(version, expectVersion(range.from)) >= 0 &&
-    compare(version, expectVersion(range.below)) < 0
+    version.prerelease.length === 0 &&
+    version.compareMain(expectVersion(range.from)) >= 0 &&
+    version.compareMain(expectVersion(range.below)) < 0
   );
 }
 
@@ -49,14 +34,10 @@ export function sameMinor(from: string): VersionRange {
 /** Whether `found` is `wanted` or later. Ignores pre-release parts. False when `found` is not a version. */
 export function isAtLeast(found: string, wanted: string): boolean {
   const version = parseVersion(found);
-  return version !== undefined && compare(version, expectVersion(wanted)) >= 0;
+  return version !== undefined && version.compareMain(expectVersion(wanted)) >= 0;
 }
 
-function compare(a: Version, b: Version): number {
-  return a.major - b.major || a.minor - b.minor || a.patch - b.patch;
-}
-
-function expectVersion(text: string): Version {
+function expectVersion(text: string): SemVer {
   const version = parseVersion(text);
   if (!version) throw new Error(`expected a version like 1.2.3, found "${text}"`);
   return version;

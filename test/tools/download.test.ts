@@ -32,10 +32,14 @@ describe('downloads', () => {
   const files = new Map<string, Buffer>();
   let server: Server;
   let site = '';
+  let failures = 0;
 
   beforeEach(async () => {
     files.clear();
+    failures = 0;
     server = createServer((request, response) => {
+      if (failures-- > 0) return void response.writeHead(503).end();
+      if (request.url === '/moved/tool') return void response.writeHead(302, { location: '/tool' }).end();
       const body = files.get(request.url ?? '');
       response.writeHead(body ? 200 : 404).end(body);
     });
@@ -55,6 +59,35 @@ describe('downloads', () => {
   }
 
   const target = () => join(folder.path, 'tool');
+
+  it('are repeated after a server error', async () => {
+    failures = 1;
+    await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
+    assert.equal(readFileSync(target(), 'utf8'), 'program');
+  }).timeout(30_000);
+
+  it('follow a redirect to a large file', async () => {
+    const large = Buffer.alloc(8 * 2 ** 20, 'program');
+    await new Downloader().fetch({ ...publish('tool', large), url: `${site}/moved/tool` }, target());
+    assert.ok(readFileSync(target()).equals(large));
+  }).timeout(30_000);
+
+  it('use the proxy of the environment', async () => {
+    const tunnels: unknown[] = [];
+    server.on('connect', ({ url }, socket) => {
+      tunnels.push(url);
+      socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    });
+    const { env } = process;
+    const url = `${site.replace('http:', 'https:')}/tool`;
+    process.env = { HTTPS_PROXY: site };
+    try {
+      await assert.rejects(new Downloader().fetch({ url, checksumUrl: url }, target()), /is unreachable/);
+    } finally {
+      process.env = env;
+    }
+    assert.deepEqual(tunnels, [new URL(site).host]);
+  }).timeout(30_000);
 
   it('are saved when the checksum matches', async () => {
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());

@@ -18,6 +18,6 @@ describe('tool versions', () => {
   });
 
   it('parses a version without a patch number', () => {
-    assert.deepEqual(parseVersion('1.26'), { major: 1, minor: 26, patch: 0, preRelease: '' });
+    assert.equal(parseVersion('1.26')?.version, '1.26.0');
   });
 });

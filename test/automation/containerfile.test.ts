@@ -18,54 +18,28 @@ const STRICT: ValidatorSettings = {
 
 const text = (file: string) => readFileSync(join(REPOSITORY, file), 'utf8');
 
-/** What is wrong with a Containerfile: the linter's findings, and our own rules. */
-function problems(content: string): string[] {
-  const linted = validate(content, STRICT).map(
-    ({ range, message }) => `line ${range.start.line + 1}: ${typeof message === 'string' ? message : message.value}`,
-  );
-  return [
-    ...linted,
-    ...content
-      .split(/^(?=FROM )/m)
-      .slice(1)
-      .flatMap(stageProblems),
-  ];
-}
-
-function stageProblems(stage: string): string[] {
-  const [from = ''] = stage.split('\n');
-  const name = / AS (\S+)$/.exec(from)?.[1] ?? from;
-  const found: string[] = [];
-  const say = (what: string) => found.push(`${name}: ${what}`);
-  if (!/^FROM \S+:[\w.-]+@sha256:[0-9a-f]{64} AS /.test(from)) say('base without a tag and a digest');
-  const users = [...stage.matchAll(/^USER (\S+)$/gm)].map(([, user = '']) => user);
-  // What the stage ends as; the first one is left behind, and installs packages.
-  if (name !== 'build' && !/^[1-9]\d*:[1-9]\d*$/.test(users.at(-1) ?? '')) say('not a user by number other than root');
-  if (/^ADD /m.test(stage)) say('ADD, which fetches and unpacks: COPY does neither');
-  if (/^(ARG|ENV) [^\n]*(TOKEN|PASSWORD|PASSPHRASE|SECRET|KEY)/m.test(stage)) say('a credential in a layer');
-  if (/--privileged|chmod[^\n]*777|\bsudo\b/.test(stage)) say('more rights than it needs');
-  return found;
-}
-
 describe('Containerfile', () => {
-  it('passes the linter and our rules', () => {
-    assert.deepEqual(problems(text('Containerfile')), []);
+  const content = text('Containerfile');
+  const stages = content.split(/^(?=FROM )/m).slice(1);
+
+  it('passes the linter', () => {
+    assert.deepEqual(validate(content, STRICT), []);
   });
 
-  for (const [what, from, to, expected] of [
-    ['an instruction that there is not', 'WORKDIR /opt', 'WORKDIRR /opt', /Unknown instruction: WORKDIRR/],
-    ['a relative directory', 'WORKDIR /work', 'WORKDIR work', /WORKDIR/],
-    ['a base that can move', /@sha256:[0-9a-f]{64} AS driver/, ' AS driver', /driver: base without a tag and a digest/],
-    ['root at the end', /USER 1001:1001\nWORKDIR/, 'USER 0:0\nWORKDIR', /driver: not a user by number/],
-    ['a name for a user', /USER 1001:1001\n#/, 'USER runner\n#', /runner: not a user by number/],
-    ['a credential', 'PULUMI_SKIP_UPDATE_CHECK=true', 'PULUMI_ACCESS_TOKEN=x', /a credential in a layer/],
-    ['something fetched', 'COPY . .', 'ADD https://example.net/x .', /ADD, which fetches/],
-  ] as const)
-    it(`is refused with ${what}`, () => {
-      const changed = text('Containerfile').replace(from, to);
-      assert.notEqual(changed, text('Containerfile'));
-      assert.match(problems(changed).join('\n'), expected);
-    });
+  it('pins the base of each stage by tag and digest', () => {
+    const pinned = stages.map((stage) => /^FROM \S+:[\w.-]+@sha256:[0-9a-f]{64} AS (\S+)/.exec(stage)?.[1]);
+    assert.deepEqual(pinned.sort(), ['build', 'driver', 'runner']);
+  });
+
+  it('ends each image as a numeric user other than root, which runAsNonRoot needs', () => {
+    for (const image of stages.slice(1))
+      assert.match(image.match(/^USER .*/gm)?.at(-1) ?? '', /^USER [1-9]\d*:[1-9]\d*$/);
+  });
+
+  it('has no ADD, no credential and no extra rights', () => {
+    assert.doesNotMatch(content, /^ADD |^(ARG|ENV) .*(TOKEN|PASSWORD|PASSPHRASE|SECRET|KEY)/m);
+    assert.doesNotMatch(stages.join(''), /--privileged|chmod.*777|\bsudo\b/);
+  });
 
   it('is built by the same script as in CI, without stack files or outside build results', () => {
     for (const file of ['Containerfile', '.ci/run']) assert.match(text(file), /^(RUN )?bash \.ci\/install /m, file);

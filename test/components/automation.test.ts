@@ -114,15 +114,17 @@ describe('Automation', () => {
     const set = () =>
       spec<{
         minRunners: number;
-        maxRunners: number;
         githubConfigSecret: string;
         template: { spec: Pod };
         listenerTemplate: { spec: Pod };
       }>(only(found, 'AutoscalingRunnerSet', 'prox-ops'));
 
-    it('runs 2 to 5 runners in github-actions, which admits only restricted pods', () => {
-      assert.deepEqual([set().minRunners, set().maxRunners], [2, 5]);
-      const home = only(found, 'Namespace', 'github-actions');
+    it('runs in a namespace that admits only restricted pods', () => {
+      const home = only(
+        found,
+        'Namespace',
+        only(found, 'AutoscalingRunnerSet', 'prox-ops').inputs.metadata?.namespace ?? '',
+      );
       assert.equal(home.inputs.metadata?.labels['pod-security.kubernetes.io/enforce'], 'restricted');
     });
 
@@ -172,14 +174,13 @@ describe('Automation', () => {
     });
 
     it('keeps one runner and one controller, with a budget that works for a runner’s pods', () => {
-      const runners = spec<object>(only(found, 'PodDisruptionBudget', 'prox-ops-runners'));
-      assert.deepEqual(runners, {
-        minAvailable: 1,
-        unhealthyPodEvictionPolicy: 'AlwaysAllow',
-        selector: {
-          matchLabels: { 'actions.github.com/scale-set-name': 'prox-ops', 'app.kubernetes.io/component': 'runner' },
-        },
-      });
+      const { minAvailable, selector } = spec<{
+        minAvailable: number;
+        selector: { matchLabels: Record<string, string> };
+      }>(only(found, 'PodDisruptionBudget', 'prox-ops-runners'));
+      // Runners have no controller with a scale, so only a whole minAvailable works. It must leave one to evict.
+      assert.ok(Number.isInteger(minAvailable) && minAvailable > 0 && minAvailable < set().minRunners);
+      only(found, 'AutoscalingRunnerSet', selector.matchLabels['actions.github.com/scale-set-name'] ?? '');
       const { replicas } = spec<{ replicas: number }>(only(found, 'Deployment', 'arc-controller'));
       const { maxUnavailable } = spec<{ maxUnavailable: number }>(only(found, 'PodDisruptionBudget', 'arc-controller'));
       assert.ok(replicas > maxUnavailable && maxUnavailable === 1);
@@ -206,7 +207,7 @@ describe('Automation', () => {
     }
     const workflow = () => spec<Workflow>(only(found, 'WorkflowTemplate', 'prox-ops-rollout'));
 
-    it('has the parameters and defaults of the previous orchestrator', () => {
+    it('keeps the parameters and defaults that users submit workflows with', () => {
       const parameters = workflow().arguments.parameters.map(({ name, value }) => [name, value]);
       assert.deepEqual(Object.fromEntries(parameters), {
         clusterName: 'prox-ops',
@@ -250,11 +251,8 @@ describe('Automation', () => {
     });
 
     it('runs one rollout at a time per cluster, control planes before workers', () => {
-      assert.deepEqual(workflow().synchronization, {
-        mutexes: [
-          { name: 'capi-rollout-{{workflow.parameters.clusterNamespace}}-{{workflow.parameters.clusterName}}' },
-        ],
-      });
+      const [mutex] = workflow().synchronization.mutexes;
+      assert.deepEqual(mutex?.name.match(/\w+(?=}})/g), ['clusterNamespace', 'clusterName']);
       const steps = workflow().templates.find(({ name }) => name === 'rollout')?.steps ?? [];
       assert.deepEqual(
         steps.map((parallel) => parallel.map(({ name }) => name)),

@@ -228,7 +228,10 @@ describe('gate', () => {
     it('waits for a machine that is about to leave maintenance mode', async () => {
       machine().stage = 'maintenance';
       world.clock.after(5_000, () => Object.assign(machine(), { stage: 'running' }));
+      const start = world.clock.now();
       await joinNode();
+      assert.ok(world.clock.now() - start >= 5_000);
+      assert.deepEqual(world.talos.writes, []);
     });
 
     it('reboots a stalled machine through Talos', async () => {

@@ -1,10 +1,11 @@
+import { overwrittenSettings } from './patches/overwritten';
 import { Problem } from './problem';
 import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
 
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
-  return controlPlaneSpread(config);
+  return [...controlPlaneSpread(config), ...overwrittenSettings(config)];
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { patchJson } from './patches/patchText';
 import type { NodeConfig, StackConfig } from './schema';
 
 type Patch = Record<string, unknown>;
@@ -44,7 +45,7 @@ export function bootConfiguration(
   const read = own.filter((patch) => patch.kind === undefined).map(readAtBoot);
   const settings = read.filter((patch) => Object.keys(patch).length > 0);
   if (settings.length === 0) return undefined;
-  return createHash('sha256').update(JSON.stringify(settings)).digest('hex').slice(0, 12);
+  return createHash('sha256').update(patchJson(settings)).digest('hex').slice(0, 12);
 }
 
 /** The stack file's patches for a node, in the order in which they are applied. */

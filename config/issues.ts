@@ -1,6 +1,9 @@
 import { closest, distance } from 'fastest-levenshtein';
 import { z } from 'zod';
 import { Problem } from './problem';
+import { partOf, unitOf, unwrap } from './reading/shapeParts';
+import type { Unit } from './reading/typed';
+import { valueAt } from './reading/values';
 import { stackShape } from './schema';
 import { withoutSecret } from './secretShapes';
 
@@ -15,7 +18,16 @@ export function problemsOf(issue: z.core.$ZodIssue, raw: unknown): Problem[] {
   const at = issue.path;
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(at, key));
   if (issue.code === 'invalid_key') return issue.issues.map((inner) => keyProblem(at, inner));
-  return [new Problem(at, expectedBy(issue), describe(valueAt(raw, at)))];
+  return [new Problem(at, withUnit(expectedBy(issue), at), describe(valueAt(raw, at)))];
+}
+
+const EXAMPLES: Record<Unit, string> = { MiB: '8GiB', GiB: '100GiB', seconds: '10m' };
+
+function withUnit(expected: string, at: PropertyKey[]): string {
+  const shapes = at.map((_, index) => at.slice(0, index + 1).reduce<unknown>(partOf, stackShape));
+  const unit = shapes.reduce<Unit | undefined>((outer, shape) => unitOf(shape, outer), undefined);
+  const isAmount = unit !== undefined && expected.startsWith('a whole number');
+  return isAmount ? `${expected} (${unit}, or with a unit like ${EXAMPLES[unit]})` : expected;
 }
 
 /** Values in our schema have their own message. This adds those for mappings and lists. */
@@ -44,30 +56,8 @@ export function knownKey(key: string, known: string[]): string {
 
 /** The keys that the schema knows at a path. */
 function knownKeys(at: PropertyKey[]): string[] {
-  const schema = unwrap(at.reduce<unknown>((inner, key) => step(unwrap(inner), String(key)), stackShape));
+  const schema = unwrap(at.reduce<unknown>(partOf, stackShape));
   return schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
-}
-
-function step(schema: unknown, key: string): unknown {
-  if (schema instanceof z.ZodObject) return (schema.shape as Record<string, unknown>)[key];
-  if (schema instanceof z.ZodRecord) return schema.valueType;
-  if (schema instanceof z.ZodArray) return schema.element;
-  return undefined;
-}
-
-function unwrap(schema: unknown): unknown {
-  let inner = schema;
-  while (inner instanceof z.ZodOptional || inner instanceof z.ZodDefault || inner instanceof z.ZodPrefault)
-    inner = inner.unwrap();
-  return inner;
-}
-
-function valueAt(value: unknown, at: PropertyKey[]): unknown {
-  return at.reduce<unknown>(
-    (inner, key) =>
-      inner !== null && typeof inner === 'object' ? (inner as Record<PropertyKey, unknown>)[key] : undefined,
-    value,
-  );
 }
 
 /** A value for a message. */

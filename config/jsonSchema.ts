@@ -1,6 +1,9 @@
 import { z } from 'zod';
 import { stackShape, STACK_KEYS } from './schema';
 import { SECRET_KEYS } from './secretKeys';
+import { DEFAULTS } from './reading/defaults';
+import { mapping, valueAt } from './reading/values';
+import { patch } from './shapes/talos';
 
 type JsonSchema = Record<string, unknown>;
 
@@ -36,13 +39,29 @@ export function stackFileSchema(): JsonSchema {
 }
 
 function stackSchema(): JsonSchema {
-  return z.toJSONSchema(stackShape, { target: 'draft-7', io: 'input', override: ({ jsonSchema }) => tidy(jsonSchema) });
+  const schema = z.toJSONSchema(stackShape, {
+    target: 'draft-7',
+    io: 'input',
+    override: ({ zodSchema, jsonSchema }) => (zodSchema === patch ? allowText(jsonSchema) : tidy(jsonSchema)),
+  });
+  for (const { section, key, text } of DEFAULTS) {
+    const owner = mapping(schema.properties?.[section]);
+    const property = mapping(valueAt(owner, ['properties', key]));
+    owner.required = (owner.required as string[]).filter((name) => name !== key);
+    property.description = `${String(property.description)} Default: ${text}.`;
+  }
+  return schema;
 }
 
 /** Removes formats that editors do not know and that a pattern repeats, and limits without effect. */
 function tidy(schema: z.core.JSONSchema.BaseSchema): void {
   if (schema.pattern !== undefined) delete schema.format;
   if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum;
+}
+
+function allowText(schema: z.core.JSONSchema.BaseSchema): void {
+  delete schema.type;
+  schema.anyOf = [{ type: 'object' }, { type: 'string' }];
 }
 
 function encrypted(description: string): JsonSchema {

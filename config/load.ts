@@ -3,7 +3,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { ciliumRelease, type CiliumRelease } from './ciliumRelease';
 import type { StackConfig } from './schema';
 import { STACK_KEYS } from './schema';
-import { PROXMOX_TOKEN } from './secretKeys';
+import { pastedToken, PROXMOX_TOKEN } from './secretKeys';
 import { inRun } from './overrides';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
@@ -22,7 +22,7 @@ export interface Loaded {
 export function load(): Loaded {
   const source = new pulumi.Config('prox-ops');
   return withRunError(() => {
-    const config = configFrom(rawConfig(source));
+    const config = configFrom(rawConfig(source), pulumi.getRootDirectory());
     return {
       config,
       proxmoxToken: proxmoxToken(source),
@@ -41,7 +41,10 @@ function withRunError<T>(read: () => T): T {
   }
 }
 
-/** The configuration without credentials; undefined for a stack without `prox-ops:` keys. @throws as `load`. */
+/**
+ * The configuration without credentials, and without patch files: Pulumi gives a policy pack no project directory.
+ * Undefined for a stack without `prox-ops:` keys. @throws as `load`.
+ */
 export function loadConfig(): StackConfig | undefined {
   const raw = rawConfig(new pulumi.Config('prox-ops'));
   return Object.keys(raw).length === 0 ? undefined : withRunError(() => configFrom(raw));
@@ -55,14 +58,14 @@ export function configSource(): string {
 function rawConfig(source: pulumi.Config): Record<string, unknown> {
   const raw: Record<string, unknown> = {};
   for (const key of STACK_KEYS) {
-    const value = source.getObject<unknown>(key);
+    const value = source.get(key);
     if (value !== undefined) raw[key] = value;
   }
   return raw;
 }
 
-function configFrom(raw: Record<string, unknown>): StackConfig {
-  return inRun(validate(raw), runContext());
+function configFrom(raw: Record<string, unknown>, directory?: string): StackConfig {
+  return inRun(validate(raw, directory, { decrypted: true }), runContext());
 }
 
 function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Output<string> | undefined {
@@ -75,8 +78,8 @@ function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Outpu
 /** From the stack's secrets, or else from the environment variable that the Proxmox provider reads too. */
 function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
   const token = source.getSecret('proxmoxToken');
-  if (token) return token;
-  const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
+  if (token) return token.apply(pastedToken);
+  const fromEnvironment = pastedToken(process.env.PROXMOX_VE_API_TOKEN ?? '');
   if (PROXMOX_TOKEN.test(fromEnvironment)) return pulumi.secret(fromEnvironment);
   const problem =
     fromEnvironment === ''

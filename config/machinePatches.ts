@@ -1,6 +1,6 @@
-import { stringify } from 'yaml';
 import { contractOf, hasHostnameDocument } from './contract';
 import { familyOf, hostOf } from './ip';
+import { patchText } from './patches/patchText';
 import type { NodePlan } from './plan';
 import type { StackConfig } from './schema';
 import { taintsOf } from './taints';
@@ -11,7 +11,7 @@ import { installDisk } from './vmArguments';
  * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
  * file. Installer image, kubelet and hostname come last, so that the stack file cannot change them.
  */
-export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
+export function patchLayers(config: StackConfig, node: NodePlan, installer: string): object[] {
   const own = config.talos.patches;
   const patches = [
     clusterPatch(config),
@@ -27,7 +27,12 @@ export function machinePatches(config: StackConfig, node: NodePlan, installer: s
     hostnamePatch(config, node),
   ];
   // Talos parses an empty patch as a JSON patch and refuses it.
-  return patches.filter((patch) => Object.keys(patch).length > 0).map((patch) => stringify(patch));
+  return patches.filter((patch) => Object.keys(patch).length > 0);
+}
+
+/** The same as YAML. */
+export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
+  return patchLayers(config, node, installer).map(patchText);
 }
 
 function clusterPatch({ cluster, talos }: StackConfig): object {

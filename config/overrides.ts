@@ -21,7 +21,7 @@ export function withSettings(config: StackConfig, settings: Settings | undefined
   if (absent.length > 0)
     throw new ConfigError(absent.map((section) => new Problem([section], 'this section, because it is set', 'none')));
   const changed = given.map((section) => [section, overridden({ ...config[section] }, { ...settings[section] })]);
-  return validate({ ...config, ...(Object.fromEntries(changed) as object) });
+  return validate({ ...config, ...(Object.fromEntries(changed) as object) }, undefined, { decrypted: true });
 }
 
 /** Text for a list adds its entries, which commas separate. */
@@ -43,5 +43,5 @@ function withSlots(config: StackConfig, slots: RunContext['slots']): StackConfig
     if (!node) throw new ConfigError([new Problem(['nodes', name], 'a node, because this run changes it', 'none')]);
     nodes[name] = { ...node, release };
   }
-  return validate({ ...config, nodes });
+  return validate({ ...config, nodes }, undefined, { decrypted: true });
 }

@@ -9,3 +9,14 @@ export const SECRET_KEYS = {
 
 /** Proxmox generates the secret, a UUID. */
 export const PROXMOX_TOKEN = /^[^@!=\s]+@[^@!=\s]+![^@!=\s]+=[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$/;
+
+/** A Proxmox token without what is copied with it: quotes, the name of its header or variable. Other text is not changed. */
+export function pastedToken(pasted: string): string {
+  const token = pasted
+    .trim()
+    .replace(/^(export\s+)?PROXMOX_VE_API_TOKEN=/, '')
+    .replace(/^(["'])(.*)\1$/, '$2')
+    .replace(/^(Authorization:\s*)?PVEAPIToken[= ]/i, '')
+    .replace(/[\s=]+/, '=');
+  return PROXMOX_TOKEN.test(token) ? token : pasted;
+}

@@ -17,7 +17,12 @@ const SHAPES: { what: string; pattern: RegExp }[] = [
   { what: 'a JSON Web Token', pattern: /\beyJ[\w-]{8,}\.eyJ[\w-]{8,}\.[\w-]*/g },
   { what: 'a Proxmox API token', pattern: /[^\s"']+@[^\s"']+![^\s"']+=[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/gi },
   { what: 'an age key', pattern: /AGE-SECRET-KEY-1\w*/g },
-  { what: 'an authorization header', pattern: /(?<=\b(?:Bearer|Basic) )[\w.~+/=-]{12,}/g },
+  // Without the name of the header, a word is no secret: "Basic authentication".
+  {
+    what: 'an authorization header',
+    pattern:
+      /(?:(?<=[Aa]uthorization\W{1,4}(?:Bearer|Basic) )|(?<=\b(?:Bearer|Basic) )(?![A-Z]?[a-z-]{1,20}\.?(?![\w.~+/=-])))[\w.~+/=-]{12,}/g,
+  },
   {
     what: 'a webhook with its secret',
     pattern: /(?<=\/api\/webhooks\/)\d+\/[^\s"'<>]+|(?<=\bhooks\.slack\.com\/services\/)[^\s"'<>]+/g,

@@ -1,6 +1,10 @@
 import type { z } from 'zod';
 import { problemsOf } from './issues';
 import { ConfigError, Problem } from './problem';
+import { expandPatches, type Expanded } from './patches/expand';
+import { cleanStack } from './reading/cleanStack';
+import { addDefaults } from './reading/defaults';
+import { isMapping, mapping } from './reading/values';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type StackConfig } from './schema';
 import { secretShape } from './secretShapes';
@@ -8,17 +12,46 @@ import { nodeShape } from './shapes/nodes';
 
 type Raw = Record<string, unknown>;
 
-/** Validates raw configuration, with one property per key of the stack file. @throws ConfigError with all problems. */
-export function validate(raw: Raw): StackConfig {
-  const { config, problems } = inspect(raw);
+/** The limit of Kubernetes. */
+const MOST_NODES = 5000;
+
+interface Inspected {
+  /** Undefined if its shape is wrong. */
+  config?: StackConfig;
+  problems: Problem[];
+}
+
+interface Options {
+  /** Pulumi has decrypted the values, so a secret in a patch does not mean that the file has it in plain text. */
+  decrypted?: boolean;
+}
+
+/**
+ * Validates raw configuration, with one property per key of the stack file.
+ * @param directory of the stack file. Without it, patch files are left out.
+ * @throws ConfigError with all problems.
+ */
+export function validate(raw: Raw, directory?: string, options?: Options): StackConfig {
+  const { config, problems } = inspect(raw, directory, options);
   if (!config || problems.length > 0) throw new ConfigError(problems);
   return config;
 }
 
 /** All problems, and the configuration if its shape is right. If not, the rules check the valid parts. */
-export function inspect(raw: Raw): { config?: StackConfig; problems: Problem[] } {
+export function inspect(typed: Raw, directory?: string, { decrypted }: Options = {}): Inspected & Expanded {
+  const raw = cleanStack(typed);
+  const isCopy = addDefaults(raw);
+  const patches = expandPatches(raw, directory);
+  const secrets = plainSecrets(raw, []).filter(({ at }) => decrypted !== true || !at.includes('patches'));
+  const found = inspectClean(raw, secrets);
+  const problems = found.problems.filter((problem) => !isCopy(problem, found.problems)).map(patches.asWritten);
+  return { ...patches, ...found, problems: [...patches.problems, ...problems] };
+}
+
+function inspectClean(raw: Raw, secrets: Problem[]): Inspected {
+  const count = Object.keys(mapping(raw.nodes)).length;
+  if (count > MOST_NODES) return { problems: [new Problem(['nodes'], `at most ${MOST_NODES} nodes`, String(count))] };
   const parsed = stackShape.safeParse(raw);
-  const secrets = plainSecrets(raw, []);
   if (parsed.success) {
     const broken = RULES.flatMap((rule) => rule.check(parsed.data));
     return { config: parsed.data, problems: [...secrets, ...broken] };
@@ -62,10 +95,6 @@ function lenient(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknow
     for (const key of issue.keys) delete (owner as Raw)[key];
   }
   return schema.safeParse(copy);
-}
-
-function isMapping(value: unknown): value is Raw {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
 /** Secrets in plain text, anywhere in the configuration. */

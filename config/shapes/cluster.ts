@@ -44,7 +44,11 @@ export const cluster = z
         'Nodes get their address from DHCP. Your DHCP server must reserve `nodes.<name>.address` for `nodes.<name>.mac`.',
       ),
     nameservers: z.array(ip).min(1).describe('DNS servers, in order of preference.'),
-    timeServers: z.array(text).min(1).describe('NTP servers, as names or addresses.'),
+    timeServers: z
+      .array(text)
+      .min(1)
+      .default(['time.cloudflare.com'])
+      .describe('NTP servers, as names or addresses. The default is that of Talos.'),
     podSubnets: oneSubnet.default(['10.42.0.0/16']).describe('Addresses of pods.'),
     serviceSubnets: oneSubnet.default(['10.43.0.0/16']).describe('Addresses of services.'),
     ipv6: dualStack

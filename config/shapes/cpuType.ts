@@ -20,5 +20,4 @@ const MODELS = [
 
 const EXPECTED = 'a CPU type of Proxmox (like host, x86-64-v3 or EPYC-Rome) or custom-NAME';
 
-/** Case-sensitive: `Host` is no CPU type. */
 export const cpuType = z.union([z.enum(MODELS), form(/^custom-[\w.-]+$/, EXPECTED)], { error: `expected ${EXPECTED}` });

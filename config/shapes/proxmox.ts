@@ -39,16 +39,16 @@ export const proxmox = z
       .array(host)
       .min(1)
       .describe('Proxmox hosts. Add new ones at the end, because template ids depend on the order.'),
-    bridge: bridge.describe('Bridge of the first NIC of every node.'),
+    bridge: bridge.default('vmbr0').describe('Bridge of the first NIC of every node.'),
     trunkBridge: bridge.optional().describe('Bridge of trunks, and of further networks that name none.'),
     storage: storage.describe('Storage of system disks and templates.'),
     dataStorage: storage.describe('Storage of data disks.'),
     backupDataDisks: flag
       .optional()
       .describe("Whether Proxmox's backups of a node's VM include its data disks. Absent: no. `init` sets it."),
-    imageStorage: storage.describe(
-      'Storage of imported images, with the content type `import`. Not one that several hosts share.',
-    ),
+    imageStorage: storage
+      .default('local')
+      .describe('Storage of imported images, with the content type `import`. Not one that several hosts share.'),
     templateIds: z
       .strictObject({ a: vmId.describe('First id of slot a.'), b: vmId.describe('First id of slot b.') })
       .catchall(vmId)

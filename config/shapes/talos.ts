@@ -10,8 +10,9 @@ const kernelModule = z.strictObject({
   parameters: z.array(text).default([]).describe('Parameters, like `usermode_helper=disabled`.'),
 });
 
-/** Strategic merge patches of a machine configuration, e.g. `{machine: {sysctls: {...}}}`. */
-export const patches = z.array(z.record(text, z.unknown())).default([]);
+/** A strategic merge patch. In the file it can also be text or "@FILE", which config/patches has expanded by now. */
+export const patch = z.record(text, z.unknown());
+export const patches = z.array(patch).default([]);
 
 /** Talos releases whose form of the machine configuration prox-ops writes. */
 export const CONTRACTS = ['v1.10', 'v1.11', 'v1.12', 'v1.13'] as const;

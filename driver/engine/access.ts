@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 import { linstorAccess } from '../../config/linstorAccess';
 import { planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { PROXMOX_TOKEN } from '../../config/secretKeys';
+import { pastedToken, PROXMOX_TOKEN } from '../../config/secretKeys';
 import { CommandError } from '../run/exit';
 import { warnOfExpiry } from './expiry';
 import { decryptedConfig, decryptedOutputs } from './stackSecrets';
@@ -22,8 +22,8 @@ import { secrets } from '../run/secretFilter';
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. */
 export async function proxmoxToken(stack: ReadableStack): Promise<string> {
   const configured = (await decryptedConfig(stack))['prox-ops:proxmoxToken']?.value;
-  const token = configured ?? process.env.PROXMOX_VE_API_TOKEN;
-  if (token === undefined || token === '')
+  const token = pastedToken(configured ?? process.env.PROXMOX_VE_API_TOKEN ?? '');
+  if (token === '')
     throw new CommandError('No Proxmox token. Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.');
   secrets.addToken(token);
   if (PROXMOX_TOKEN.test(token)) return token;

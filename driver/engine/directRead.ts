@@ -2,6 +2,7 @@ import type { ConfigMap, Deployment, Stack } from '@pulumi/pulumi/automation';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { yamlValue } from '../../config/reading/yaml';
 import { decryptedSecrets } from './deployment';
 import { filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
@@ -64,7 +65,7 @@ interface StackFile {
 export async function configWithoutCli(stack: ReadableStack): Promise<ConfigMap | undefined> {
   return orUndefined(async () => {
     const path = join(stack.workspace.workDir, `Pulumi.${stack.name}.yaml`);
-    const file = parse(await readFile(path, 'utf8')) as StackFile;
+    const file = yamlValue(await readFile(path, 'utf8')) as StackFile;
     const { config = {}, encryptionsalt, secretsprovider = 'passphrase', environment } = file;
     const elsewhere = environment !== undefined || (await projectFile(stack)).config !== undefined;
     if (elsewhere || secretsprovider !== 'passphrase') return undefined;

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
+import { keepingLayout } from '../stack/keepLayout';
 import { requireBackend, requireLockableBackend } from './backend';
 import { stateWithoutCli, type ReadableStack } from './directRead';
 import { savedStacks, trustStackCertificate, useSavedAccess } from './savedAccess';
@@ -79,7 +80,7 @@ export async function openStack(project: Project, create = false): Promise<Stack
   if (!isNew) workspace.selectStack = () => Promise.resolve();
   try {
     return await (isNew
-      ? Stack.createOrSelect(project.stackName, workspace)
+      ? keepingLayout(project.stackFile, () => Stack.createOrSelect(project.stackName, workspace))
       : Stack.select(project.stackName, workspace));
   } catch (error) {
     throw unreadableState(project.stackName, error, ExitCode.blocked);

@@ -2,7 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations';
-import { parse } from 'yaml';
+import { pastedToken } from '../../config/secretKeys';
+import { yamlValue } from '../../config/reading/yaml';
 import { projectBackend } from './backend';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
@@ -35,11 +36,13 @@ export function savedStacks(directory: string): string[] {
 /** Sets the variables of a stack from what `init` has saved. Variables that are already set are kept. */
 export function useSavedAccess(directory: string, stackName: string, environment = process.env): void {
   const { state, passphrase, token } = savedAccess(directory, stackName);
+  if (environment.PROXMOX_VE_API_TOKEN)
+    environment.PROXMOX_VE_API_TOKEN = pastedToken(environment.PROXMOX_VE_API_TOKEN);
   if (!existsSync(passphrase)) return;
   const wasMoved = !existsSync(state) && projectBackend(directory) !== undefined;
   if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
   environment.PULUMI_CONFIG_PASSPHRASE_FILE ??= passphrase;
-  if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= readFileSync(token, 'utf8').trim();
+  if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= pastedToken(readFileSync(token, 'utf8').trim());
 }
 
 /** Where Go looks for certificates if SSL_CERT_DIR is not set. */
@@ -70,7 +73,7 @@ export function trustStackCertificate(
 /** Undefined if the file is not valid. The check of the stack file reports that. */
 function certificateIn(text: string): string | undefined {
   try {
-    const { config } = parse(text) as { config?: Record<string, { certificate?: unknown } | undefined> };
+    const { config } = yamlValue(text) as { config?: Record<string, { certificate?: unknown } | undefined> };
     const certificate = config?.['prox-ops:proxmox']?.certificate;
     return typeof certificate === 'string' ? certificate : undefined;
   } catch {

@@ -3,7 +3,8 @@ import { ExitCode } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 import { configWithoutCli, type ReadableStack } from './directRead';
 import { runPulumi } from './pulumiCli';
-import { stackConfig } from '../stack/stackFile';
+import { keepingLayout } from '../stack/keepLayout';
+import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { CREDENTIALS, lastOutputs, readState } from './state';
 
 /** Cached, because a read may start the CLI. This process changes the stack file, but never its secrets. */
@@ -50,5 +51,7 @@ export async function learnSecrets(stack: ReadableStack): Promise<ConfigMap> {
 /** Writes a secret to the stack file, encrypted. The Automation API would pass it as a visible command-line argument. */
 export async function setSecret({ name, workspace }: Stack, key: string, value: string): Promise<void> {
   const environment = { ...process.env, ...workspace.envVars };
-  await runPulumi(['config', 'set', key, '--secret', '--stack', name], workspace.workDir, environment, value);
+  await keepingLayout(stackFileOf({ name, workspace }), () =>
+    runPulumi(['config', 'set', key, '--secret', '--stack', name], workspace.workDir, environment, value),
+  );
 }

@@ -51,9 +51,13 @@ export function certificateProblem(certificate: X509Certificate, endpoint: strin
   return undefined;
 }
 
-/** Whether two SHA-256 fingerprints are equal, with or without colons. */
+/** Whether two SHA-256 fingerprints are equal, with or without colons and the label that openssl prints. */
 export function sameFingerprint(left: string, right: string): boolean {
-  const plain = (text: string): string => text.replaceAll(/[^0-9a-f]/gi, '').toLowerCase();
+  const plain = (text: string): string =>
+    text
+      .replace(/^.*(=|sha-?256\W*|fingerprint)/i, '')
+      .replaceAll(/[^0-9a-f]/gi, '')
+      .toLowerCase();
   return plain(left).length === 64 && plain(left) === plain(right);
 }
 

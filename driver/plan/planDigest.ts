@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import type { Change } from '../engine/changes';
 import { OWN_PACK } from '../engine/policyPacks';
 import { VM_TYPE } from '../engine/state';
+import { patchFilesOf, stackFileOf } from '../stack/stackFile';
 
 /** Program files that affect the desired state, relative to the checkout: the compiled ones, which run. */
 const PROGRAM = ['build', 'policies', 'operations/dist', 'package-lock.json'];
@@ -22,7 +23,8 @@ export function planDigest(stack: Stack): string {
   const directory = stack.workspace.workDir;
   const usersProgram = readdirSync(directory).filter((name) => /\.[cm]?[jt]s$|^package-lock\.json$/.test(name));
   for (const name of usersProgram.sort()) addTree(hash, join(directory, name));
-  for (const file of ['Pulumi.yaml', `Pulumi.${stack.name}.yaml`, `Pulumi.${stack.name}.policies.json`])
+  const patches = patchFilesOf(stackFileOf(stack));
+  for (const file of ['Pulumi.yaml', `Pulumi.${stack.name}.yaml`, `Pulumi.${stack.name}.policies.json`, ...patches])
     hash.update(`${file}\0${textOf(join(directory, file))}\0`);
   return hash.digest('hex');
 }

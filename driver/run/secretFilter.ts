@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { pastedToken } from '../../config/secretKeys';
 import { redactSecretShapes } from '../../config/secretShapes';
 import { forms, plainText } from './secretText';
 
@@ -29,7 +30,7 @@ export class SecretFilter {
 
   /** Registers an API token. Of a Proxmox token (USER@REALM!ID=UUID), only the UUID is secret. */
   addToken(token: string): void {
-    this.add(/^[^=]+![^=]+=(.+)$/.exec(token)?.[1] ?? token);
+    this.add(/^[^=]+![^=]+=(.+)$/.exec(pastedToken(token))?.[1] ?? token);
   }
 
   /**

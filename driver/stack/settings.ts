@@ -10,12 +10,11 @@ export interface StackPlace {
   workspace: Pick<Stack['workspace'], 'workDir' | 'envVars'>;
 }
 
-const UNITS = { s: 1, m: 60, h: 3600 } as const;
 const SECTIONS = SETTABLE.join(', ');
 
 /**
- * Parses the settings of `--set`, such as `linstor.settleTimeout=45m`. Durations may have a unit; in the stack file
- * they are in seconds. Keys and values are checked later, with the rules of the stack file.
+ * Parses the settings of `--set`, such as `linstor.settleTimeout=45m`. Keys and values are read and checked later,
+ * like those of the stack file.
  * @throws CommandError if the form is wrong.
  */
 export function settingsFrom(given: string[]): Settings {
@@ -48,7 +47,5 @@ function isList(key: string): boolean {
 
 function valueOf(text: string): string | number | boolean {
   if (text === 'true' || text === 'false') return text === 'true';
-  const [, digits, unit] = /^(\d+)([smh])?$/.exec(text) ?? [];
-  if (digits === undefined) return text;
-  return Number(digits) * (unit === undefined ? 1 : UNITS[unit as keyof typeof UNITS]);
+  return /^\d+$/.test(text) ? Number(text) : text;
 }

@@ -1,22 +1,14 @@
-import {
-  isCollection,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseDocument,
-  visit,
-  type Alias,
-  type Document,
-  type Node,
-} from 'yaml';
+import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { ciliumFileProblems } from '../../config/ciliumRelease';
 import { knownKey } from '../../config/issues';
 import { Problem } from '../../config/problem';
+import { mapping } from '../../config/reading/values';
+import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
 import type { StackConfig } from '../../config/schema';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { withoutSecret } from '../../config/secretShapes';
 import { inspect, plainSecrets } from '../../config/validate';
+import { changedTexts, disputedValues, unreadableText, withCause } from './misreadings';
 
 const NAMESPACE = 'prox-ops';
 
@@ -38,6 +30,12 @@ export interface CheckedStack {
   /** Undefined if the structure of the file is wrong. */
   config?: StackConfig;
   problems: FileProblem[];
+  /** Values that YAML readers disagree on. They have the meaning that Pulumi gives them. */
+  warnings: FileProblem[];
+  /** Relative to the stack file. */
+  patchFiles: string[];
+  /** Finds a problem of `config` in the file. */
+  locate: (problem: Problem) => FileProblem;
 }
 
 /**
@@ -46,29 +44,43 @@ export interface CheckedStack {
  */
 export function checkStackText(text: string, directory?: string): CheckedStack {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
+  const { document, respelled } = readYaml(text, lines);
+  const placed = (problem: Problem): FileProblem => inFile(problem, document, lines);
+  const unread = { document, warnings: [], patchFiles: [], locate: placed };
+  const unreadable = unreadableText(text, document);
+  if (unreadable) {
+    const { offset, ...problem } = unreadable;
+    return { ...unread, problems: [{ line: lines.linePos(offset).line || 1, path: '', ...problem }] };
+  }
   const syntax = syntaxProblems(document, text, lines);
   // A file with a duplicate key can still be checked. After any other syntax error it cannot.
-  if (document.errors.some(({ code }) => code !== 'DUPLICATE_KEY')) return { document, problems: syntax };
+  if (document.errors.some(({ code }) => code !== 'DUPLICATE_KEY')) return { ...unread, problems: syntax };
   const content = resolved(document, lines);
-  if ('problem' in content) return { document, problems: [...syntax, content.problem] };
-  const { config, problems } = contentProblems(content.value, directory);
-  const located = problems.map((problem) => inFile(problem, document, lines));
-  const inOrder = [...syntax, ...lostNegations(document, lines), ...located].sort(
-    (left, right) => (left.line ?? 0) - (right.line ?? 0),
-  );
-  return { document, ...(config && { config }), problems: inOrder };
+  if ('problem' in content) return { ...unread, problems: [...syntax, content.problem] };
+  const { config, problems, files, asWritten } = contentProblems(content.value, directory);
+  const disputed = disputedValues(respelled);
+  const located = [...problems.map((problem) => withCause(problem, disputed)), ...changedTexts(respelled, config)];
+  return {
+    document,
+    ...(config && { config }),
+    problems: [...syntax, ...lostNegations(document, lines), ...located.map(placed)].sort(
+      (left, right) => (left.line ?? 0) - (right.line ?? 0),
+    ),
+    warnings: disputed.map(placed),
+    patchFiles: files,
+    locate: (problem) => placed(fromTop(asWritten(problem))),
+  };
 }
 
 /** Resolves aliases. A few lines of them can expand to more data than fits into memory. */
 function resolved(document: Document, lines: LineCounter): { value: unknown } | { problem: FileProblem } {
   try {
-    return { value: document.toJS() as unknown };
+    return { value: contentOf(document) };
   } catch (error) {
-    if (!(error instanceof ReferenceError)) throw error;
     const missing = aliasesOf(document).find((alias) => alias.resolve(document) === undefined);
     const [offset = 0] = (missing ?? aliasesOf(document)[0])?.range ?? [];
-    const found = missing ? `no anchor before *${missing.source}` : 'aliases that expand to too much data';
+    const other = /Merge/.test(String(error)) ? '<< without a mapping' : 'aliases that expand to too much data';
+    const found = missing ? `no anchor before *${missing.source}` : other;
     const expected = 'aliases that can be resolved';
     return { problem: { line: lines.linePos(offset).line, path: '', expected, found } };
   }
@@ -97,13 +109,6 @@ function aliasesOf(document: Document): Alias[] {
 /** Duplicate keys, and the first other error: the parser's further ones follow from it. */
 function syntaxProblems(document: Document, text: string, lines: LineCounter): FileProblem[] {
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
-  const foreignSpace = text.search(/^[^#\n]*\u00a0/m);
-  if (broken && foreignSpace >= 0) {
-    const { line } = lines.linePos(foreignSpace);
-    return [
-      { line, path: '', expected: 'ordinary spaces', found: 'a non-breaking one. Type the spaces of this line again' },
-    ];
-  }
   const shown = document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
   return shown.map(({ code, message, pos }) => {
     const line = lines.linePos(pos[0]).line;
@@ -116,10 +121,7 @@ function syntaxProblems(document: Document, text: string, lines: LineCounter): F
 }
 
 /** Checks the values. Paths of problems start at the top of the file. */
-function contentProblems(
-  content: unknown,
-  directory: string | undefined,
-): { config?: StackConfig; problems: Problem[] } {
+function contentProblems(content: unknown, directory: string | undefined): ReturnType<typeof inspect> {
   const top = mapping(content);
   const settings = mapping(top.config);
   const raw: Record<string, unknown> = {};
@@ -134,16 +136,14 @@ function contentProblems(
     else if (name in SECRET_KEYS) problems.push(...secretProblems(key, value));
     else raw[name] = value;
   }
-  const { config, problems: inside } = inspect(raw);
+  const inspected = inspect(raw, directory);
+  const { config, problems: inside } = inspected;
   const named = config && inside.length === 0 && directory !== undefined ? ciliumFileProblems(config, directory) : [];
-  const moved = [...inside, ...named].map(({ at: [section, ...rest], expected, found }) => {
-    return new Problem(['config', `${NAMESPACE}:${String(section)}`, ...rest], expected, found);
-  });
-  return { ...(config && { config }), problems: [...problems, ...moved] };
+  return { ...inspected, problems: [...problems, ...[...inside, ...named].map(fromTop)] };
 }
 
-function mapping(value: unknown): Record<string, unknown> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value) ? (value as Record<string, unknown>) : {};
+function fromTop({ at: [section, ...rest], expected, found }: Problem): Problem {
+  return new Problem(['config', `${NAMESPACE}:${String(section)}`, ...rest], expected, found);
 }
 
 /** Checks a key of another namespace. It belongs to Pulumi or a provider, unless `prox-ops` is misspelt. */
@@ -177,7 +177,7 @@ function offsetOf(top: Node | null, at: PropertyKey[]): number | undefined {
   let node: unknown = top;
   let offset: number | undefined;
   for (const key of at) {
-    const pair = isMap(node) ? node.items.find((item) => isScalar(item.key) && item.key.value === key) : undefined;
+    const pair = pairOf(node, String(key));
     const next: unknown = pair ? pair.value : isCollection(node) ? node.get(key, true) : undefined;
     const place = pair ? (pair.key as Node) : (next as Node | undefined);
     if (!place?.range) break;

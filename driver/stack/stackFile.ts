@@ -1,40 +1,65 @@
 import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
-import { readFile, writeFile } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import semver from 'semver';
-import type { Document } from 'yaml';
 import { root } from '../../tools/locations';
 import { newestContract } from '../../config/contract';
 import { withSettings } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
+import { readTextFile, Unreadable } from '../../config/reading/textFile';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import { CommandError } from '../run/exit';
 import { settingsOf, type StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
+import { withValue } from './yamlEdit';
+
+/** In MiB. Pulumi passes the configuration on in a variable, and no system allows a larger one. */
+const LARGEST = 1;
 
 /** What was last read from each file. Parsing takes up to 50 ms, and a rollout reads the stack file dozens of times. */
-const lastRead = new Map<string, { text: string; config: StackConfig }>();
+const lastRead = new Map<string, { source: string; checked: CheckedStack }>();
+const warnedOf = new Set<string>();
 
 /** Reads a stack file. @throws CommandError that lists all problems, or if the file cannot be read. */
 export async function readStackFile(path: string): Promise<StackConfig> {
-  const text = await textOf(path);
-  const last = lastRead.get(path);
-  const config = last?.text === text ? last.config : requireValid(checkStackText(text, dirname(path)), path);
-  lastRead.set(path, { text, config });
+  const checked = await checkStackFile(path);
+  const config = requireValid(checked, path);
+  if (!warnedOf.has(path))
+    for (const warning of checked.warnings) process.stderr.write(`Warning: ${path}, ${problemLine(warning)}\n`);
+  warnedOf.add(path);
   // A copy, because callers may change it.
   return structuredClone(config);
 }
 
 /** Reads a stack file and returns its problems. @throws CommandError if the file cannot be read. */
-export async function checkStackFile(path: string): Promise<CheckedStack> {
-  return checkStackText(await textOf(path), dirname(path));
+export function checkStackFile(path: string): Promise<CheckedStack> {
+  return Promise.resolve(path).then(current);
 }
 
-async function textOf(path: string): Promise<string> {
+/** The patch files that a stack file names, relative to its folder. @throws CommandError if it cannot be read. */
+export function patchFilesOf(path: string): string[] {
+  return current(path).patchFiles;
+}
+
+function current(path: string): CheckedStack {
+  const text = textOf(path);
+  const sourceOf = ({ patchFiles }: CheckedStack): string => {
+    const found = patchFiles.map((file) => statSync(join(dirname(path), file), { throwIfNoEntry: false }));
+    return [text, ...found.flatMap((file) => [file?.size, file?.ctimeMs])].join('\0');
+  };
+  const last = lastRead.get(path);
+  if (last && last.source === sourceOf(last.checked)) return last.checked;
+  const checked = checkStackText(text, dirname(path));
+  if (checked.problems.length === 0) lastRead.set(path, { source: sourceOf(checked), checked });
+  return checked;
+}
+
+function textOf(path: string): string {
   try {
-    return await readFile(path, 'utf8');
+    return readTextFile(path, 'a stack file', LARGEST);
   } catch (error) {
-    throw new CommandError(`${path}: expected a stack file, found ${(error as NodeJS.ErrnoException).code}`);
+    throw error instanceof Unreadable ? new CommandError(`${path}: ${error.message}`) : error;
   }
 }
 
@@ -61,11 +86,12 @@ export function requireValid({ config, problems }: CheckedStack, path: string): 
 
 /** `2 problems:` and a line for each. */
 export function problemText(problems: FileProblem[]): string {
-  const lines = problems.map(({ line, path, expected, found }) => {
-    const where = [line === undefined ? '' : `line ${line}`, path].filter((part) => part !== '').join(', ');
-    return `  ${where}: expected ${expected}, found ${found}`;
-  });
-  return [`${counted(problems.length, 'problem')}:`, ...lines].join('\n');
+  return [`${counted(problems.length, 'problem')}:`, ...problems.map(problemLine)].join('\n  ');
+}
+
+export function problemLine({ line, path, expected, found }: FileProblem): string {
+  const where = [line === undefined ? '' : `line ${line}`, path].filter((part) => part !== '').join(', ');
+  return `${where}: expected ${expected}, found ${found}`;
 }
 
 /**
@@ -74,25 +100,25 @@ export function problemText(problems: FileProblem[]): string {
  * @returns the active slot. @throws CommandError if the result would be invalid; the file is not changed then.
  */
 export async function setRelease(path: string, release: Partial<Release> & { talos: string }): Promise<string> {
-  const checked = await checkStackFile(path);
-  const { document } = checked;
-  const config = requireValid(checked, path);
+  const config = await readStackFile(path);
   const active = config.releases[config.releases.active];
   if (active?.talos === release.talos && (release.kubernetes ?? active.kubernetes) === active.kubernetes)
     return config.releases.active;
   const slot = config.releases.active === 'a' ? 'b' : 'a';
   const kubernetes = release.kubernetes ?? active?.kubernetes ?? '';
-  const node = document.createNode({ talos: release.talos, kubernetes }, { flow: true });
-  document.setIn(['config', 'prox-ops:releases', slot], node);
-  document.setIn(['config', 'prox-ops:releases', 'active'], slot);
+  const edits: Edit[] = [
+    [['releases', slot, 'talos'], release.talos],
+    [['releases', slot, 'kubernetes'], kubernetes],
+    [['releases', 'active'], slot],
+  ];
   // An invalid version is reported with all other problems before the file is written.
   const valid = semver.valid(release.talos) !== null;
   if (config.talos.contract === undefined && active && valid && semver.gt(release.talos, active.talos))
-    document.setIn(['config', 'prox-ops:talos', 'contract'], newestContract(active.talos));
+    edits.push([['talos', 'contract'], newestContract(active.talos)]);
   // A node that was kept on this slot wants its old release, not the new one.
   for (const [name, held] of Object.entries(config.nodes))
-    if (held.release === slot) document.deleteIn(['config', 'prox-ops:nodes', name, 'release']);
-  await writeIfValid(path, document);
+    if (held.release === slot) edits.push([['nodes', name, 'release'], undefined]);
+  await writeIfValid(path, edits);
   return slot;
 }
 
@@ -101,27 +127,28 @@ export async function setRelease(path: string, release: Partial<Release> & { tal
  * @throws CommandError if the result would be invalid; the file is not changed then.
  */
 export async function setNodeSlot(path: string, node: string, slot: Slot | undefined): Promise<void> {
-  const { document } = await checkStackFile(path);
-  const where = ['config', 'prox-ops:nodes', node, 'release'];
-  if (slot === undefined) document.deleteIn(where);
-  else document.setIn(where, slot);
-  await writeIfValid(path, document);
+  await writeIfValid(path, [[['nodes', node, 'release'], slot]]);
 }
 
 /** Removes the entry of an adopted node, which describes its deleted VM. Keeps comments and order. */
 export async function forgetAdopted(path: string, node: string): Promise<void> {
   // Most stacks have none. The configuration is cached, and parsing the document takes up to 50 ms.
   if ((await readStackFile(path)).adopted.nodes[node] === undefined) return;
-  const { document } = await checkStackFile(path);
-  const entry = ['config', 'prox-ops:adopted', 'nodes', node];
-  if (!document.hasIn(entry)) return;
-  document.deleteIn(entry);
-  await writeIfValid(path, document);
+  await writeIfValid(path, [[['adopted', 'nodes', node], undefined]]);
 }
 
-async function writeIfValid(path: string, document: Document): Promise<void> {
+/** An undefined value removes the key. */
+type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
+
+async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
+  const before = current(path);
+  if (!before.config) requireValid(before, path);
+  const edited = edits.reduce(
+    (text, [[section, ...keys], value]) => withValue(text, ['config', `prox-ops:${section}`, ...keys], value),
+    textOf(path),
+  );
   const schema = join(root(), 'config/schemas/stack.schema.json');
-  const text = withCurrentSchema(document.toString({ lineWidth: 0 }), path, schema);
+  const text = withCurrentSchema(edited, path, schema);
   requireValid(checkStackText(text), path);
   await writeFile(path, text);
 }

@@ -35,7 +35,7 @@ const EDITS: Record<string, Record<string, string>> = {
   },
   'cores-over-host': { 'address: 10.0.0.2': '$&, hardware: {cores: 6, sockets: 2}' },
   'cpu-type-too-old': { 'b: 9010}': '$&\n    cpuType: kvm64' },
-  'cpu-type-unknown': { 'b: 9010}': '$&\n    cpuType: Host' },
+  'cpu-type-unknown': { 'b: 9010}': '$&\n    cpuType: Xeon' },
   'data-disk-installed': {
     'gpu: []}': '$&\n    patches: {worker: [{machine: {install: {disk: /dev/sdb}}}]}',
     'siderolabs/drbd': 'siderolabs/qemu-guest-agent',
@@ -124,7 +124,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'kubernetes-skips-minors': { 'kubernetes: v1.34.1': 'kubernetes: v1.32.1}, b: {talos: v1.12.4, $&' },
   'label-key-invalid': { 'address: 10.0.0.2': '$&, labels: {"gpu model": "a2000"}' },
   'label-node-role': { 'address: 10.0.0.2': '$&, labels: {node-role.kubernetes.io/storage: ""}' },
-  'label-not-quoted': { 'address: 10.0.0.2': '$&, labels: {example.org/fast: true}' },
+  'label-not-quoted': { 'address: 10.0.0.2': '$&, labels: {example.org/fast: 1.10}' },
   'label-value-invalid': { 'address: 10.0.0.2': '$&, labels: {model: "rtx a2000"}' },
   'linstor-too-few-satellites': {
     'prox-ops:nodes:': 'prox-ops:linstor: {placeCount: 2}\n  $&',
@@ -227,7 +227,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'storage-name-invalid': { 'ceph, local': '$&, data disks' },
   'storage-unknown': { 'storage: ceph': '$&fs' },
   'subnet-with-host-bits': { 'subnet: 10.0.0.0/24': 'subnet: 10.0.0.1/24' },
-  'suspend-flux-name': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {suspendFlux: [Apps]}' },
+  'suspend-flux-name': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {suspendFlux: [my apps]}' },
   'tab-as-indentation': { '    bridge: vmbr0': '\t\tbridge: vmbr0' },
   'tag-of-the-program': { 'address: 10.0.0.2': '$&, tags: [template]' },
   'tag-twice': { 'address: 10.0.0.2': '$&, tags: [backup, backup]' },
@@ -275,17 +275,16 @@ const EDITS: Record<string, Record<string, string>> = {
   },
   'vm-id-twice': { 'vmId: 102': 'vmId: 101' },
   'webhook-in-plain-text': { 'prox-ops:nodes:': 'prox-ops:webhook: somewhere\n  $&' },
-  'wrong-type-list': { 'nameservers: [10.0.0.254]': 'nameservers: 10.0.0.254' },
+  'wrong-type-list': { 'nameservers: [10.0.0.254]': 'nameservers: router' },
   'wrong-type-mapping': {
     'prox-ops:releases: {active: a, a: {talos: v1.12.4, kubernetes: v1.34.1}}': 'prox-ops:releases: [v1.12.4]',
   },
-  'wrong-type-number': { 'vmId: 102': 'vmId: "102"' },
+  'wrong-type-number': { 'vmId: 102': 'vmId: 102a' },
   'wrong-word': { 'role: worker': 'role: master' },
 };
 
 /** The same for `fixtures/valid/ipv6.yaml`. */
 const IPV6_EDITS: Record<string, Record<string, string>> = {
-  'ipv6-long-form': { "address: 'fd00:1::12' ": "address: 'fd00:1:0:0::12' " },
   'ipv6-twice': {
     'timeServers: [time.example.org]':
       "$&\n    ipv6: { subnet: 'fd00:2::/64', podSubnet: 'fd00:44::/56', serviceSubnet: 'fd00:45::/112' }",

@@ -40,7 +40,7 @@ export const REFUSALS: Record<string, string> = {
   'cpu-type-too-old':
     'line 14, prox-ops:proxmox.cpuType: expected a CPU type on which Talos boots, like host or x86-64-v2-AES, found kvm64',
   'cpu-type-unknown':
-    'line 14, prox-ops:proxmox.cpuType: expected a CPU type of Proxmox (like host, x86-64-v3 or EPYC-Rome) or custom-NAME, found "Host"',
+    'line 14, prox-ops:proxmox.cpuType: expected a CPU type of Proxmox (like host, x86-64-v3 or EPYC-Rome) or custom-NAME, found "Xeon"',
   'host-name-invalid':
     'line 9, prox-ops:proxmox.hosts.1.name: expected a host name of Proxmox (letters, digits, hyphens), found "thor_2"',
   'bridge-name-too-long':
@@ -83,8 +83,6 @@ export const REFUSALS: Record<string, string> = {
     'line 20, kubernetes:kubeconfig: expected no secret in plain text, found what looks like a private key in base64',
   'ipv6-gateway-outside':
     'line 4, prox-ops:cluster.ipv6.gateway: expected an address in fd00:1::/64 or fe80::/10, found fd00:2::1',
-  'ipv6-long-form':
-    'line 30, prox-ops:nodes.six-2.address: expected its short form, fd00:1::12, found "fd00:1:0:0::12"',
   'ipv6-networks-overlap':
     'line 4, prox-ops:cluster.ipv6.serviceSubnet: expected a network that does not overlap cluster.ipv6.podSubnet (fd00:42::/56), found fd00:42::/112',
   'ipv6-pods-without-room':
@@ -106,7 +104,7 @@ export const REFUSALS: Record<string, string> = {
   'label-node-role':
     'line 22, prox-ops:nodes.work-1.labels[node-role.kubernetes.io/storage]: expected a label that a worker may set on itself (NodeRestriction), found node-role.kubernetes.io/storage',
   'label-not-quoted':
-    'line 22, prox-ops:nodes.work-1.labels[example.org/fast]: expected text; put numbers and truth values in quotes, found true',
+    'line 22, prox-ops:nodes.work-1.labels[example.org/fast]: expected text; put numbers and truth values in quotes, found 1.1',
   'label-value-invalid':
     'line 22, prox-ops:nodes.work-1.labels.model: expected a Kubernetes label value (letters, digits, -_. up to 63), found "rtx a2000"',
   'linstor-too-few-satellites':
@@ -146,7 +144,8 @@ export const REFUSALS: Record<string, string> = {
     'line 4: expected ordinary spaces, found a non-breaking one. Type the spaces of this line again',
   'not-yaml':
     'line 14: expected YAML, found Flow map in block collection must be sufficiently indented and end with a }',
-  'number-too-small': 'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 2048, found 1024',
+  'number-too-small':
+    'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 2048 (MiB, or with a unit like 8GiB), found 1024',
   'pci-not-on-host': 'line 22, prox-ops:nodes.work-1.pci.0: expected a PCI mapping of odin (odin-gpu), found thor-gpu',
   'pci-twice':
     'line 22, prox-ops:nodes.work-1.pci.0: expected a unique PCI mapping, found odin-gpu, already used by ctrl-1',
@@ -204,10 +203,10 @@ export const REFUSALS: Record<string, string> = {
   'vlan-without-trunk-bridge':
     'line 5, prox-ops:proxmox.trunkBridge: expected a bridge that carries VLANs, because work-1 has a NIC on one, found none',
   'vm-id-twice': 'line 22, prox-ops:nodes.work-1.vmId: expected a unique VM id, found 101, already used by ctrl-1',
-  'wrong-type-list': 'line 4, prox-ops:cluster.nameservers: expected a list, found "10.0.0.254"',
+  'wrong-type-list': 'line 4, prox-ops:cluster.nameservers: expected a list, found "router"',
   'wrong-type-mapping': 'line 16, prox-ops:releases: expected a mapping, found ["v1.12.4"]',
   'wrong-type-number':
-    'line 22, prox-ops:nodes.work-1.vmId: expected a whole number from 100 to 999999999, found "102"',
+    'line 22, prox-ops:nodes.work-1.vmId: expected a whole number from 100 to 999999999, found "102a"',
   'wrong-word': 'line 22, prox-ops:nodes.work-1.role: expected one of controlplane, worker, found "master"',
   'webhook-in-plain-text':
     'line 20, prox-ops:webhook: expected a secret, as `prox-ops secrets set webhook` writes it, found plain text',
@@ -218,6 +217,6 @@ export const REFUSALS: Record<string, string> = {
   'runners-without-driver-access':
     'line 29, prox-ops:addons.driverAccess: expected true, because automation.runners is set, found false',
   'suspend-flux-name':
-    'line 23, prox-ops:rollout.suspendFlux.0: expected the name of a Kustomization, as NAME or NAMESPACE/NAME, found "Apps"',
+    'line 23, prox-ops:rollout.suspendFlux.0: expected the name of a Kustomization, as NAME or NAMESPACE/NAME, found "my apps"',
   'too-many-aliases': 'line 4: expected aliases that can be resolved, found aliases that expand to too much data',
 };

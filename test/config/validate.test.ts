@@ -91,8 +91,8 @@ describe('config/validate', () => {
     assert.doesNotMatch(JSON.stringify(problems), /00000000-/);
   });
 
-  it('reports an empty file, and one with other content', () => {
-    for (const text of ['', '[]', 'text', 'config: 5\n'])
+  it('reports a file with other content', () => {
+    for (const text of ['[]', 'text', 'config: 5\n'])
       assert.ok(
         checkStackText(text).problems.some(({ path }) => path === 'prox-ops:nodes'),
         JSON.stringify(text),

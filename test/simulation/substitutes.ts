@@ -183,11 +183,11 @@ const stackDocument = product('build/driver/stack/stackDocument');
 const { checkStackText } = stackDocument;
 const checked = new Map<string, ReturnType<typeof checkStackText>>();
 
-/** The result for each text. Only the document is parsed again: its readers change it. */
+/** The result for each text. */
 function checkOnce(text: string, directory?: string): ReturnType<typeof checkStackText> {
   const known = checked.get(text) ?? checkStackText(text, directory);
   checked.set(text, known);
-  return Object.defineProperty({ ...known }, 'document', { get: () => checkStackText(text, directory).document });
+  return known;
 }
 
 const stackFile = product('build/driver/stack/stackFile');

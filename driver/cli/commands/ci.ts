@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { z } from 'zod';
 import { PINS_FILE } from '../../../config/pins';
+import { contentOf } from '../../../config/reading/yaml';
 import { marker, upsertComment } from '../ci/comment';
 import { decide } from '../ci/decide';
 import { repositoryFrom } from '../ci/github';
@@ -12,6 +13,7 @@ import { finding, syncIssue, type Finding } from '../ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
 import { foreignDestinations } from '../ci/proposed';
+import { takePatchFiles } from '../ci/proposedPatches';
 import { rollInputs } from '../ci/rollInputs';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { jobAddress } from '../../run/actor';
@@ -84,7 +86,7 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
       `${proposed} was not planned, because its changes could send credentials elsewhere:\n` +
         `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: prox-ops plan`,
     );
-  await writeFile(project.stackFile, await textOf(proposed));
+  await writeFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory));
   await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
   process.stdout.write(`Copied ${name} and ${PINS_FILE} from ${directory}.\n`);
   return ExitCode.ok;
@@ -170,5 +172,5 @@ async function stackFileAt({ directory, stackName }: Project, revision: string):
 
 async function readChecked(file: string) {
   const checked = await checkStackFile(file);
-  return { config: requireValid(checked, file), top: checked.document.toJS() as Record<string, unknown> };
+  return { config: requireValid(checked, file), top: contentOf(checked.document) as Record<string, unknown> };
 }

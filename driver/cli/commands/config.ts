@@ -1,16 +1,18 @@
 import { adviceFor } from '../../../config/advice';
 import { stackFileSchema } from '../../../config/jsonSchema';
+import { patchPaths } from '../../../config/patches/expand';
 import { pinsSchema } from '../../../config/pins';
 import { planCluster } from '../../../config/plan';
-import { counted, type Problem } from '../../../config/problem';
+import { counted, Problem } from '../../../config/problem';
 import { proxmoxToken } from '../../engine/access';
 import { openStack, type Project } from '../../engine/project';
 import { refuseMissingPrivileges } from '../../rollout/blockers';
 import type { SCHEMA_NAMES } from '../../run/choices';
-import { ExitCode } from '../../run/exit';
+import { ExitCode, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import type { CheckedStack } from '../../stack/stackDocument';
-import { checkStackFile, problemText } from '../../stack/stackFile';
+import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
+import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
+import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
 import { hostLoads, stackText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -18,13 +20,31 @@ import { projectFrom, type CommonOptions } from './options';
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
   const project = projectFrom(options);
   const { stackFile } = project;
-  const checked = await checkStackFile(stackFile);
+  const checked = await withPatchesChecked(await checkStackFile(stackFile));
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
   const text = options.json === true ? checkJson(stackFile, checked) : checkText(stackFile, checked);
   process.stdout.write(`${text}\n`);
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
+}
+
+/** Adds what Talos refuses, and warns of the patches that it could not check. */
+async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> {
+  const { config, problems, warnings, locate } = checked;
+  const patches = [...patchPaths(config ?? {})];
+  if (!config || problems.length > 0 || patches.length === 0) return checked;
+  const unchecked = (at: PropertyKey[], why: string): FileProblem =>
+    locate(new Problem(at, 'a check by talosctl', `none: ${why}`));
+  try {
+    await (await import('../../engine/programs.js')).provideTalosctl();
+    const refused = await refusedPatches(config);
+    const encrypted = patches.filter(([patch]) => isEncrypted(patch));
+    const skipped = encrypted.map(([, at]) => unchecked(at, 'the patch has a secret. prox-ops plan checks it'));
+    return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped] };
+  } catch (error) {
+    return { ...checked, warnings: [...warnings, unchecked(['talos', 'patches'], messageOf(error))] };
+  }
 }
 
 /** From the environment if set: a stack that was never built has no token in its state. */
@@ -43,17 +63,23 @@ export function configSchemaCommand(of: keyof typeof SCHEMAS): ExitCode {
   return ExitCode.ok;
 }
 
-function checkText(file: string, { config, problems }: CheckedStack): string {
+function adviceOf({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {
+  return config && problems.length === 0 ? [...warnings, ...adviceFor(config).map(locate)] : [];
+}
+
+function checkText(file: string, checked: CheckedStack): string {
+  const { config, problems } = checked;
   if (!config || problems.length > 0) return `${file}: ${problemText(problems)}`;
-  const advice = adviceFor(config);
+  const advice = adviceOf(checked);
   if (advice.length === 0) return `${stackText(config)}\n${file}: no problem found.`;
-  const lines = advice.map(({ path, message }) => `  prox-ops:${path}: ${message}`);
+  const lines = advice.map((one) => `  ${problemLine(one)}`);
   return [stackText(config), `${file}: no problem, ${counted(advice.length, 'piece')} of advice:`, ...lines].join('\n');
 }
 
-function checkJson(file: string, { config, problems }: CheckedStack): string {
+function checkJson(file: string, checked: CheckedStack): string {
+  const { config, problems } = checked;
   const ok = problems.length === 0;
-  const advice: Problem[] = config && ok ? adviceFor(config) : [];
+  const advice = adviceOf(checked).map((one) => ({ ...one, path: one.path.replace(/^prox-ops:/, '') }));
   const hosts = config && ok ? hostLoads(config, planCluster(config)) : [];
   return JSON.stringify({ file, ok, problems, advice, hosts }, null, 2);
 }

@@ -1,3 +1,4 @@
+import { withV } from '../../../config/reading/typed';
 import { ExitCode } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
 import { setRelease } from '../../stack/stackFile';
@@ -13,9 +14,12 @@ export interface ReleaseCommandOptions extends CommonOptions {
  */
 export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const release = talos === undefined ? knownPins().release : { talos };
+  const release = talos === undefined ? knownPins().release : { talos: withV(talos) };
   const { kubernetes } = options;
-  const slot = await setRelease(project.stackFile, { ...release, ...(kubernetes !== undefined && { kubernetes }) });
+  const slot = await setRelease(project.stackFile, {
+    ...release,
+    ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
+  });
   process.stdout.write(`${project.stackFile}: slot ${slot} is now active, with Talos ${release.talos}.\n`);
   process.stdout.write('To see what changes: prox-ops plan. To replace the nodes: prox-ops roll\n');
   return ExitCode.ok;

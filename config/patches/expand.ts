@@ -1,0 +1,89 @@
+import { Problem } from '../problem';
+import { Unreadable } from '../reading/textFile';
+import { isMapping, mapping, valueAt, type Mapping } from '../reading/values';
+import { fileNamedBy, isInProject, readPatchFile } from './patchFiles';
+import { documentsIn } from './patchText';
+
+export interface Expanded {
+  problems: Problem[];
+  /** Patch files, relative to the stack file. Sorted. */
+  files: string[];
+  /** Moves a problem of an expanded patch to the entry that it came from. */
+  asWritten: (problem: Problem) => Problem;
+}
+
+/** The paths of all lists of patches. */
+export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown }): string[][] {
+  return [
+    ...Object.keys(mapping(mapping(talos).patches)).map((group) => ['talos', 'patches', group]),
+    ...Object.keys(mapping(nodes)).map((name) => ['nodes', name, 'patches']),
+  ];
+}
+
+/**
+ * Replaces files and texts in the lists of patches by one mapping for each document.
+ * @param directory of the stack file. Without it, patch files are left out.
+ */
+export function expandPatches(stack: Mapping, directory: string | undefined): Expanded {
+  const problems: Problem[] = [];
+  const files = new Set<string>();
+  const origins = new Map<string, { index: number; file: string | undefined }>();
+  for (const at of patchLists(stack)) {
+    const entries = valueAt(stack, at);
+    if (entries === undefined) continue;
+    const patches: Mapping[] = [];
+    for (const [index, entry] of [entries ?? []].flat().entries()) {
+      const file = fileNamedBy(entry);
+      if (file !== undefined && isInProject(file)) files.add(file);
+      try {
+        const content = file === undefined ? entry : directory === undefined ? '' : readPatchFile(directory, file);
+        for (const document of typeof content === 'string' ? documentsIn(content) : [content]) {
+          origins.set([...at, patches.length].join(' '), { index, file });
+          patches.push(patchFrom(document));
+        }
+      } catch (error) {
+        if (!(error instanceof Unreadable)) throw error;
+        problems.push(new Problem([...at, index], error.expected, withFile(error.found, file)));
+      }
+    }
+    mapping(valueAt(stack, at.slice(0, 2)))[at[2] ?? ''] = patches;
+  }
+  const asWritten = (problem: Problem): Problem => {
+    const { at, expected, found } = problem;
+    const origin = origins.get(at.slice(0, 4).join(' '));
+    return origin ? new Problem(at.with(3, origin.index), expected, withFile(found, origin.file)) : problem;
+  };
+  return { problems, files: [...files].sort(), asWritten };
+}
+
+function withFile(found: string, file: string | undefined): string {
+  return file === undefined ? found : `${found} (${file})`;
+}
+
+function patchFrom(document: unknown): Mapping {
+  if ([document].flat().some((step) => isMapping(step) && 'op' in step && 'path' in step && !('kind' in step)))
+    throw new Unreadable(
+      'a strategic merge patch',
+      'a JSON 6902 patch. Write the settings as in a machine configuration, and `$patch: delete` to remove one',
+    );
+  if (isMapping(document)) return canonical(document) as Mapping;
+  const found = Array.isArray(document) ? 'a list' : 'none of these';
+  throw new Unreadable('a patch: a mapping, its YAML as text, or "@FILE"', found);
+}
+
+/** Keys are sorted, as Pulumi sorts them: their order counts for what replaces a node. `$$patch` is talhelper's. */
+function canonical(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(canonical);
+  if (!isMapping(value)) return value;
+  const keys = Object.keys(value).sort((left, right) => Buffer.compare(Buffer.from(left), Buffer.from(right)));
+  return Object.fromEntries(keys.map((key) => [key === '$$patch' ? '$patch' : key, canonical(value[key])]));
+}
+
+/** The path of each patch of a configuration. */
+export function patchPaths(config: Parameters<typeof patchLists>[0]): Map<object, PropertyKey[]> {
+  return new Map(
+    patchLists(config).flatMap((at) =>
+      ((valueAt(config, at) ?? []) as object[]).map((patch, index): [object, PropertyKey[]] => [patch, [...at, index]]),
+    ),
+  );
+}

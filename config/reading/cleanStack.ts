@@ -1,0 +1,60 @@
+import { isIP } from 'node:net';
+import { stackShape } from '../schema';
+import { cleanForm } from './cleanForm';
+import { proxmoxOrigin, withoutPrefix } from './typed';
+import { mapping, valueAt, type Mapping } from './values';
+
+/** A copy of the stack's configuration, with each value in its clean form. */
+export function cleanStack(raw: Mapping): Mapping {
+  // The program asks Pulumi for each section by its exact name, so these names are not cleaned.
+  const sections = Object.entries(structuredClone(raw)).map(([key, value]): [string, unknown] => [
+    key,
+    cleanForm(valueAt(stackShape.shape, [key]), fromJson(value)),
+  ]);
+  const stack = Object.fromEntries(sections.filter(([, value]) => value !== undefined));
+  cleanAddresses(stack);
+  cleanHosts(stack);
+  return stack;
+}
+
+/** Pulumi passes a section on as JSON, so the program cannot see whether the file has a mapping or its JSON. */
+function fromJson(section: unknown): unknown {
+  try {
+    return typeof section === 'string' ? JSON.parse(section || 'null') : section;
+  } catch {
+    return section;
+  }
+}
+
+/** An address may have the prefix length of its network, or leave it out. */
+function cleanAddresses({ cluster, networks, nodes, proxmox }: Mapping): void {
+  const prefixOf = (network: unknown): string => /\/\d+$/.exec(String(mapping(network).subnet))?.[0] ?? '';
+  const bare = (address: string): string => withoutPrefix(address, prefixOf(cluster));
+  for (const key of ['vip', 'gateway']) change(cluster, key, bare);
+  for (const node of Object.values(mapping(nodes)).map(mapping)) {
+    change(node, 'address', bare);
+    for (const [name, network] of Object.entries(mapping(networks)))
+      change(node.networks, name, (address) => (isIP(address) === 0 ? address : address + prefixOf(network)));
+  }
+  const withoutScheme = /^[^/@]+(\/(api2\/json\/?)?([?#].*)?)?$/;
+  change(proxmox, 'endpoint', (typed) =>
+    withoutScheme.test(typed) && !/^https?:/i.test(typed) ? proxmoxOrigin(typed) : typed,
+  );
+}
+
+/** A node may name its host in another letter case. */
+function cleanHosts({ nodes, proxmox }: Mapping): void {
+  const { hosts } = mapping(proxmox);
+  const names = (Array.isArray(hosts) ? hosts : []).map((host) => String(mapping(host).name));
+  for (const node of Object.values(mapping(nodes)))
+    change(node, 'host', (typed) => {
+      const same = names.filter((name) => name.toLowerCase() === typed.toLowerCase());
+      return same.length === 1 ? same[0] : typed;
+    });
+}
+
+function change(owner: unknown, key: string, clean: (typed: string) => string | undefined): void {
+  const values = mapping(owner);
+  const typed = values[key];
+  if (typeof typed === 'string') values[key] = clean(typed) ?? typed;
+}

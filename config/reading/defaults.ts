@@ -1,0 +1,42 @@
+import type { Problem } from '../problem';
+import { isMapping, mapping, valueAt, type Mapping } from './values';
+
+interface Default {
+  section: string;
+  key: string;
+  /** For the reference and for editors. */
+  text: string;
+  /** Undefined if this file must have the key. */
+  of: (section: Mapping, whole: Mapping) => unknown;
+}
+
+/** Defaults that depend on other keys. The shapes require these keys, so that the configuration always has them. */
+export const DEFAULTS: Default[] = [
+  { section: 'cluster', key: 'nameservers', text: 'the gateway', of: ({ gateway }) => gateway && [gateway] },
+  { section: 'proxmox', key: 'dataStorage', text: '`storage`', of: ({ storage }) => storage },
+  {
+    section: 'releases',
+    key: 'active',
+    text: 'the only slot with a release',
+    of: ({ a, b }) => (b === undefined ? 'a' : a === undefined ? 'b' : undefined),
+  },
+  {
+    section: 'roles',
+    key: 'worker',
+    text: 'not needed in a cluster without workers',
+    of: ({ controlplane }, { nodes }) =>
+      Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker') ? undefined : controlplane,
+  },
+];
+
+/** @returns whether a problem is that of a default, and only repeats one of the keys that were typed. */
+export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) => boolean {
+  const added = DEFAULTS.filter(({ section, key, of }) => {
+    const values = whole[section];
+    if (!isMapping(values) || (values[key] ?? null) !== null) return false;
+    values[key] = of(values, whole);
+    return values[key] !== undefined;
+  });
+  const isAdded = ({ at }: Problem): boolean => added.some(({ section, key }) => at[0] === section && at[1] === key);
+  return (problem, all) => isAdded(problem) && all.some((other) => !isAdded(other) && other.at[0] === problem.at[0]);
+}

@@ -1,0 +1,74 @@
+import { isMap, isPair, isScalar, isSeq, parseDocument, visit } from 'yaml';
+import type { Document, LineCounter, Pair, Scalar } from 'yaml';
+import { plainValue, type Plain } from './plainScalar';
+import { wordAmong } from './typed';
+
+/** A value without quotes whose text is lost when it is read: `020`, `1.10`, a date. */
+export interface Respelled {
+  /** From the top of the file. */
+  at: string[];
+  typed: string;
+  value: Plain;
+  /** Whether YAML 1.2, and so an editor, reads another value. */
+  disputed: boolean;
+}
+
+/** Parses YAML as Pulumi does. Never print the document: change the text with `withValue`. */
+export function readYaml(text: string, lineCounter?: LineCounter): { document: Document; respelled: Respelled[] } {
+  const document = parseDocument(text, { schema: 'core', merge: true, ...(lineCounter && { lineCounter }) });
+  const isEmptyRest = (offset: number): boolean =>
+    text
+      .slice(offset)
+      .replaceAll(/^---|#.*/gm, '')
+      .trim() === '';
+  document.errors = document.errors.filter(({ code, pos }) => code !== 'MULTIPLE_DOCS' || !isEmptyRest(pos[0]));
+  const respelled: Respelled[] = [];
+  visit(document, {
+    Scalar: (_, node, parents) => {
+      if (Buffer.isBuffer(node.value)) node.value = node.value.toString();
+      if (!hasImpliedType(node)) return;
+      const typed = node.source ?? '';
+      const value = plainValue(typed);
+      const disputed = value !== node.value;
+      node.value = value;
+      if (value !== null && String(value) !== typed)
+        respelled.push({ at: pathOf([...parents, node]), typed, value, disputed });
+    },
+  });
+  return { document, respelled };
+}
+
+/** Whether the text of a scalar decides what it is. The key `<<` is a symbol. */
+export function hasImpliedType({ tag = '!', type, value }: Scalar): boolean {
+  return typeof value !== 'symbol' && (tag === '!' ? type === 'PLAIN' : /:(int|float|timestamp)$/.test(tag));
+}
+
+function pathOf(nodes: unknown[]): string[] {
+  return nodes.flatMap((node, index) => {
+    if (isSeq(node)) return [String(node.items.indexOf(nodes[index + 1]))];
+    return isPair(node) ? [keyOf(node)] : [];
+  });
+}
+
+function keyOf({ key }: Pair): string {
+  return isScalar(key) ? String(key.value) : '';
+}
+
+/** The entry of a mapping, however its key is spelled. */
+export function pairOf(node: unknown, key: string): Pair | undefined {
+  const pairs = isMap(node) ? node.items : [];
+  const typed = wordAmong(key, pairs.map(keyOf));
+  return pairs.find((pair) => keyOf(pair) === typed);
+}
+
+/** The values, with a copy for each alias. @throws Error for aliases and merge keys that cannot be resolved. */
+export function contentOf(document: Document): unknown {
+  return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: 1000 })));
+}
+
+/** The values that Pulumi reads from a text. @throws Error if it is not YAML. */
+export function yamlValue(text: string): unknown {
+  const { document } = readYaml(text);
+  if (document.errors[0]) throw document.errors[0];
+  return contentOf(document);
+}

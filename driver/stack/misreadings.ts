@@ -1,0 +1,77 @@
+import { visit, type Document } from 'yaml';
+import { Problem } from '../../config/problem';
+import { valueAt } from '../../config/reading/values';
+import type { Respelled } from '../../config/reading/yaml';
+
+/** What is wrong at a position in the text. */
+export interface TextProblem {
+  offset: number;
+  expected: string;
+  found: string;
+}
+
+/** Causes that the message of a YAML reader misses. */
+const CAUSES: { pattern: RegExp; onlyIfBroken?: true; expected: string; found: string }[] = [
+  { pattern: /\r(?![\r\n]|$)/, expected: 'lines that end with LF or CRLF', found: 'only CR. Save the file with LF' },
+  { pattern: /(?![\t\n\r\u0085])\p{Cc}/u, expected: 'text', found: 'a control character. Type this line again' },
+  { pattern: /^```/m, onlyIfBroken: true, expected: 'YAML', found: 'a Markdown fence. Remove the lines with ```' },
+  {
+    pattern: /^[^#\n]*\u00a0/m,
+    onlyIfBroken: true,
+    expected: 'ordinary spaces',
+    found: 'a non-breaking one. Type the spaces of this line again',
+  },
+];
+
+/** Why Pulumi or prox-ops cannot read the file at all. */
+export function unreadableText(text: string, document: Document): TextProblem | undefined {
+  const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
+  for (const { pattern, onlyIfBroken, expected, found } of CAUSES) {
+    const offset = onlyIfBroken && !broken ? -1 : text.search(pattern);
+    if (offset >= 0) return { offset, expected, found };
+  }
+  const offset = broken?.pos[0] ?? 0;
+  if (broken?.code === 'MULTIPLE_DOCS')
+    return { offset, expected: 'one YAML document', found: 'a second one, which Pulumi would ignore' };
+  if (broken) return text[offset] === '@' ? { offset, expected: 'quotes around "@FILE"', found: 'none' } : undefined;
+  if (document.contents === null)
+    return { offset, expected: 'a stack file', found: 'an empty one. To create one, delete it and run prox-ops init' };
+  let problem: TextProblem | undefined;
+  visit(document, {
+    Scalar: (_, { type, value, source = '', range }, parents) => {
+      const endsEarly = type === 'PLAIN' && /\?|^:/.test(source) && parents.some((node) => 'flow' in node && node.flow);
+      if (endsEarly || Number.isNaN(value))
+        problem ??= { offset: range?.[0] ?? 0, expected: 'quotes', found: 'a value that Pulumi cannot read without' };
+    },
+  });
+  return problem;
+}
+
+/** Values that Pulumi reads in another way than an editor shows them. A file mode is meant as octal. */
+export function disputedValues(respelled: Respelled[]): Problem[] {
+  return respelled
+    .filter(
+      ({ disputed, at, typed }) => disputed && !(/^0[0-7]+$/.test(typed) && /permissions$|mode$/i.test(at.join())),
+    )
+    .map(({ at, typed, value }) => {
+      const read = `${typed}, which Pulumi reads as`;
+      if (typeof value === 'string') return new Problem(at, 'quotes around a date', `${read} "${value}"`);
+      if (!/^[-+]?0[\d_]/.test(typed)) return new Problem(at, 'only digits, or quotes', `${read} the number ${value}`);
+      return new Problem(at, 'no leading zero', `${read} octal, so it means ${value}`);
+    });
+}
+
+/** A problem with a disputed value would show a value that is not in the file. */
+export function withCause(problem: Problem, disputed: Problem[]): Problem {
+  return disputed.find(({ path }) => path === problem.path) ?? problem;
+}
+
+/** Numbers and truth values that are used as text, but not as the text that was typed: the label `007` would be `7`. */
+export function changedTexts(respelled: Respelled[], config: unknown): Problem[] {
+  return respelled.flatMap(({ at, typed, value }) => {
+    const [, section = '', ...rest] = at;
+    const [used] = [valueAt(config, [section.replace('prox-ops:', ''), ...rest])].flat();
+    if (typeof value === 'string' || used !== String(value)) return [];
+    return [new Problem(at, 'text in quotes', `${typed}, which Pulumi reads as ${value}`)];
+  });
+}

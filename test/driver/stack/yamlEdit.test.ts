@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setRelease } from '../../../driver/stack/stackFile';
+import { withValue } from '../../../driver/stack/yamlEdit';
+import { briefPatched, folders } from '../../support/typed-stacks';
+
+/** Texts before and after `a.k` is set to `v`. */
+const SET: [before: string, after: string][] = [
+  ['a:\n  k:   "x"  # why\n', 'a:\n  k:   "v"  # why\n'],
+  ['a:\n  K: x\n', 'a:\n  K: v\n'],
+  ['a:\n  k:\nb: 1\n', 'a:\n  k: v\nb: 1\n'],
+  ['a:\n    x: 020 # why\n\n# next\nb: 1\n', 'a:\n    x: 020 # why\n    k: v\n\n# next\nb: 1\n'],
+  ['a:\n  x:\n  - |\n    text\nb: 1\n', 'a:\n  x:\n  - |\n    text\n  k: v\nb: 1\n'],
+  ['a:\n  x: 1', 'a:\n  x: 1\n  k: v'],
+  ['a: {x: [1,2],}\n', 'a: {x: [1,2], k: v,}\n'],
+  ['a: {}\n', 'a: { k: v }\n'],
+  ['b: &b {k: x}\na: *b\n', 'b: &b {k: x}\na: { k: v }\n'],
+  ['a: &a {x: 1}\nb: {<<: *a}\n', 'a: { <<: &a {x: 1}, k: v }\nb: {<<: *a}\n'],
+  ['a: &a\n  x: 1\nb: {<<: *a}\n', 'a:\n  <<: &a\n    x: 1\n  k: v\nb: {<<: *a}\n'],
+  ['a: {k: &k x}\nb: *k\n', 'a: {k: &k v}\nb: x\n'],
+];
+
+const REMOVE: typeof SET = [
+  ['a:\n  k:\n    y: 1\n  # of x\n  x: 1\n', 'a:\n  # of x\n  x: 1\n'],
+  ['a:\n  k: v\nb: 1\n', 'a: {}\nb: 1\n'],
+  ['a: {k: v, x: 1}\n', 'a: {x: 1}\n'],
+  ['a: { x: 1, k: v } # why\n', 'a: { x: 1 } # why\n'],
+  ['b: &b {k: v}\na: {<<: *b, x: 1}\n', 'b: &b {k: v}\na: { x: 1 }\n'],
+  ['a: &a {k: v, x: 1}\nb: *a\n', 'a: &a {x: 1}\nb: { k: v, x: 1 }\n'],
+  ['b: 1\n', 'b: 1\n'],
+];
+
+describe('driver/stack/yamlEdit', function () {
+  this.timeout(30_000);
+  const folder = folders();
+  const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
+
+  for (const [verb, cases, value] of [
+    ['sets', SET, 'v'],
+    ['removes', REMOVE, undefined],
+  ] as const)
+    for (const [before, after] of cases)
+      it(`${verb} only a.k in ${JSON.stringify(before)}`, () => {
+        assert.equal(withValue(before, ['a', 'k'], value), after);
+        assert.equal(withValue(crlf(before), ['a', 'k'], value), crlf(after));
+      });
+
+  it('keeps a file mode, the line ends and the byte order mark when the release changes', async () => {
+    const before = `\ufeff${crlf(briefPatched('[{machine: {files: [{permissions: 0644}]}}]'))}`;
+    const file = join(folder({ stack: before }), 'stack');
+    await setRelease(file, { talos: 'v1.12.6' });
+    const after = before
+      .replace('active: a', 'active: b')
+      .replace('v1.34.1}', '$&, b: { talos: v1.12.6, kubernetes: v1.34.1 }')
+      .replace('gpu: []}', '$&\r\n    contract: v1.12');
+    assert.equal(readFileSync(file, 'utf8'), after);
+  });
+});

@@ -28,8 +28,7 @@ export class Findings {
 /** A table of differences. Equal differences of several nodes are in one row. */
 export function differencesTable(differences: Finding[]): string {
   const rows = grouped(differences).map(({ what, live, program, settle }) => [what, live, program, settle]);
-  const widths = { colWidths: [34, 34, 34, 50], wordWrap: true };
-  return textTable(['what', 'now', 'prox-ops would create', 'what to do'], rows, widths);
+  return textTable(['what', 'now', 'prox-ops would create', 'what to do'], rows);
 }
 
 /** Combines equal differences, e.g. `k8s-work-1 bios` and `k8s-work-2 bios`. */

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { pastedToken } from '../../config/secretKeys';
 import { CommandError, ExitCode } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 
@@ -11,14 +12,19 @@ export function requireTerminal(yes: boolean): void {
 }
 
 /**
- * Asks the user to type a word, unless `--yes` was passed. @returns false for any other answer.
+ * Asks the user to type a word, unless `--yes` was passed. A mistyped `yes` is asked again; a wrong name is not.
+ * @returns false for any other answer.
  * @throws CommandError without a terminal.
  */
 export async function confirmed(question: string, word: string, yes: boolean): Promise<boolean> {
   if (yes) return true;
   if (!process.stdin.isTTY) throw new CommandError(`${question} This is not a terminal. Pass --yes to confirm.`);
-  const lines = createInterface({ input: process.stdin, output: process.stdout });
-  return (await answerOf(lines, `${question} Type '${word}': `)) === word;
+  const ask = (text: string): Promise<string> =>
+    answerOf(createInterface({ input: process.stdin, output: process.stdout }), text);
+  let answer = await ask(`${question} Type '${word}': `);
+  if (word !== 'yes') return answer === word;
+  while (!/^(yes|no?|)$/i.test(answer)) answer = await ask("Type 'yes' or 'no': ");
+  return answer.toLowerCase() === word;
 }
 
 /** @throws CommandError after Ctrl-C or Ctrl-D, or if the terminal was closed. */
@@ -54,7 +60,7 @@ export async function answerTo(
 export function secretFrom(file: string, option: string): string {
   let found = 'an empty file';
   try {
-    const secret = readFileSync(file === '-' ? '/dev/stdin' : file, 'utf8').trim();
+    const secret = pastedToken(readFileSync(file === '-' ? '/dev/stdin' : file, 'utf8').trim());
     secrets.addToken(secret);
     if (secret !== '') return secret;
   } catch (error) {

@@ -2,6 +2,7 @@ import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
 import { CommandError, EXIT_CODES, ExitCode, shownText } from '../run/exit';
+import { runnable } from '../run/hints';
 import { showExamples } from './examples';
 import {
   audited,
@@ -15,6 +16,7 @@ import {
   withPolicies,
   withStrategy,
 } from './options';
+import { seconds } from './typedOptions';
 
 /** Takes a command's arguments and options, resolves with its exit code. */
 type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
@@ -35,7 +37,7 @@ function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknow
 /** Prints the message of an expected error, and the stack trace of any other. */
 export async function fail(error: unknown): Promise<void> {
   const { secrets } = await import('../run/secretFilter.js');
-  process.stderr.write(`prox-ops: ${secrets.clean(shownText(error))}\n`);
+  process.stderr.write(`prox-ops: ${runnable(secrets.clean(shownText(error)))}\n`);
   process.exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
 }
 
@@ -144,7 +146,7 @@ function rollouts(program: Command): void {
     .description('drain a node, reboot it through Talos and uncordon it')
     .addOption(new Option('--guarded', 'has no effect: a reboot always has its guards').hideHelp())
     .addOption(new Option('--mode <mode>', 'reboot mode of talosctl').choices(REBOOT_MODES).default('default'))
-    .option('--timeout <seconds>', 'wait for the node to be Ready (default: rollout.nodeReadyTimeout)', positive)
+    .option('--timeout <seconds>', 'wait for the node to be Ready (default: rollout.nodeReadyTimeout)', seconds)
     .action(run(async () => (await import('./commands/reboot.js')).rebootCommand));
   confirmable(audited(program.command('abort [node]')))
     .description('restore a node that was drained but not yet replaced')

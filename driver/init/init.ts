@@ -1,26 +1,17 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import {
-  idProblem,
-  nodeOfHolder,
-  ProxmoxClient,
-  tagsIn,
-  trustProxmoxCertificate,
-  type GitOpsTool,
-} from '@prox-ops/operations';
-import { urlHost } from '../../config/ip';
+import { idProblem, nodeOfHolder, tagsIn, type GitOpsTool } from '@prox-ops/operations';
+import { withoutPrefix, withV } from '../../config/reading/typed';
 import { counted } from '../../config/problem';
 import type { Release, StackConfig } from '../../config/schema';
-import { PROXMOX_TOKEN } from '../../config/secretKeys';
 import { version } from '../../config/shapes/scalars';
 import type { Project } from '../engine/project';
 import { refuseMissingPrivileges } from '../rollout/blockers';
-import { Blocked, type CommandError } from '../run/exit';
-import { secrets } from '../run/secretFilter';
+import { Blocked } from '../run/exit';
 import { knownPins } from '../stack/pins';
 import { checkStackText } from '../stack/stackDocument';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';
-import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
-import { checkProxmox, CREATE_TOKEN } from './checks';
+import { askAccess, type AccessAnswers } from './access';
+import { refused, untilRight, type Dialog } from './dialog';
 import { place, proposeSize, type Size } from './placement';
 import { folderOfCiliumValues } from './scaffold';
 import { nameserversFor, readSite, type Site } from './site';
@@ -28,10 +19,7 @@ import { stackText, type NewStack } from './stackText';
 import { chooseStorages, type Storages } from './storages';
 
 /** Answers that were given as options or variables. Each missing one is asked, or has a default. */
-export interface Answers {
-  proxmox?: string;
-  token?: string;
-  fingerprint?: string;
+export interface Answers extends AccessAnswers {
   controlPlanes?: number;
   workers?: number;
   address?: string;
@@ -47,13 +35,6 @@ export interface Answers {
   kubernetes?: string;
 }
 
-/** The user at the terminal. Without one, every question gets its default. */
-export interface Dialog {
-  /** @returns the default for an empty answer; undefined if there is neither. */
-  ask: (question: string, options?: { default?: string; hidden?: boolean }) => Promise<string | undefined>;
-  report: (text: string) => void;
-}
-
 export interface Proposal {
   text: string;
   config: StackConfig;
@@ -62,13 +43,7 @@ export interface Proposal {
 
 /** Reads Proxmox, asks what is missing, and composes a stack file. Writes nothing. @throws CommandError. */
 export async function propose(project: Project, answers: Answers, dialog: Dialog): Promise<Proposal> {
-  const endpoint = originOf(await required(answers.proxmox, '--proxmox', dialog, 'Address of Proxmox'));
-  const confirmed = await confirmCertificate(endpoint, answers.fingerprint, dialog);
-  if (confirmed) trustProxmoxCertificate(confirmed.toString());
-  const token = await readToken(answers.token, dialog);
-  const client = new ProxmoxClient(endpoint, token);
-  await checkProxmox(client);
-  const certificate = confirmed && (await certificateToTrust(client, confirmed));
+  const { endpoint, token, certificate, client } = await askAccess(answers, dialog);
   const site = await readSite(client);
   refuseKnownName(site, project.stackName);
   refuseUniqueIds(site);
@@ -88,7 +63,9 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
     usedIds: site.usedIds,
     idRules: site.idRules,
     placement: place(storages, size),
-    firstAddress: await chooseAddress(site, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
+    firstAddress: await untilRight(dialog, answers.address, () =>
+      chooseAddress(site, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
+    ),
     release: releaseOf(answers),
     imageFactory: answers.imageFactory,
     gitops: answers.repository === undefined ? undefined : gitopsOf(answers.repository, answers, project),
@@ -137,7 +114,7 @@ function leftOut({ hosts, offline }: Site, bridge: string, chosen: Storages): st
 function releaseOf(answers: Answers): Release {
   const of = (part: keyof Release): string => {
     const pinned = knownPins().release[part];
-    const given = answers[part]?.trim().replace(/^v?/i, 'v') ?? pinned;
+    const given = withV(answers[part] ?? pinned);
     if (version.safeParse(given).success) return given;
     throw refused(`--${part}: expected a version like ${pinned}, found '${answers[part]}'`);
   };
@@ -168,75 +145,31 @@ function gitopsOf(repository: string, { gitops: tool, repositoryPath }: Answers,
   return { tool, repository, path: repositoryPath ?? `clusters/${stackName}` };
 }
 
-async function required(
-  given: string | undefined,
-  option: string,
-  { ask }: Dialog,
-  question: string,
-  hidden = false,
-): Promise<string> {
-  const answer = given ?? (await ask(question, { hidden }));
-  if (answer !== undefined && answer !== '') return answer;
-  throw refused(`${question}: expected an answer or ${option}, found neither`);
-}
-
-/** `192.168.1.10` becomes `https://192.168.1.10:8006`. */
-export function originOf(typed: string): string {
-  const address = typed.trim();
-  const url = /^https?:\/\//i.test(address) ? address : `https://${urlHost(address)}`;
-  if (!URL.canParse(url)) throw refused(`Address of Proxmox: expected one like 192.168.1.10, found '${address}'`);
-  // `URL.port` is empty for 443, the port of a proxy in front of Proxmox.
-  const [, port = '8006'] = /^\w+:\/\/[^/?#]*:(\d+)(?:[/?#]|$)/.exec(url) ?? [];
-  return `https://${new URL(url).hostname}:${port}`;
-}
-
-/** @returns the certificate that the user trusts; undefined if this computer trusts it anyway. */
-async function confirmCertificate(endpoint: string, fingerprint: string | undefined, { ask, report }: Dialog) {
-  const { certificate, trusted } = await readCertificate(endpoint);
-  const problem = certificateProblem(certificate, endpoint, new Date());
-  if (problem !== undefined) throw refused(problem);
-  if (trusted) return undefined;
-  const { fingerprint256: found } = certificate;
-  if (fingerprint !== undefined) {
-    if (sameFingerprint(fingerprint, found)) return certificate;
-    throw refused(
-      `--fingerprint: expected that of the certificate of ${endpoint}, ${found}, found ${fingerprint}. Check the ` +
-        'address, and compare the certificate that Proxmox shows: the host > System > Certificates',
-    );
-  }
-  report(
-    `Your system does not know the certificate of ${endpoint}. Its SHA-256 fingerprint is\n  ${found}\n` +
-      'Proxmox shows it in the web interface: the host > System > Certificates.',
-  );
-  const answer = await ask('Is it the same? (yes/no)');
-  if (/^y(es)?$/i.test(answer ?? '')) return certificate;
-  throw refused(`The certificate of ${endpoint} is not confirmed. Compare it, then pass --fingerprint ${found}`);
-}
-
-async function readToken(given: string | undefined, dialog: Dialog): Promise<string> {
-  if (given === undefined) dialog.report(`No API token yet? Run this on a Proxmox host:\n\n${CREATE_TOKEN}\n`);
-  const question = 'API token, as USER@REALM!ID=SECRET (it is not shown)';
-  const token = (await required(given, 'PROXMOX_VE_API_TOKEN or --token-file', dialog, question, true)).trim();
-  secrets.addToken(token);
-  if (PROXMOX_TOKEN.test(token)) return token;
-  throw refused(
-    'API token: expected prox-ops@pve!prox-ops=SECRET, with the secret that Proxmox showed, found another form',
-  );
-}
-
-async function chooseSize(storages: Storages, answers: Answers, { ask }: Dialog): Promise<Size> {
+async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog): Promise<Size> {
   const { hosts } = storages;
   const proposed = proposeSize(storages);
   const { controlPlanes, workers } = answers;
   if (controlPlanes !== undefined || workers !== undefined)
     return { controlPlanes: controlPlanes ?? proposed.controlPlanes, workers: workers ?? proposed.workers };
   const places = `${counted(hosts.length, 'host')}: ${hosts.map(({ name }) => name).join(', ')}`;
-  const answer = await ask(`Control planes + workers (${places})`, {
-    default: `${proposed.controlPlanes} + ${proposed.workers}`,
+  if (hosts.length < 3 && proposed.controlPlanes === 3)
+    dialog.report(
+      'Three control planes keep the Kubernetes API running while a node is replaced.\n' +
+        `With ${counted(hosts.length, 'host')}, one host has the majority of them: while it is down, so is the API.`,
+    );
+  return untilRight(dialog, undefined, async () => {
+    const answer = await dialog.ask(`Control planes + workers (${places})`, {
+      default: `${proposed.controlPlanes} + ${proposed.workers}`,
+    });
+    const [, first, second] = /^\s*(\d+)\s*[+, ]\s*(\d+)\s*$/.exec(answer ?? '') ?? [];
+    if (first === undefined) throw refused(`Control planes + workers: expected numbers like 3 + 2, found '${answer}'`);
+    const size = { controlPlanes: Number(first), workers: Number(second) };
+    if (size.controlPlanes % 2 === 0)
+      throw refused(`Expected an odd number of control planes for etcd, found ${first}`);
+    // Refuses a size that does not fit.
+    place(storages, size);
+    return size;
   });
-  const [, first, second] = /^\s*(\d+)\s*\+\s*(\d+)\s*$/.exec(answer ?? '') ?? [];
-  if (first === undefined) throw refused(`Control planes + workers: expected numbers like 3 + 2, found '${answer}'`);
-  return { controlPlanes: Number(first), workers: Number(second) };
 }
 
 /** The first of `count` unused addresses. */
@@ -258,16 +191,13 @@ async function chooseAddress(
     if (answer === proposed && answer !== undefined) return answer;
     address = answer;
   }
-  if (address === undefined || !hasRoom(subnet, address, count))
-    throw refused(`--address: expected the first of ${count} free addresses in ${subnet}, found ${address ?? 'none'}`);
+  address = withoutPrefix(address?.trim() ?? 'none', subnet);
+  if (!hasRoom(subnet, address, count))
+    throw refused(`--address: expected the first of ${count} free addresses in ${subnet}, found ${address}`);
   const { used } = await findUsed(subnet, addresses, address);
   const taken = range(address, count).filter((one) => used.has(one));
   if (taken.length === 0) return address;
   throw refused(
     `--address ${address}: expected ${count} free addresses in a row, found that others use ${taken.join(', ')}`,
   );
-}
-
-function refused(message: string): CommandError {
-  return new Blocked(`${message}. Nothing was written.`);
 }

@@ -32,11 +32,21 @@ export function withStrategy(
   ]);
   if (problems.length > 0) throw new Blocked(`${problems.join('\n')}\nNothing was changed.`);
   return inParts(
-    decided.map(({ node, strategy }) => {
-      if (isInPlace(node, strategy)) return { ...node, action: 'upgrade' };
-      return isOnlyKubernetes(node, strategy) ? { ...node, action: 'kubernetes' } : node;
+    decided.map(({ node, strategy: chosen }) => {
+      const why = [...node.why, ...choiceOf(node, strategy, chosen)];
+      if (isInPlace(node, chosen)) return { ...node, why, action: 'upgrade' };
+      return isOnlyKubernetes(node, chosen) ? { ...node, action: 'kubernetes' } : { ...node, why };
     }),
   );
+}
+
+/** Why a node that could be both upgraded in place and replaced gets the one or the other. */
+function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string[] {
+  if (node.action !== 'replace' || node.forced !== undefined || node.needsReplacement.length > 0) return [];
+  if (wanted !== 'auto') return [`the strategy is ${wanted}`];
+  if (differenceOf(node) === 'patch') return ['a patch release is installed in place'];
+  if (chosen === 'in-place') return ['the only control plane keeps its VM, so that the API is down for less time'];
+  return ['a new VM, because only patch releases are installed in place'];
 }
 
 function strategyFor(node: PlannedNode, strategy: Strategy, { nodes }: Pick<StackConfig, 'nodes'>): Strategy {

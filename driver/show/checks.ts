@@ -8,8 +8,7 @@ export function checksText({ checks, summary }: HealthReport, how = false): stri
   const rows = checks.map(({ id, result, how: source }) => {
     return [MARKS[result.outcome], id, resultText(result), ...(how ? [source] : [])];
   });
-  const widths = how && { colWidths: [3, 18, 62, 44] };
-  const table = textTable(['', 'check', 'found', ...(how ? ['source'] : [])], rows, { wordWrap: true, ...widths });
+  const table = textTable(['', 'check', 'found', ...(how ? ['source'] : [])], rows);
   return `${table}\n${summary}`;
 }
 

@@ -3,8 +3,10 @@ import pc from 'picocolors';
 import type { Recorded } from '../run/events';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
+import { runnable } from '../run/hints';
 import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
 import { endText } from './text';
+import { wrapped } from './table';
 
 /** Milliseconds between two updates. */
 export const PACE = 250;
@@ -95,7 +97,9 @@ export class Picture {
   text(screen: Screen, now = Date.now()): string {
     const rows = [...this.nodes.values()];
     const above = [...this.head(rows, now), ...this.progressLines(now)];
-    const notes = this.notes.slice(-(this.ended ? screen.rows : NOTES));
+    // The last picture stays, and a cut note could lose the command to run next.
+    const whole = (note: string): string[] => wrapped(note, screen.columns - 1, 2).split('\n');
+    const notes = this.ended ? this.notes.flatMap(whole).slice(-screen.rows) : this.notes.slice(-NOTES);
     const height = screen.rows - 1;
     // On a small screen, current nodes come first, then notes, then other nodes.
     const shown = Math.max(0, Math.min(notes.length, height - above.length - 3));
@@ -152,7 +156,7 @@ export class Picture {
   }
 
   private note(text: string): void {
-    this.notes.push(...text.split('\n').map(printable));
+    this.notes.push(...runnable(text).split('\n').map(printable));
   }
 
   private change(name: string, change: Partial<Row>): void {

@@ -4,7 +4,8 @@ import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
 import { markdownTable, markdownText, shortened } from './markdown';
-import { textTable } from './table';
+import { reasonsText, resourcesText } from './resourceWords';
+import { textTable, wrapped } from './table';
 
 /** Version of the output of `prox-ops plan --json` (docs/plan.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
@@ -60,24 +61,38 @@ export function planText(
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
   const lines: string[] = [];
   for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
-  if (plan.prepare.length > 0) lines.push(`First: ${plan.prepare.length} template, image and other resource(s).`);
+  if (plan.prepare.length > 0) lines.push(`First, before any node changes: ${resourcesText(plan.prepare)}.`);
   if (plan.nodes.length > 0) {
-    lines.push(nodesTable(plan.nodes, report), orderText(plan.nodes, parallel), ...batchLines(report?.parallelPlan));
+    lines.push(
+      nodesTable(plan.nodes),
+      ...reasonLines(plan.nodes),
+      orderText(plan.nodes, parallel),
+      ...batchLines(report?.parallelPlan),
+    );
     if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
   }
-  if (plan.inPlace.length > 0) lines.push(`Last: ${plan.inPlace.length} resource(s) that replace no node.`);
+  if (plan.inPlace.length > 0) lines.push(`Last, without replacing a node: ${resourcesText(plan.inPlace)}.`);
   for (const { vm, effect, why } of vmEffects(plan.inPlace)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
   for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
   return lines;
 }
 
-function nodesTable(nodes: PlannedNode[], report: PreflightReport | undefined): string {
-  const rows = nodes.map(({ name, role, vmId, from, to, action, why }, index) => {
-    const { ms } = report?.expected[name] ?? {};
-    const expected = report ? [ms === undefined ? '?' : duration(ms)] : [];
-    return [index + 1, name, role, vmId, fromTo(from, to), action, why.join(', '), ...expected];
-  });
-  return textTable(['', 'node', 'role', 'VM', 'release', 'action', 'why', ...(report ? ['expected'] : [])], rows);
+function nodesTable(nodes: PlannedNode[]): string {
+  const rows = nodes.map(({ name, role, vmId, from, to, action }, index) => [
+    index + 1,
+    name,
+    role,
+    vmId,
+    fromTo(from, to),
+    action,
+  ]);
+  return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
+}
+
+/** One line for the nodes that have the same reasons. */
+function reasonLines(nodes: PlannedNode[]): string[] {
+  const groups = [...groupedBy(nodes, ({ why }) => reasonsText(why))].filter(([why]) => why !== '');
+  return groups.map(([why, same]) => wrapped(`${same.map(({ name }) => name).join(', ')}: ${why}.`, undefined, 2));
 }
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
@@ -96,11 +111,14 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
   });
 }
 
-/** The basis of the expected times, grouped by node. */
+/** The expected times with their basis, grouped by node. */
 function bases(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
   const groups = groupedBy(
     nodes.map(({ name }) => name),
-    (name) => expected[name]?.basis ?? '',
+    (name) => {
+      const { ms, basis = '' } = expected[name] ?? {};
+      return `${ms === undefined ? 'unknown' : duration(ms)} (${basis})`;
+    },
   );
   return [...groups].map(([basis, names]) => `Expected time of ${names.join(', ')}: ${basis}.`);
 }
@@ -182,8 +200,8 @@ function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPla
 function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
   const rows = planned.map(({ name, role, vmId, from, to, action, why }, index) => {
     const { ms } = expected[name] ?? {};
-    const expectedText = ms === undefined ? '?' : duration(ms);
-    return [`${index + 1}`, name, role, `${vmId ?? ''}`, fromTo(from, to), action, why.join(', '), expectedText];
+    const expectedText = ms === undefined ? 'unknown' : duration(ms);
+    return [`${index + 1}`, name, role, `${vmId ?? ''}`, fromTo(from, to), action, reasonsText(why), expectedText];
   });
   return markdownTable(['', 'Node', 'Role', 'VM', 'Talos', 'Action', 'Why', 'Expected'], rows);
 }
@@ -198,8 +216,8 @@ function batchTable({ parallelPlan }: PreflightReport): string[] {
 
 function others({ prepare, inPlace }: RollPlan): string[] {
   const lines = [
-    ...(prepare.length > 0 ? [`- First: ${prepare.length} template, image and other resource(s).`] : []),
-    ...(inPlace.length > 0 ? [`- Last: ${inPlace.length} resource(s) that replace no node.`] : []),
+    ...(prepare.length > 0 ? [`- First, before any node changes: ${markdownText(resourcesText(prepare))}.`] : []),
+    ...(inPlace.length > 0 ? [`- Last, without replacing a node: ${markdownText(resourcesText(inPlace))}.`] : []),
     ...vmEffects(inPlace).map(({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`),
   ];
   return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];

@@ -38,8 +38,7 @@ export function stackText(config: StackConfig): string {
     const size = `${gibibytes(memory.used)} of ${gibibytes(memory.there)}`;
     return [host, nodes.join(', '), `${cores.used} of ${cores.there}`, size, templates.join(', ')];
   });
-  const widths = { colWidths: [null, 48], wordWrap: true };
-  return `${title}\n${textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows, widths)}`;
+  return `${title}\n${textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows)}`;
 }
 
 function gibibytes(mebibytes: number): string {

@@ -1,10 +1,56 @@
-import Table, { type TableConstructorOptions } from 'cli-table3';
+import Table from 'cli-table3';
 
 type Cell = string | number;
 
-/** A table for the terminal. */
-export function textTable(head: string[], rows: Cell[][], options: TableConstructorOptions = {}): string {
-  const table = new Table({ head, style: { head: [], border: [], compact: true }, ...options });
-  table.push(...rows);
+/** A narrower column of wrapped text is hard to read. */
+const NARROWEST = 14;
+
+/** Columns of the terminal. In a pipe, each row stays on one line, for grep. */
+function terminalWidth(): number {
+  return process.stdout.isTTY ? process.stdout.columns || 80 : Infinity;
+}
+
+/** A table that fits the terminal. Long cells wrap between words. If that is not enough, each row becomes a paragraph. */
+export function textTable(head: string[], rows: Cell[][], width = terminalWidth()): string {
+  const cells = [head, ...rows].map((row) => row.map(String));
+  const longest = (between: RegExp): number[] =>
+    head.map((_, column) =>
+      Math.max(...cells.flatMap((row) => (row[column] ?? '').split(between)).map(({ length }) => length)),
+    );
+  const [widths, words] = [longest(/\n/), longest(/\s/)];
+  // The last column of the terminal stays free: the live view cuts a line that fills it.
+  for (let excess = widths.reduce((sum, one) => sum + one + 3, 2) - width; excess > 0; excess -= 1) {
+    const shrinkable = widths.map((one, column) => (one > Math.max(NARROWEST, words[column] ?? 0) ? one : 0));
+    const widest = Math.max(...shrinkable);
+    if (widest === 0)
+      return cells
+        .slice(1)
+        .map((row) => paragraph(head, row, width - 1))
+        .join('\n\n');
+    widths[shrinkable.indexOf(widest)] = widest - 1;
+  }
+  const [titles = [], ...body] = cells.map((row) => row.map((cell, column) => wrapped(cell, widths[column])));
+  const table = new Table({ head: titles, style: { head: [], border: [], compact: true } });
+  table.push(...body);
   return table.toString();
+}
+
+function paragraph(head: string[], row: string[], width: number): string {
+  const indent = Math.max(...head.map(({ length }) => length)) + 2;
+  return row
+    .flatMap((cell, column) =>
+      cell === '' ? [] : [wrapped((head[column] ?? '').padEnd(indent) + cell, width, indent)],
+    )
+    .join('\n');
+}
+
+/** Breaks lines between words, and never within one, which could be a name to copy. @param indent of further lines. */
+export function wrapped(text: string, width = terminalWidth(), indent = 0): string {
+  let column = 0;
+  return text.replaceAll(/\n| *[^ \n]+/g, (part) => {
+    const fits = part !== '\n' && (column <= indent || column + part.length <= width);
+    const next = fits ? part : ' '.repeat(indent) + part.trimStart();
+    column = (fits ? column : 0) + next.length;
+    return fits ? next : `\n${next}`;
+  });
 }

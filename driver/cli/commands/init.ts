@@ -38,7 +38,11 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');
   const given = { ...answers, ...(proxmox && { proxmox }), ...(token && { token }) };
-  const proposal = await propose(project, given, { ask: yes ? proposed : answerTo, report });
+  const proposal = await propose(project, given, {
+    ask: yes ? proposed : answerTo,
+    report,
+    interactive: !yes && process.stdin.isTTY,
+  });
   const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
   saveStack(project, proposal.text, proposal.token);
   report(`\n${stackText(proposal.config)}`);

@@ -17,7 +17,7 @@ import type { Session } from '../../run/session';
 import { readState } from '../../engine/state';
 import { projectFrom, type RunOptions } from './options';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
-import { splitUrn } from '../../run/urn';
+import { stepText } from '../../show/resourceWords';
 
 export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
@@ -110,7 +110,6 @@ function refuseReplacements(plan: RollPlan): void {
 /** Logs each resource that was changed. */
 function logProgress(session: Session, event: EngineEvent): void {
   const step = event.resOutputsEvent?.metadata;
-  if (!step || step.op === 'same' || step.op === 'read') return;
-  const { type, name } = splitUrn(step.urn);
-  session.log.progress(`${step.op} ${type.split(':').at(-1) ?? ''} ${name}`);
+  const text = step && stepText(step);
+  if (text !== undefined) session.log.progress(text);
 }

@@ -3,9 +3,9 @@ import { fluxTable } from '../flux';
 import { bytesText, duration, fromTo } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
 import type { Recorded } from '../../run/events';
-import { textTable } from '../table';
+import { textTable, wrapped } from '../table';
 
-/** Related phases share a column. */
+/** Related phases are added up. */
 const COLUMNS: { title: string; phases: Phase[] }[] = [
   { title: 'preflight', phases: ['preflight'] },
   { title: 'drain', phases: ['drain'] },
@@ -19,11 +19,19 @@ const COLUMNS: { title: string; phases: Phase[] }[] = [
 
 export function nodeTable(nodes: readonly NodeReport[]): string {
   const rows = nodes.map((report) => {
-    const cells = COLUMNS.map(({ phases }) => phaseCell(report, phases));
     const total = report.ms > 0 ? duration(report.ms) : '';
-    return [report.name, report.role, fromTo(report.from, report.to), ...cells, total, report.outcome];
+    return [report.name, report.role, fromTo(report.from, report.to), total, report.outcome];
   });
-  return textTable(['node', 'role', 'release', ...COLUMNS.map(({ title }) => title), 'total', 'outcome'], rows);
+  const outcomes = textTable(['node', 'role', 'release', 'total', 'outcome'], rows);
+  const times = nodes.flatMap((report) => {
+    const cells = COLUMNS.map(({ title, phases }) => [title, phaseCell(report, phases)]).filter(
+      ([, time]) => time !== '',
+    );
+    return cells.length === 0
+      ? []
+      : [wrapped(`${report.name}: ${cells.map((cell) => cell.join(' ')).join(', ')}`, undefined, 2)];
+  });
+  return [outcomes, ...times].join('\n');
 }
 
 function phaseCell(report: NodeReport, phases: Phase[]): string {

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { ProxmoxClient } from '@prox-ops/operations';
 import { newestContract } from '../../../config/contract';
 import { checkProxmox } from '../../../driver/init/checks';
-import { originOf, propose, type Answers, type Proposal } from '../../../driver/init/init';
+import { originOf } from '../../../driver/init/access';
+import { propose, type Answers, type Proposal } from '../../../driver/init/init';
 import { readCertificate } from '../../../driver/init/certificate';
 import { homeInventory } from '../../../lab/inventory/home.js';
 import { productionInventory } from '../../../lab/inventory/production.js';
@@ -57,6 +58,37 @@ describe('prox-ops init', () => {
     );
   };
   const usual = () => ({ 'Address of': endpoint(), 'Is it the same': 'yes', 'API token': TOKEN });
+
+  it('asks again after each wrong answer, and says that one of two hosts has the majority', async () => {
+    await start();
+    const two = lab.world.inventory.hosts.slice(0, 2);
+    await lab.close();
+    await start({ hosts: two });
+    const typed = [
+      'no address',
+      endpoint(),
+      'yse',
+      'yes',
+      'secret',
+      `PVEAPIToken=${TOKEN}`,
+      '2',
+      '2 + 2',
+      '3 + 900',
+      '1 1',
+      'first',
+    ];
+    const { config, token } = await propose(
+      { directory, stackName: 'home', stackFile: join(directory, 'Pulumi.home.yaml') },
+      { cni: 'flannel', gitops: 'flux' },
+      {
+        interactive: true,
+        report: (line) => void reports.push(line),
+        ask: async (_, options) => typed.shift() ?? options?.default,
+      },
+    );
+    assert.deepEqual([Object.keys(config.nodes).length, token, typed], [2, TOKEN, []]);
+    assert.match(reports.join('\n'), /With 2 hosts, one host has the majority.*\n.*like 3 \+ 2, found '2'\.\n/);
+  }).timeout(60_000);
 
   it('asks five questions and spreads the nodes over the hosts', async () => {
     await start();

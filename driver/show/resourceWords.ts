@@ -1,0 +1,75 @@
+import { counted } from '../../config/problem';
+import {
+  BOOTSTRAP_TYPE,
+  CONFIGURATION_TYPE,
+  DATA_DISK_TYPE,
+  HEALTH_GATE_TYPE,
+  SCHEMATIC_TYPE,
+  VM_TYPE,
+} from '../engine/state';
+import { groupedBy } from '../run/format';
+import { isUsersResource, splitUrn } from '../run/urn';
+
+const KINDS: Record<string, string> = {
+  [VM_TYPE]: 'VM',
+  [CONFIGURATION_TYPE]: 'machine configuration',
+  [DATA_DISK_TYPE]: 'data disk',
+  [SCHEMATIC_TYPE]: 'extension list',
+  [BOOTSTRAP_TYPE]: 'etcd cluster',
+  'proxmoxve:download/file:File': 'Talos image',
+  'talos:machine/secrets:Secrets': 'Talos secrets bundle',
+  'talos:cluster/kubeconfig:Kubeconfig': 'kubeconfig',
+  'kubernetes:helm.sh/v3:Release': 'Helm release',
+};
+
+/** What an operator calls a resource. Undefined if it exists only in Pulumi's state. */
+function kindOf(urn: string): string | undefined {
+  const { type, types } = splitUrn(urn);
+  if (type === VM_TYPE && types.includes('prox-ops:template:NodeTemplates')) return 'VM template';
+  const isInternal = type.startsWith('pulumi:') || (/^(prox-ops|pulumi-nodejs):/.test(type) && !isUsersResource(urn));
+  return KINDS[type] ?? (isInternal ? undefined : type.split(':').at(-1));
+}
+
+/** `2 Talos images, 2 VM templates` */
+export function resourcesText(resources: { urn: string }[]): string {
+  const kinds = groupedBy(resources, ({ urn }) => kindOf(urn) ?? 'stored setting');
+  return [...kinds].map(([kind, all]) => counted(all.length, kind)).join(', ');
+}
+
+const DONE: Record<string, string> = {
+  create: 'created',
+  update: 'updated',
+  delete: 'deleted',
+  import: 'imported',
+  'create-replacement': 'recreated',
+};
+
+/** `created VM work-1`. Undefined for a step that changes nothing that an operator can see. */
+export function stepText({ op, urn }: { op: string; urn: string }): string | undefined {
+  const { type, types, name } = splitUrn(urn);
+  const subject = types.includes('prox-ops:node:TalosNode') ? name.replace(/-(vm|turn|config\w*)$/, '') : name;
+  if (type === HEALTH_GATE_TYPE && op === 'create') return `${subject} has joined the cluster`;
+  const [done, kind] = [DONE[op], kindOf(urn)];
+  return done && kind && `${done} ${kind} ${subject}`;
+}
+
+/** Reasons that name an argument of the Proxmox provider, or a part of the VM's description. */
+const REASONS: Record<string, string> = {
+  'clone changed': 'another template',
+  'nodeName changed': 'another host',
+  'vmId changed': 'another VM id',
+  'cpu changed': 'CPU changed',
+  'hostpcis changed': 'PCI devices changed',
+  'usbs changed': 'USB devices changed',
+  'networkDevices changed': 'NICs changed',
+  'initialization changed': 'address, DNS or cloud-init disk changed',
+  'smbios changed': 'UUID or SMBIOS changed',
+  'another schematic': 'other extensions or kernel arguments',
+  'another boot configuration': 'a patch that needs a reboot',
+};
+
+/** Why a node changes. Each release, schematic and host has its own template, so that is no further reason. */
+export function reasonsText(why: string[]): string {
+  const implied = why.some((reason) => /^(Talos |another (schematic|Kubernetes)|nodeName)/.test(reason));
+  return why.flatMap((reason) => (implied && reason === 'clone changed' ? [] : [REASONS[reason] ?? reason])).join('; ');
+}

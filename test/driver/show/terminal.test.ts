@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { Command, Option } from 'commander';
+import { acceptSpellings, seconds } from '../../../driver/cli/typedOptions';
+import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
+import type { PlannedNode } from '../../../driver/plan/plan';
+import { withStrategy } from '../../../driver/rollout/strategy';
+import { runnable, suggestAsStarted } from '../../../driver/run/hints';
+import { planText } from '../../../driver/show/plan';
+import { resourcesText, stepText } from '../../../driver/show/resourceWords';
+import { textTable } from '../../../driver/show/table';
+import { BRIEF, configIn } from '../../support/typed-stacks';
+
+const urn = (types: string, name: string): string =>
+  `urn:pulumi:a::prox-ops::prox-ops:cluster:Cluster$${types}::${name}`;
+const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
+
+describe('the terminal', function () {
+  this.timeout(30_000);
+  afterEach(() => suggestAsStarted([], {}));
+
+  it('gets tables that fit, with every word in one piece', () => {
+    for (const columns of [2, 3, 9]) {
+      const row = Array.from(
+        { length: columns },
+        (_, index) => `local:vm-${index}-disk-0 ${'no guest uses it '.repeat(5)}`,
+      );
+      const text = textTable(
+        row.map(() => 'what'),
+        [row],
+        80,
+      );
+      assert.ok(widthOf(text) <= 80, text);
+      assert.equal(text.match(/local:vm-\d-disk-0/g)?.length, columns);
+      assert.equal(text.match(/guest/g)?.length, columns * 5);
+      assert.equal(text.includes('│'), columns < 9);
+    }
+  });
+
+  it('shows why one node is upgraded and the other one replaced', () => {
+    const node = (name: string, role: PlannedNode['role']): PlannedNode => ({
+      name,
+      role,
+      vmId: 8101,
+      from: 'v1.12.10',
+      to: 'v1.13.10',
+      action: 'replace',
+      needsReplacement: [],
+      urns: [],
+      known: true,
+      why: ['Talos v1.12.10 -> v1.13.10', 'clone changed'],
+    });
+    const nodes = withStrategy(
+      [node('k8s-ctrl-1', 'controlplane'), node('k8s-work-14', 'worker')],
+      configIn(BRIEF),
+      {},
+    );
+    const text = planText({ nodes, prepare: [], inPlace: [] });
+    assert.ok(text.indexOf('\n') < 80, text);
+    assert.match(text, /k8s-ctrl-1: Talos v1.12.10 -> v1.13.10; the only control plane keeps its VM/);
+    assert.match(text, /k8s-work-14: Talos v1.12.10 -> v1.13.10; a new VM, because only patch/);
+  });
+
+  it("names resources in an operator's words, and leaves out those of the engine", () => {
+    const created = (type: string, name: string): string | undefined =>
+      stepText({ op: 'create', urn: urn(`prox-ops:node:TalosNode$${type}`, name) });
+    assert.equal(created(VM_TYPE, 'w1-vm'), 'created VM w1');
+    assert.equal(created(HEALTH_GATE_TYPE, 'w1-turn'), 'w1 has joined the cluster');
+    assert.equal(created('pulumi:providers:command', 'default_1_2_1'), undefined);
+    assert.equal(created('pulumi-nodejs:dynamic/prox-ops:LinstorEvacuation', 'w1-evacuation'), undefined);
+    const types = [VM_TYPE, VM_TYPE, 'proxmoxve:download/file:File'];
+    assert.equal(
+      resourcesText(types.map((type) => ({ urn: urn(`prox-ops:template:NodeTemplates$${type}`, 'a') }))),
+      '2 VM templates, 1 Talos image',
+    );
+  });
+
+  it('suggests commands with npx only if it was started with npx', () => {
+    const text = 'prox-ops overwrites it. Next: prox-ops plan, then npx prox-ops roll';
+    suggestAsStarted(['plan', 'roll'], {});
+    assert.equal(runnable(text), text);
+    suggestAsStarted(['plan', 'roll'], { npm_command: 'exec', npm_lifecycle_script: 'prox-ops' });
+    assert.equal(runnable(text), text.replace('Next:', 'Next: npx'));
+  });
+
+  it('takes choices and durations in options as the stack file does', () => {
+    const command = new Command().exitOverride().addOption(new Option('--role <role>').choices(['controlplane']));
+    acceptSpellings(command);
+    assert.deepEqual(command.parse(['--role', 'Control-Plane'], { from: 'user' }).opts(), { role: 'controlplane' });
+    assert.deepEqual(['90', '1m30s'].map(seconds), [90, 90]);
+    assert.throws(() => seconds('soon'), /a duration like 10m/);
+  });
+});

@@ -1,4 +1,5 @@
 import { counted } from '../../config/problem';
+import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { Machine } from './machines';
 import type { SourceReport } from './survey';
 import { textTable } from '../show/table';
@@ -13,6 +14,7 @@ export interface DestroyPlan {
   sources: SourceReport[];
   /** The Talos secrets are deleted too. */
   deletesSecrets: boolean;
+  disks?: KeptDisks | undefined;
 }
 
 const ACTIONS: Record<Machine['found'], string> = {
@@ -48,5 +50,6 @@ export function planText(plan: DestroyPlan): string {
       ? 'ALSO DELETED: the Talos secrets. Every kubeconfig, talosconfig and etcd snapshot of this cluster becomes useless.'
       : 'Kept: the Talos secrets (in the state and as a copy), and the kubeconfig and talosconfig made from them.',
     'Kept: data disks that belong to VMs named NODE-data, the stack and its history, etcd snapshots, and backups.',
+    ...(plan.disks ? keptDisksText(plan.disks, plan.deletesSecrets) : []),
   ].join('\n');
 }

@@ -6,11 +6,12 @@ import { clusterAccess } from '../../engine/access';
 import { confirmed } from '../ask';
 import { splitUrn } from '../../run/urn';
 import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../../destroy/forget';
+import { keptDisks } from '../../destroy/keptDisks';
 import { lastSnapshot, type SourceReport, survey } from '../../destroy/survey';
 import { planTeardown, runNodes, tearDown } from '../../destroy/tearDown';
 import { planText } from '../../destroy/view';
 import { waitForStackLock } from '../../engine/engine';
-import { CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { openToChange, type Project } from '../../engine/project';
 import { RecordFile } from '../../rebuild/record';
 import { inSession } from '../inSession';
@@ -28,6 +29,8 @@ export interface DestroyCommandOptions extends RunOptions {
   recipient?: string[];
   /** Name of the cluster, to confirm that its Talos secrets are deleted too. */
   loseSecrets?: string;
+  /** Confirms that Ceph loses its monitors. */
+  loseCeph?: boolean;
 }
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
@@ -41,15 +44,22 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   if (options.secretsCopy !== undefined && options.recipient === undefined && !deletesSecrets)
     await checkExisting(held, resolve(options.secretsCopy));
   const teardown = await planTeardown(stack, config);
-  const sources = await surveyOf(stack, config);
   const { machines, scope } = teardown;
+  const [sources, disks] = await Promise.all([
+    surveyOf(stack, config),
+    keptDisks(config, machines, () => clusterAccess(stack, config)),
+  ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
-  (options.json === true ? process.stderr : process.stdout).write(`${planText(plan)}\n`);
+  (options.json === true ? process.stderr : process.stdout).write(`${planText({ ...plan, disks })}\n`);
   if (scope.deleted.length === 0 && scope.kept.every(({ why }) => why === 'the Talos secrets') && !deletesSecrets) {
     new RecordFile(project.directory, stack.name).reset();
     process.stdout.write(options.json === true ? '' : 'Nothing to destroy.\n');
     return ExitCode.ok;
   }
+  if (disks?.ceph?.length && options.loseCeph !== true)
+    throw new Blocked(
+      'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Next: back up its volumes, then pass --lose-ceph',
+    );
   if (!(await confirmed(`Destroy cluster ${name}?`, name, options.yes === true))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
     destroyCluster({ project, stack, config, session, held, deletesSecrets, options }),

@@ -1,0 +1,34 @@
+import { type Conditioned, fullName, type Pod } from '../../clients/kubernetesObjects.js';
+import type { Session } from '../../clients/session.js';
+import { dataDiskPaths, isOnDataDisk } from '../dataDisk.js';
+import { daemonsOf, MONITOR } from './daemons.js';
+
+type CephCluster = Conditioned & {
+  spec?: { external?: { enable?: boolean }; dataDirHostPath?: string; mon?: { volumeClaimTemplate?: object } };
+};
+
+/**
+ * Ceph clusters that do not survive the deletion of all VMs. No etcd snapshot has the database of the monitors, so most of
+ * them must have it on a data disk. What cannot be confirmed counts as lost.
+ * @param addresses of the nodes that keep a data disk, by name.
+ */
+export async function cephLostWithVms(
+  { kubernetes, talos }: Pick<Session, 'kubernetes' | 'talos'>,
+  addresses: Record<string, string>,
+): Promise<string[]> {
+  const all = (await kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters')) ?? [];
+  const own = all.filter(({ spec }) => spec?.external?.enable !== true);
+  const pods = own.length === 0 ? [] : ((await kubernetes.list<Pod>('/api/v1/pods')) ?? []);
+  const lost = own.map(async (ceph) => {
+    if (ceph.spec?.mon?.volumeClaimTemplate) return [`${fullName(ceph)} (unless the claims of its monitors survive)`];
+    const path = ceph.spec?.dataDirHostPath ?? '/var/lib/rook';
+    const kept = await Promise.all(
+      daemonsOf(MONITOR, ceph, pods).map(async ({ spec }) => {
+        const address = addresses[spec?.nodeName ?? ''];
+        return address !== undefined && isOnDataDisk({ path }, await dataDiskPaths(talos, address).catch(() => []));
+      }),
+    );
+    return kept.filter(Boolean).length > kept.length / 2 ? [] : [`${fullName(ceph)} (${path})`];
+  });
+  return (await Promise.all(lost)).flat();
+}

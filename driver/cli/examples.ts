@@ -66,6 +66,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['backup s3://backups/home --recipient age1...', 'add an archive to a folder in a bucket'],
   ],
   restore: [['restore /mnt/nas/backups --identity key.txt', 'restore the newest archive of that folder']],
+  'restore-disk': [['restore-disk k8s-work-1 --from 900', 'take the disk of the restored VM 900']],
   snapshot: [['snapshot etcd.db', 'save a snapshot to a file']],
   destroy: [['destroy', 'delete the cluster after you have typed its name']],
   rebuild: [['rebuild --snapshot etcd.db', 'restore etcd as well']],

@@ -29,7 +29,7 @@ export interface Invocation {
 }
 
 /** These must not wait for a cluster that may be gone. */
-const WITHOUT_RENEWAL = ['destroy', 'rebuild'];
+const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk'];
 
 /** Milliseconds to wait at the end of a run for notifications that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;

@@ -136,11 +136,13 @@ function rollouts(program: Command): void {
     .option('--on-node <name>', `node that this command runs on; it is not replaced by this run (default: ${OWN_NODE})`)
     .option('--suspend-flux <names...>', 'Kustomizations to suspend, as NAME or NAMESPACE/NAME')
     .option('--set <key=value>', 'setting for this run, e.g. linstor.settleTimeout=45m; can be repeated', repeated)
+    .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/roll.js')).rollCommand));
   confirmable(withPolicies(audited(program.command('upgrade [nodes...]'))))
     .description('install the Talos release of the stack file in place; VMs are kept')
     .option('--all', 'every node that needs it')
     .option('--max-nodes <n>', 'stop after N nodes', positive)
+    .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/upgrade.js')).upgradeCommand));
   confirmable(audited(program.command('reboot <node>')))
     .description('drain a node, reboot it through Talos and uncordon it')
@@ -212,6 +214,11 @@ function backups(program: Command): void {
     .addOption(passphrase('identity'))
     .option('--check', 'only check that the archive opens')
     .action(run(async () => (await import('./commands/restore.js')).restoreCommand));
+  confirmable(audited(program.command('restore-disk <node>')))
+    .description('give a node its data disks from a backup that Proxmox has restored')
+    .requiredOption('--from <vmid>', 'id of the restored VM', positive)
+    .option('--disk <slot>', 'only this disk, e.g. scsi2 (default: all)')
+    .action(run(async () => (await import('./commands/restoreDisk.js')).restoreDiskCommand));
 }
 
 function wholeCluster(program: Command): void {
@@ -223,6 +230,7 @@ function wholeCluster(program: Command): void {
     .option('--secrets-copy <file>', 'where to save a copy of the Talos secrets (default: .prox-ops/secrets)')
     .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', repeated)
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
+    .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
     .action(run(async () => (await import('./commands/destroy.js')).destroyCommand));
   confirmable(withPolicies(audited(program.command('rebuild'))))
     .description('rebuild a destroyed cluster with the same identity')

@@ -27,6 +27,7 @@ export function expectedCluster(
     }),
     endpoint,
     snapshotDirectory,
+    backupDataDisks: config.proxmox.backupDataDisks,
     certificates,
     authorities,
   };

@@ -56,7 +56,7 @@ describe('prox-ops verify', () => {
     const { checks } = reported(await engine.proxOps('verify', '--json'));
     assert.deepEqual(
       checks.filter(({ result }) => result.outcome !== 'pass').map(({ id }) => id),
-      ['gpu'],
+      ['disk backups', 'gpu'],
     );
   });
 

@@ -7,6 +7,7 @@ import { refuseOwnedDisk } from '../../operations/src/dataDisk/ownedDisk';
 import { dataDiskFindings } from '../../operations/src/preflight/dataDisks';
 import { PreconditionFailed } from '../../operations/src/runtime/errors';
 import { Lab } from '../lab/proxmox/harness';
+import { labApi } from './support/labApi';
 
 const HOLDER = 1_008_004;
 const VOLUME = `local-lvm:vm-${HOLDER}-disk-0`;
@@ -31,20 +32,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       for (const host of ['odin', 'thor']) volumes.list(storage, host).forEach((volume) => volumes.free(volume));
   });
 
-  const split = (path: string): [string, Record<string, string>] => {
-    const [name = '', query] = path.slice(1).split('?');
-    return [name, Object.fromEntries(new URLSearchParams(query))];
-  };
-  const api = {
-    call: async <T>(method: string, path: string): Promise<T> => {
-      const { status, reason, data } = await lab.call(method, ...split(path));
-      if (status !== 200) throw new ProxmoxError(`${method} ${path}: ${status} ${reason}`, status);
-      return data as T;
-    },
-    task: async (_host: string, method: string, path: string): Promise<void> =>
-      assert.equal(await lab.task(method, ...split(path)), 'OK'),
-    untilUnlocked: () => Promise.resolve(),
-  };
+  const api = labApi(() => lab);
   const config = async (vmid: number, host = 'odin') =>
     (await lab.ok('GET', `nodes/${host}/qemu/${vmid}/config`)) as Record<string, unknown>;
   const provide = (change: Partial<DataDiskOrder> = {}) => provideDataDisk(api, { ...ORDER, ...change });

@@ -23,8 +23,6 @@ import { eachDisk, holderName, keyOf, serialOf } from './slots.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;
-/** Options of a data disk, as the VM's provider sets them. */
-const OPTIONS = 'backup=0,discard=on,iothread=1,ssd=1';
 
 /** Slots of SCSI disks end here. */
 const LAST_SLOT = 30;
@@ -118,7 +116,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
 }
 
 /** A person may have attached the disk to another VM, for example to copy files from it. */
-async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskUser, volume: string): Promise<void> {
+export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskUser, volume: string): Promise<void> {
   const other = await otherUser(api, rows, user, volume);
   if (!other) return;
   throw new PreconditionFailed(
@@ -280,7 +278,7 @@ export async function shutDown(api: Api, { vmId, host }: DiskUser): Promise<void
 }
 
 /** Proxmox would leave the disk's part of the snapshot behind, where no VM could delete it any more. */
-async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume: string): Promise<void> {
+export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume: string): Promise<void> {
   const all = await api.call<{ name: string }[]>('GET', `${pathOf({ node: host, vmid: vmId })}/snapshot`);
   // `current` is the VM itself.
   const names = all.map(({ name }) => name).filter((name) => name !== 'current');
@@ -323,8 +321,14 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
         : `shut VM ${vmId} down and detach its ${key}; then npx prox-ops roll, which attaches the right disk`,
     );
   if (attached !== undefined) return;
-  const drive = new URLSearchParams({ [key]: `${held},${OPTIONS},serial=${serialOf(slot)}` });
+  // Proxmox backed it up while the VM owned it.
+  const drive = new URLSearchParams({ [key]: driveOf(held, slot, true) });
   await api.call('PUT', `${vm}/config?${drive.toString()}`);
+}
+
+/** A data disk in the configuration of a VM, as the VM's provider sets it. */
+export function driveOf(volume: string, slot: number | undefined, backup: boolean): string {
+  return `${volume},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
 }
 
 function wouldBeLost(

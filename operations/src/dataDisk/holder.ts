@@ -214,14 +214,14 @@ export async function withDataDisk(api: Api, users: DiskUser[]): Promise<string[
   return (await Promise.all(found)).flat();
 }
 
-async function createHolder(api: Api, order: DataDiskOrder, withDisk: boolean): Promise<ProxmoxRow> {
+export async function createHolder(api: Api, order: DataDiskOrder, withDisk: boolean): Promise<ProxmoxRow> {
   const { host, node, cluster, storage, size } = order;
   const vmid = await freeId(api, order);
   const options = new URLSearchParams({
     vmid: String(vmid),
     name: holderName(order),
     tags: holderTags(order).join(';'),
-    description: `Owns the data disk of ${node} in the cluster ${cluster}. Never start, migrate or delete it: the data would be lost.`,
+    description: `Owns the data disk of ${node} in the cluster ${cluster}. Never start, migrate or delete it: the data would be lost. A backup of this VM is empty: back up the VM of the node.`,
     onboot: '0',
     memory: '16',
     ...(withDisk && { scsi0: `${storage}:${size}` }),

@@ -7,14 +7,22 @@ import type { NodeChange } from './request.js';
 const { blocker, warning } = findingsAbout('storage');
 
 /** Data disks that would not outlive their VM. The first step of each replacement asks again. */
-export async function dataDiskFindings(api: Api, cluster: string, changes: NodeChange[]): Promise<Finding[]> {
+export async function dataDiskFindings(
+  api: Api,
+  cluster: string,
+  changes: NodeChange[],
+  backedUp = false,
+): Promise<Finding[]> {
   const kept = changes.filter(
     ({ action, keepsDataDisk, keepsVm }) => action === 'replace' && keepsDataDisk && !keepsVm,
   );
   const found = kept.map(async ({ name: node, vmId, vmHost, host = '', dataSlots }): Promise<Finding[]> => {
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
     const problem = await handOverProblem(api, user).catch(unreadable);
-    if (!problem) return (await losesBackups(api, user).catch(unreadable)) === true ? [withoutBackups(node, vmId)] : [];
+    if (!problem)
+      return !backedUp && (await losesBackups(api, user).catch(unreadable)) === true
+        ? [withoutBackups(node, vmId)]
+        : [];
     const { expected, found, next = '' } = problem;
     return [blocker({ node, object: 'data disk', expected, found, remedy: next })];
   });
@@ -27,7 +35,8 @@ function withoutBackups(node: string, vmId: number): Finding {
     object: 'data disk',
     expected: 'backups that do not depend on the VM',
     found: `Proxmox backs the disk up with VM ${vmId}, if at all. After the replacement it does not`,
-    remedy: 'back up its volumes from inside the cluster, for example with Velero or VolSync',
+    remedy:
+      'set proxmox.backupDataDisks, or back up its volumes from inside the cluster, for example with Velero or VolSync',
   });
 }
 

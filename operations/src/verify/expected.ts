@@ -25,6 +25,7 @@ export interface ExpectedNode {
   extensions: string[];
   /** In the order of the VM's configuration. */
   nics: ExpectedNic[];
+  dataDisks?: { slot: number }[];
 }
 
 /** A client certificate, PEM. */
@@ -40,6 +41,8 @@ export interface ExpectedCluster {
   endpoint: string;
   /** Directory of etcd snapshots. */
   snapshotDirectory: string;
+  /** Whether Proxmox should back up the data disks. */
+  backupDataDisks?: boolean | undefined;
   /** Certificates of clients. */
   certificates: HeldCertificate[];
   /** Authorities (PEM) that must have signed the certificates of the cluster's servers. */

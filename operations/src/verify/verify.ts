@@ -4,6 +4,7 @@ import { kubernetesNodesCheck } from '../checks/nodes.js';
 import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
 import { certificatesCheck } from './certificates.js';
 import { clocksCheck, imagesCheck, versionsCheck } from './versions.js';
+import { diskBackupsCheck } from './diskBackups.js';
 import { etcdSnapshotsCheck } from './etcdSnapshots.js';
 import type { ExpectedCluster } from './expected.js';
 import { ingressCheck } from './ingress.js';
@@ -42,6 +43,7 @@ export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders):
     volsyncCheck,
     volumeSnapshotsCheck,
     etcdSnapshotsCheck(expected),
+    diskBackupsCheck(expected),
     ...health('flux'),
     ...health('pods'),
     ...health('gpu'),

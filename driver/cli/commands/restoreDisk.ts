@@ -1,0 +1,87 @@
+import { type DataDiskOrder, PreconditionFailed, ProxmoxWriter, realClock } from '@prox-ops/operations';
+import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
+import { keyOf } from '@prox-ops/operations/dataDisk/slots';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxToken } from '../../engine/access';
+import { plain } from '../../engine/deployment';
+import { waitForStackLock } from '../../engine/engine';
+import { openToChange } from '../../engine/project';
+import { DATA_DISK_TYPE, readState } from '../../engine/state';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { stateEntries } from '../../secrets/held';
+import { stackConfig } from '../../stack/stackFile';
+import { confirmed } from '../ask';
+import { inSession } from '../inSession';
+import { projectFrom, type RunOptions } from './options';
+
+export interface RestoreDiskOptions extends RunOptions {
+  from: number;
+  disk?: string;
+  yes?: boolean;
+}
+
+/** `prox-ops restore-disk NODE --from VMID`: gives a node the data disks of a VM that Proxmox has restored. */
+export async function restoreDiskCommand(node: string, options: RestoreDiskOptions): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const stack = await openToChange(project);
+  const config = await stackConfig(stack);
+  const disks = await disksOf(stack, config, node, options);
+  const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);
+  const { from } = options;
+  const question = `Give ${node} ${disks.map(keyOf).join(', ')} of VM ${from}? Its applications get the data of that backup.`;
+  if (!(await confirmed(question, 'yes', options.yes === true))) return ExitCode.interrupted;
+  return inSession({ project, stack, command: 'restore-disk', arguments: [node], options }, async ({ log, signal }) => {
+    await waitForStackLock(stack, log.reconciled, signal);
+    for (const disk of disks)
+      log.progress(`${keyOf(disk)} of ${node} is the restored disk: ${await giveDiskBack(api, disk).catch(refuse)}`);
+    const replace = `prox-ops roll --replace ${node}`;
+    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : 'prox-ops rebuild';
+    const rest = from === first?.vm?.vmid ? `the unused disks of VM ${from}` : `VM ${from}, and never start it`;
+    const next = first?.vm ? `start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}` : withoutVm;
+    const message = `an earlier disk, if any, is an unused disk of VM ${from}. When you have checked the data, remove ${rest}. Next: ${next}`;
+    log.emit({ type: 'notice', subject: node, message });
+    return ExitCode.ok;
+  });
+}
+
+async function disksOf(
+  stack: Stack,
+  config: StackConfig,
+  name: string,
+  { from, disk: only }: RestoreDiskOptions,
+): Promise<RestoredDisk[]> {
+  const nodes = planCluster(config).nodes.filter(({ dataDisks }) => dataDisks.length > 0);
+  const node = nodes.find((one) => one.name === name);
+  if (!node) {
+    const names = nodes.map((one) => one.name).join(', ') || 'the stack file has none';
+    throw new CommandError(`Expected a node with a data disk (${names}), found ${name}.`);
+  }
+  const { vmId, host, dataDisks, found } = node;
+  const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
+  if (chosen.length === 0)
+    throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
+  const entries = (await stateEntries(stack)).filter(({ type }) => type === DATA_DISK_TYPE);
+  const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
+  return chosen.map((disk) => {
+    const known = recorded.find(
+      ({ order }) => order.node === name && order.host === host && keyOf(order) === keyOf(disk),
+    );
+    if (known?.volume === '')
+      throw new Blocked(
+        `The VM of ${name} still owns its data disk. Next: restore the backup over VM ${vmId} in Proxmox`,
+      );
+    const order = { ...disk, cluster: config.cluster.name, node: name, vmId, host, description: '' };
+    const backup = config.proxmox.backupDataDisks === true;
+    return { ...order, from, vmName: found?.vmName ?? name, known: known?.volume, backup };
+  });
+}
+
+function refuse(error: unknown): never {
+  if (error instanceof PreconditionFailed)
+    throw new Blocked(`Expected ${error.expected}, found ${error.found}. Next: ${error.next}`);
+  if (!(error instanceof Error) || error instanceof TypeError) throw error;
+  throw new CommandError(`${error.message}. No data was deleted. Next: fix this, then run the same command again`);
+}

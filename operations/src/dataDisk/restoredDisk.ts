@@ -1,0 +1,161 @@
+import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
+import { tagsIn } from '../clients/proxmoxOptions.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { driveOf, refuseSharedDisk, refuseSnapshots } from './handOver.js';
+import {
+  type Api,
+  createHolder,
+  type DataDiskOrder,
+  fileIn,
+  findHolder,
+  heldVolume,
+  holderId,
+  ownerOf,
+  pathOf,
+  volumeAfterMove,
+} from './holder.js';
+import { growDataDisk } from './providers.js';
+import { keyOf } from './slots.js';
+
+/*
+ * Proxmox restores a backup of a node as a VM that owns a copy of the data disk. That copy takes the place and the name of
+ * the holder's disk, so the state and the node's VM stay right. Volumes are only renamed: the earlier disk goes to the
+ * restored VM.
+ */
+
+export interface RestoredDisk extends DataDiskOrder {
+  /** The VM that Proxmox has restored. It may be the node's own. */
+  from: number;
+  /** Name of the node's VM, which a restore keeps. */
+  vmName: string;
+  /** The volume that the state has, if any. */
+  known: string | undefined;
+  backup: boolean;
+}
+
+type Config = Record<string, string | undefined>;
+
+interface Found {
+  source: ProxmoxRow;
+  holder: ProxmoxRow | undefined;
+  /** The node's VM. */
+  vm: ProxmoxRow | undefined;
+  /** Undefined: an earlier run has moved it. */
+  restored: string | undefined;
+  /** The holder's tag for this restore. Without it, a backup that lacks the disk would look like a finished run. */
+  mark: string;
+}
+
+const MARK = 'restored-';
+
+/** Changes nothing. @throws PreconditionFailed. */
+export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<Found> {
+  const { from, node, vmId, vmName, cluster, known } = disk;
+  const rows = await machines(api);
+  const holder = await findHolder(api, rows, disk);
+  const host = holder?.node ?? disk.host;
+  const [source, vm] = [from, vmId].map((id) => rows.find(({ vmid }) => vmid === id));
+  const again = `restore the backup of VM ${vmId} in Proxmox, on ${host}`;
+  if (source?.node !== host)
+    throw new PreconditionFailed(`VM ${from} on ${host}`, source ? `it on ${source.node}` : 'no such VM', again);
+  for (const row of vm ? [source, vm] : [source]) {
+    const { name, tags, lock } = await configOf(api, row);
+    const isOfOtherCluster = tagsIn(tags).includes('prox-ops') && !tagsIn(tags).includes(cluster);
+    if (lock !== undefined)
+      throw new PreconditionFailed(`VM ${row.vmid} without a lock`, lock, 'wait until its task ends');
+    if (name !== vmName || isOfOtherCluster)
+      throw new PreconditionFailed(
+        `VM ${row.vmid} to be ${vmName} of ${cluster}`,
+        `${name} (tags: ${tags ?? 'none'})`,
+        again,
+      );
+    const { status } = await api.call<{ status: string }>('GET', `${pathOf(row)}/status/current`);
+    if (status !== 'stopped')
+      throw new PreconditionFailed(
+        `VM ${row.vmid} to be off`,
+        `it ${status}`,
+        `on ${row.node}: qm shutdown ${row.vmid}`,
+      );
+  }
+  const config = await configOf(api, source);
+  // Each restore gets a new generation id.
+  const found = { source, holder, vm, mark: `${MARK}${from}-${(config['vmgenid'] ?? '0').slice(0, 8)}` };
+  const restored = fileIn(config[keyOf(disk)]);
+  const held = holder && (await heldVolume(api, holder));
+  if (restored === undefined || ownerOf(restored) !== from) {
+    if (held !== undefined && tagsIn(holder?.tags).includes(found.mark)) return { ...found, restored: undefined };
+    throw new PreconditionFailed(
+      `a restored disk as ${keyOf(disk)} of VM ${from}`,
+      restored ?? 'none',
+      'use a backup that includes the data disk: one made with proxmox.backupDataDisks',
+    );
+  }
+  const renamed = volumeAfterMove(restored, holder?.vmid ?? holderId(vmId, disk.slot));
+  const wanted = known ?? held ?? renamed;
+  if (renamed !== wanted)
+    throw new PreconditionFailed(
+      `a disk that can become ${wanted}, the data disk of ${node}`,
+      restored,
+      `move ${keyOf(disk)} of VM ${from} to the same storage and format (Disk Action, Move Storage)`,
+    );
+  await refuseSharedDisk(api, rows, disk, wanted);
+  if (vm) await refuseSnapshots(api, { ...disk, host: vm.node }, wanted);
+  return { ...found, restored };
+}
+
+/** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws PreconditionFailed. */
+export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string> {
+  const { source, vm, restored, mark, ...found } = await checkRestoredDisk(api, disk);
+  const holder = found.holder ?? (await createHolder(api, disk, false));
+  const set = (row: ProxmoxRow, options: Record<string, string>) =>
+    api.call('PUT', `${pathOf(row)}/config?${new URLSearchParams(options).toString()}`);
+  if (restored !== undefined) {
+    // It has the node's address, and would start with its host.
+    if (source !== vm) await set(source, { onboot: '0' });
+    await growDataDisk(api, { ...disk, vmId: source.vmid, host: source.node });
+    await emptyHolder(api, holder, source, restored);
+    const tags = tagsIn((await configOf(api, holder))['tags']).filter((tag) => !/^restored-\d+-/.test(tag));
+    await set(holder, { tags: [...tags, mark].join(';'), protection: '1' });
+    await reassign(api, source, keyOf(disk), holder, 'unused0');
+  }
+  const volume = await heldVolume(api, holder);
+  if (volume === undefined || volume !== (disk.known ?? volume))
+    throw new PreconditionFailed(
+      `${disk.known ?? 'a disk'} as unused0 of VM ${holder.vmid}`,
+      volume ?? 'none',
+      `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
+    );
+  if (vm && fileIn((await configOf(api, vm))[keyOf(disk)]) !== volume)
+    await set(vm, { [keyOf(disk)]: driveOf(volume, disk.slot, disk.backup) });
+  return volume;
+}
+
+/** Moves the holder's disk to the restored VM. If the disk no longer exists, only its entry is removed. */
+async function emptyHolder(api: Api, holder: ProxmoxRow, source: ProxmoxRow, restored: string): Promise<void> {
+  const held = await heldVolume(api, holder);
+  if (held === undefined) return;
+  const path = `/nodes/${holder.node}/storage/${held.split(':')[0]}/content?content=images`;
+  const volumes = (await api.call<{ volid: string }[]>('GET', path)).map(({ volid }) => volid);
+  // Removing the entry would delete a disk that exists. A list without the restored disk proves nothing.
+  if (volumes.includes(restored) && !volumes.includes(held)) {
+    await api.call('PUT', `${pathOf(holder)}/config?protection=0`);
+    await api.call('PUT', `${pathOf(holder)}/config?delete=unused0`);
+    return;
+  }
+  const config = await configOf(api, source);
+  let free = 0;
+  while (config[`unused${free}`] !== undefined) free++;
+  await reassign(api, holder, 'unused0', source, `unused${free}`);
+}
+
+function reassign(api: Api, from: ProxmoxRow, key: string, to: ProxmoxRow, target: string): Promise<void> {
+  return api.task(
+    from.node,
+    'POST',
+    `${pathOf(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`,
+  );
+}
+
+function configOf(api: Api, vm: ProxmoxRow): Promise<Config> {
+  return api.call<Config>('GET', `${pathOf(vm)}/config`);
+}

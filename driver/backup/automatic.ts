@@ -9,6 +9,8 @@ import { folderAt } from './store';
 
 /** The archives that a run saves to backup.destination. Without one, it does nothing. */
 export class RunBackups {
+  private begun = false;
+
   constructor(
     private readonly project: Project,
     private readonly stack: Stack,
@@ -16,11 +18,19 @@ export class RunBackups {
     private readonly skips = false,
   ) {}
 
-  /** Call before the first change. @throws Blocked. */
-  async before(): Promise<void> {
+  /** Saves one between the confirmation of a rollout and its first change. @returns the answer. @throws Blocked. */
+  async ifConfirmed(answer: Promise<boolean>): Promise<boolean> {
+    if (!(await answer) || this.begun) return answer;
     await this.save().catch((error: unknown) => {
       throw new Blocked(`${messageOf(error)}\nNo node was changed. Next: fix this, or pass --skip-backup`);
     });
+    this.begun = true;
+    return true;
+  }
+
+  /** A run with nothing to do saves none: on a schedule, it would push the older ones out. */
+  async afterRollout(): Promise<void> {
+    if (this.begun) await this.after();
   }
 
   /** Call after the last change, so that the newest archive has the new machines. Never throws. */

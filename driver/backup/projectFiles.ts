@@ -5,6 +5,7 @@ import type { StackConfig } from '../../config/schema';
 import { root } from '../../tools/locations';
 import type { Project } from '../engine/project';
 import { Blocked } from '../run/exit';
+import { patchFilesOf } from '../stack/stackFile';
 import type { ProjectFile } from './archive';
 
 const PROGRAM = /^(Pulumi\.yaml|package(-lock)?\.json|tsconfig\.json|\.gitignore|.*\.[cm]?[jt]s)$/;
@@ -18,7 +19,7 @@ export function projectFiles({ directory, stackName, stackFile }: Project, confi
   const missing = include.find((path) => !exists(path));
   if (missing !== undefined) throw new Blocked(`backup.include: expected a file or a folder, found no ${missing}`);
   const optional = [`Pulumi.${stackName}.policies.json`, ...(cilium ? [cilium.values, cilium.chart] : [])];
-  const paths = [stackFile, ...optional.filter(exists), ...include, ...program(directory)];
+  const paths = [stackFile, ...patchFilesOf(stackFile), ...optional.filter(exists), ...include, ...program(directory)];
   return [...new Set(paths.flatMap((path) => filesIn(resolve(directory, path))))].map((file) => ({
     path: relative(directory, file),
     content: readFileSync(file),

@@ -1,7 +1,7 @@
 import semver from 'semver';
 import type { Release } from '../../config/schema';
 import { type ChangedNode, isSameRelease } from '../engine/repairs/restored';
-import { readStackFile, setNodeSlot, setRelease } from '../stack/stackFile';
+import { readStackFile, setNodeSlot, setOnlyRelease, setRelease } from '../stack/stackFile';
 
 /**
  * Writes releases to the stack file that nodes got after the backup. Otherwise the next rollout would downgrade them.
@@ -16,7 +16,9 @@ export async function followReleases(
     const { releases } = await readStackFile(stackFile);
     const active = releases[releases.active];
     if (active && compare({ talos, kubernetes }, active) <= 0) continue;
-    await setRelease(stackFile, { talos, kubernetes });
+    // The slots may be only one minor version apart.
+    const isFar = active && semver.minor(kubernetes) - semver.minor(active.kubernetes) > 1;
+    await (isFar ? setOnlyRelease : setRelease)(stackFile, { talos, kubernetes });
     written.push(`Stack file: set Talos ${talos} and Kubernetes ${kubernetes}, which nodes run.`);
   }
   const { releases, nodes } = await readStackFile(stackFile);

@@ -130,6 +130,18 @@ export async function setNodeSlot(path: string, node: string, slot: Slot | undef
   await writeIfValid(path, [[['nodes', node, 'release'], slot]]);
 }
 
+/** Writes a release to both slots, for a cluster that cannot return to the ones that they have. */
+export async function setOnlyRelease(path: string, { talos, kubernetes }: Release): Promise<void> {
+  const config = await readStackFile(path);
+  const active = config.releases[config.releases.active];
+  const edits = ['a', 'b'].flatMap((slot): Edit[] => [
+    [['releases', slot, 'talos'], talos],
+    [['releases', slot, 'kubernetes'], kubernetes],
+  ]);
+  const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
+  await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
+}
+
 /** Removes the entry of an adopted node, which describes its deleted VM. Keeps comments and order. */
 export async function forgetAdopted(path: string, node: string): Promise<void> {
   // Most stacks have none. The configuration is cached, and parsing the document takes up to 50 ms.

@@ -1,5 +1,7 @@
 import { confirmed, requireTerminal } from '../ask';
 import type { NodeConfig } from '../../../config/schema';
+import { RunBackups } from '../../backup/automatic';
+import { withRollbacks } from '../../backup/rollbacks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
@@ -22,6 +24,7 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyO
   onNode?: string;
   suspendFlux?: string[];
   set?: string[];
+  skipBackup?: boolean;
   yes?: boolean;
 }
 
@@ -33,18 +36,21 @@ export async function rollCommand(options: RollCommandOptions, command = 'roll')
   // In a pod, the environment has the name of its node.
   const own = options.onNode ?? ownNode();
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
-  return inSession({ project, stack, command, options }, (session) =>
-    roll({
-      ...options,
-      ...(options.replace && { nodes: options.replace, strategy: 'replace' }),
-      ...session,
-      stack,
-      command,
-      ...(own !== undefined && { ownNode: own }),
-      policyPacks: packsFor(options, session.log),
-      confirm: (plan) => session.aside(() => confirm(plan, options)),
-    }),
-  );
+  return inSession({ project, stack, command, options }, (session) => {
+    const backups = new RunBackups(project, stack, session.log, options.skipBackup);
+    const rollOut = () =>
+      roll({
+        ...options,
+        ...(options.replace && { nodes: options.replace, strategy: 'replace' }),
+        ...session,
+        stack,
+        command,
+        ...(own !== undefined && { ownNode: own }),
+        policyPacks: packsFor(options, session.log),
+        confirm: (plan) => backups.ifConfirmed(session.aside(() => confirm(plan, options))),
+      });
+    return withRollbacks(project, session.log.progress, rollOut).finally(() => backups.afterRollout());
+  });
 }
 
 /** Shows the plan and asks for confirmation. With --yes the plan is only in the event log. */

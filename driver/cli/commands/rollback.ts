@@ -1,4 +1,6 @@
 import { confirmed, requireTerminal } from '../ask';
+import { RunBackups } from '../../backup/automatic';
+import { forgetRollback, withRollbacks } from '../../backup/rollbacks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/ownNode';
@@ -19,6 +21,7 @@ export async function rollbackCommand(
   if (!config.nodes[node])
     throw new CommandError(`Unknown node ${node}. Nodes of the stack: ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {
+    await forgetRollback(project, node);
     await setNodeSlot(stackFileOf(stack), node, undefined);
     process.stdout.write(`${node} follows the active slot again. Next: prox-ops plan\n`);
     return ExitCode.ok;
@@ -28,8 +31,10 @@ export async function rollbackCommand(
   return inSession({ project, stack, command: 'rollback', arguments: [node], options }, async (session) => {
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
     await reconcileFirst(stack, session, options.yes);
-    return rollBackOnRequest(run, node, (question) =>
-      session.aside(() => confirmed(question, 'yes', options.yes === true)),
-    );
+    const rollBack = () =>
+      rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes === true)));
+    const exitCode = await withRollbacks(project, session.log.progress, rollBack);
+    if (exitCode === ExitCode.ok) await new RunBackups(project, stack, session.log).after();
+    return exitCode;
   });
 }

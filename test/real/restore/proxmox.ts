@@ -17,7 +17,6 @@ async function loseEverything(restored?: string, id = ''): Promise<void> {
       scsi1 = '',
       template,
     } = await api.call<Record<string, string>>('GET', `${vm}/config`);
-    if (vmid > 1e6 && !restored) continue;
     if (!template) await api.task(node, 'POST', `${vm}/status/stop`);
     if (name === restored && !scsi1.includes('backup=0')) {
       const copy = `${scsi1.split(':')[0]}:0,import-from=${scsi1.split(',')[0]},serial=data`;

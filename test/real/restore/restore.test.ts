@@ -67,6 +67,7 @@ describe('backups of one control plane and one worker on real Talos', function (
     );
     await eventually(() => photos('echo beach >/photos/first'));
 
+    await lab.proxOps('backup');
     await lab.proxOps('backup', safe('old.age'));
 
     assert.match(await lab.proxOps('status'), /Backup: \S+ old, \S+old\.age/);
@@ -87,8 +88,10 @@ describe('backups of one control plane and one worker on real Talos', function (
   it('then replaces only the node that is still outdated', async () => {
     const before = (await lab.machines()).map(({ generation }) => generation);
 
-    await proxOps('roll', '--yes', '--strategy', 'replace');
+    const output = await proxOps('roll', '--yes', '--strategy', 'replace');
 
+    assert.match(output, /Backup saved.*lab-work-1: replaced.*Backup saved/s);
+    assert.equal(readdirSync(safe('archives')).length, 2);
     const after = (await lab.machines()).map(({ generation, talos }) => [before.includes(generation), talos]);
     assert.deepEqual(after, [
       [true, NEW.talos],
@@ -98,12 +101,12 @@ describe('backups of one control plane and one worker on real Talos', function (
   });
 
   it('brings the application back with its data after all VMs and the project were deleted', async () => {
-    await proxOps('backup');
-    await lab.succeeds('run', 'tsx', join(__dirname, 'proxmox.ts'));
+    await lab.succeeds('run', 'tsx', join(__dirname, 'proxmox.ts'), WORKER, '900');
     loseLaptop();
     assert.deepEqual(await lab.machines(), []);
 
     assert.match(await restore('archives'), /Next: prox-ops rebuild/);
+    await proxOps('restore-disk', WORKER, '--from', '900', '--yes');
     await proxOps('rebuild', '--yes');
 
     await eventually(async () => assert.equal(await photos('cat /photos/first'), 'beach\n'));

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { unpackArchive } from '../../driver/backup/archive';
+import { decrypt } from '../../driver/backup/encryption';
+import { writeArchive } from '../../driver/backup/save';
+import { archiveName, fetchArchive, placeAt, prune } from '../../driver/backup/store';
+import { freePorts } from '../../lab/kubernetes/ports';
+import { S3_REGION, S3Server } from '../../lab/s3/server';
+import { ensureTools } from '../../tools/index';
+import { emptyProject, SAMPLE } from '../driver/backup/sample';
+
+describe('archives in a real S3 server', function () {
+  this.timeout(600_000);
+  const own = { ...process.env };
+  let server: S3Server;
+  afterEach(async () => {
+    process.env = own;
+    await server.stop();
+  });
+  const project = emptyProject();
+
+  it('are written, pruned, and found by their folder and by their address', async () => {
+    const credentials = { accessKeyId: 'lab', secretAccessKey: randomUUID() };
+    Object.assign(process.env, {
+      AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+      AWS_EC2_METADATA_DISABLED: 'true',
+    });
+    const host = '127.0.0.1';
+    const [[port = 0], { versitygw: binary }] = await Promise.all([freePorts(host, 1), ensureTools(['versitygw'])]);
+    server = new S3Server({ binary, directory: join(project.directory, 's3'), host, port, credentials });
+    await server.start();
+    const client = new S3Client({ endpoint: server.endpoint, region: S3_REGION, forcePathStyle: true, credentials });
+    await client.send(new CreateBucketCommand({ Bucket: 'backups' }));
+    const identity = await generateX25519Identity();
+    const recipients = [await identityToRecipient(identity)];
+    const folder = placeAt(server.backendUrl('backups/home'), '.');
+    const { store } = folder;
+    const names = [1, 2, 3].map((day) => archiveName({ ...SAMPLE.manifest, created: `2026-12-0${day}T00:00:00.000Z` }));
+
+    for (const name of names) await writeArchive(SAMPLE, { store, name }, { recipients });
+    await prune(store, names[2]!, 2);
+
+    assert.deepEqual(await store.list(), names.slice(1));
+    const { address } = await fetchArchive(folder);
+    assert.equal(address, store.address(names[2]!));
+    const { sealed } = await fetchArchive(placeAt(address, '.'));
+    assert.deepEqual(await unpackArchive(await decrypt(sealed, { identities: [identity] }, address), address), SAMPLE);
+  });
+});

@@ -22,6 +22,7 @@ export const VM_ARGUMENT_RULES: Rule[] = [
         ...machine(vm, node),
         ...memory(vm, hardwareOf(config, node)),
         ...disks(vm),
+        ...shares(vm),
         ...models(vm, nics),
       ].map(([path, expected, found]) => new Problem(origin(config, name, node, path), expected, String(found)));
     });
@@ -101,6 +102,15 @@ function disks(vm: VmArguments): Wrong[] {
   if (systemDiskSlot(vm) === 'virtio0' && vm.disks?.system?.ssd === true)
     wrong.push(['disks.system.ssd', 'false on virtio0', 'true']);
   return wrong;
+}
+
+/** The provider checks this only after it has cloned the VM. */
+function shares({ virtiofs = [] }: VmArguments): Wrong[] {
+  return virtiofs.flatMap(({ exposeAcl, exposeXattr }, index): Wrong[] =>
+    exposeAcl === true && exposeXattr !== true
+      ? [[`virtiofs.${index}`, 'exposeXattr: true with exposeAcl', 'false']]
+      : [],
+  );
 }
 
 function models({ networkDevices = {} }: VmArguments, nics: NicPlan[]): Wrong[] {

@@ -47,8 +47,9 @@ const systemDisk = some({
 const numaNode = z.strictObject({
   device: form(/^numa[0-7]$/, 'numa0 to numa7').describe('Slot.'),
   cpus: ranges.describe('Its virtual cores.'),
-  memory: whole(1).describe('Its memory in MiB.'),
-  hostnodes: ranges.optional().describe('NUMA nodes of the host.'),
+  memory: whole(64).describe('Its memory in MiB.'),
+  // The provider crashes when it reads a NUMA node without them.
+  hostnodes: ranges.describe('NUMA nodes of the host.'),
   policy: oneOf('preferred', 'bind', 'interleave').optional().describe('How memory is taken from them.'),
 });
 

@@ -23,6 +23,7 @@ import { preflightRequest } from './preflightRequest';
 import { membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import type { RolloutContext } from './rolloutContext';
 import { usedAddresses } from './usedAddresses';
+import { endpointFindings } from './endpoint';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -60,6 +61,7 @@ export async function preflightReport(
     ...context.locks,
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
+    ...endpointFindings(request.changes, context.config),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await admission(stack, request, context)),

@@ -10,10 +10,9 @@ import {
 } from '../kubernetes/workloads/index.js';
 import { type LinstorController, seedResources } from '../linstor/index.js';
 import type { EventLog } from '../world/events.js';
-import type { Machine } from '../world/world.js';
+import { isSystemDisk, type Machine } from '../world/world.js';
 
 /** Every VM has this disk. Further disks belong to LINSTOR. */
-const SYSTEM_DISK = 'scsi0';
 const GIB = 2 ** 30;
 
 export interface WorkloadDependencies {
@@ -82,7 +81,7 @@ async function satellitesOnline(
   machines: Machine[],
   signal: AbortSignal,
 ): Promise<void> {
-  const holders = machines.filter(({ hardware }) => hardware.disks.some(({ slot }) => slot !== SYSTEM_DISK));
+  const holders = machines.filter(({ hardware }) => hardware.disks.some((disk) => !isSystemDisk(disk)));
   const missing = new Set(holders.map(({ node }) => node));
   const apply = (node: string, status: string): void => {
     if (status === 'ONLINE') missing.delete(node);

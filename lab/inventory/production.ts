@@ -11,7 +11,10 @@ export function productionInventory(network: LabNetwork): Inventory {
     cores: 96,
     memory: 256 * GIB,
     bridges: ['vmbr0', 'vmbr1'],
+    mtus: { vmbr0: 9000 },
     pci,
+    usb: ['zigbee'],
+    dir: ['media'],
   });
   return {
     hosts: [host('baldar', 10), host('heimdall', 11, [RTX_A5000]), host('odin', 12), host('thor', 13, [RTX_A2000])],

@@ -1,4 +1,4 @@
-import type { Machine, Storage, World } from '../world/world.js';
+import { isSystemDisk, type Machine, type Storage, type World } from '../world/world.js';
 import { autoEvict, evictionTime } from './model/evict.js';
 import { Model, type NodeEvent } from './model/model.js';
 import { connect, disconnect, register, type SatelliteHost } from './model/satellite.js';
@@ -65,7 +65,7 @@ export class LinstorController implements Storage {
    */
   satelliteUp(machine: Machine): void {
     const { node, address, generation, hardware } = machine;
-    const data = hardware.disks.filter((disk) => disk.slot !== 'scsi0');
+    const data = hardware.disks.filter((disk) => !isSystemDisk(disk));
     // A data disk that another VM owns comes back with its contents: it counts as the disks of its first machine.
     const disks = (data[0] ? (data[0].content.state.firstMachine ??= generation) : generation) as number;
     const host = { node, address, generation: disks, dataBytes: data.reduce((sum, disk) => sum + disk.bytes, 0) };

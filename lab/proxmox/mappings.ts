@@ -39,3 +39,10 @@ export class PciMappings {
     this.mappings.set(name, { ...mapping, map: [...mapping.map, entry] });
   }
 }
+
+/** The mapping that an option of a VM names, if any. */
+export function mappingIn(key: string, value: string): { type: 'pci' | 'usb' | 'dir'; id: string } | undefined {
+  const type = ({ hostpci: 'pci', usb: 'usb', virtiofs: 'dir' } as const)[key.replace(/\d+$/, '')];
+  const id = type && (type === 'dir' ? /(?:^|,)(?:dirid=)?([^,=]+)(?:,|$)/ : /(?:^|,)mapping=([^,]+)/).exec(value)?.[1];
+  return type && id !== undefined ? { type, id } : undefined;
+}

@@ -130,6 +130,8 @@ function busyText(type: 'rbd' | 'lvmthin', name: string): string {
 function ownsDataDisk({ vmid, config }: Vm): boolean {
   return ownDrives(config, true).some(
     ({ key, drive }) =>
-      /^(scsi[1-9]|virtio|sata|unused)/.test(key) && !isCloudInitDrive(drive) && drive.file.includes(`vm-${vmid}-`),
+      /^(scsi[1-9]|virtio[1-9]|sata|unused)/.test(key) &&
+      !isCloudInitDrive(drive) &&
+      drive.file.includes(`vm-${vmid}-`),
   );
 }

@@ -1,4 +1,4 @@
-import type { Hardware, VirtualDisk } from '../world/world.js';
+import { isSystemDisk, type Hardware, type VirtualDisk } from '../world/world.js';
 
 /** A bootable system on the disk. */
 export interface InstalledSystem {
@@ -24,7 +24,7 @@ export class SystemDisk {
 
   /** The VM's system disk; undefined when it has none, or Talos is not installed on it. */
   static of(hardware: Hardware): SystemDisk | undefined {
-    const disk = hardware.disks.find(({ slot }) => slot === 'scsi0');
+    const disk = hardware.disks.find(isSystemDisk);
     return disk?.content.image && new SystemDisk(disk);
   }
 

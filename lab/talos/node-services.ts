@@ -6,6 +6,7 @@ import { parseVersion } from './factory/version.js';
 import { StaticPods } from './static-pods.js';
 import type { Readiness } from './status.js';
 import { until } from './waiting.js';
+import { isSystemDisk } from '../world/world.js';
 
 /** Milliseconds between checks whether the machine's Node is Ready. */
 const NODE_POLL_INTERVAL = 250;
@@ -149,7 +150,7 @@ export class NodeServices {
   private startSatellite(): void {
     if (this.satellite) return;
     const machine = this.boot.machine();
-    const hasData = machine.hardware.disks.some(({ slot }) => slot !== 'scsi0');
+    const hasData = machine.hardware.disks.some((disk) => !isSystemDisk(disk));
     if (!hasData || !machine.extensions.includes('siderolabs/drbd')) return;
     this.satellite = true;
     this.boot.fleet.storage.satelliteUp(machine);

@@ -16,7 +16,12 @@ export interface ProxmoxHost {
   /** Bytes. */
   memory: number;
   bridges: string[];
+  /** Of the bridges that do not have 1500. */
+  mtus?: Record<string, number>;
   pci: PciDevice[];
+  /** Names of the USB and directory mappings that have an entry for this host. */
+  usb?: string[];
+  dir?: string[];
   /** Bytes of local storages whose size on this host is not their usual `capacity`. */
   capacities?: Record<string, number>;
 }

@@ -164,3 +164,8 @@ export interface Storage {
   /** Restores the database with a Kubernetes snapshot. It may no longer match the disks. */
   recover(): void;
 }
+
+/** Whether the disk is in a slot that a machine boots from. */
+export function isSystemDisk({ slot }: Pick<VirtualDisk, 'slot'>): boolean {
+  return slot === 'scsi0' || slot === 'virtio0';
+}

@@ -127,7 +127,9 @@ function networkNeeds({ site, user, vars }: Call): string[] {
 
 /** Lists that contain only the rows that the caller may see. */
 const FILTERED = new Set([
+  '/cluster/mapping/dir',
   '/cluster/mapping/pci',
+  '/cluster/mapping/usb',
   '/cluster/replication',
   '/cluster/resources',
   '/nodes',
@@ -160,7 +162,8 @@ function rowNeeds(row: Row): string[] {
   // The cluster-wide list is stricter than the lists of the storages.
   const audit = row.type === 'storage' ? 'Datastore.Audit' : 'Datastore.Audit|Datastore.AllocateSpace';
   if (row.storage !== undefined) return [`/storage/${row.storage} ${audit}`];
-  if (row.type === 'pci') return [`/mapping/pci/${row.id} Mapping.Use|Mapping.Modify|Mapping.Audit`];
+  if (row.type === 'pci' || row.type === 'usb' || row.type === 'dir')
+    return [`/mapping/${row.type}/${row.id} Mapping.Use|Mapping.Modify|Mapping.Audit`];
   const pool = row.poolid ?? row.pool;
   return pool === undefined ? [] : [`/pool/${pool} Pool.Audit`];
 }

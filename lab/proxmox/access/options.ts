@@ -1,6 +1,7 @@
 import { parseProperties, splitList } from '../property-string.js';
 import { isDrive, parseDrive } from '../vm/drives.js';
 import type { Config } from '../vm/model.js';
+import { mappingIn } from '../mappings.js';
 
 /** The privilege on the VM that each option requires. The first match counts. */
 const OPTIONS: [RegExp, string][] = [
@@ -48,6 +49,6 @@ export function bridgeNeeds(value: string): string[] {
 }
 
 export function mappingNeeds(key: string, value: string): string[] {
-  const mapping = /^hostpci\d+$/.test(key) ? /(?:^|,)mapping=([^,]+)/.exec(value)?.[1] : undefined;
-  return mapping === undefined ? [] : [`/mapping/pci/${mapping} Mapping.Use`];
+  const mapping = mappingIn(key, value);
+  return mapping ? [`/mapping/${mapping.type}/${mapping.id} Mapping.Use`] : [];
 }

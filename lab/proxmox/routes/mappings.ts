@@ -12,4 +12,20 @@ export const mappingRoutes: Route[] = [
       return site.mappings.all().map((mapping) => ({ ...mapping, type: 'pci', ...(host && { checks: [] }) }));
     },
   },
+  namedMappings('usb', 'id=10c4:ea60'),
+  namedMappings('dir', 'path=/srv'),
 ];
+
+function namedMappings(type: 'usb' | 'dir', device: string): Route {
+  return {
+    method: 'GET',
+    path: `/cluster/mapping/${type}`,
+    params: {},
+    run: ({ site }) => {
+      const entries = site.hosts.all().flatMap((host) => (host[type] ?? []).map((id) => ({ id, host: host.name })));
+      const mapOf = (id: string): string[] =>
+        entries.filter((one) => one.id === id).map(({ host }) => `${device},node=${host}`);
+      return [...new Set(entries.map(({ id }) => id))].map((id) => ({ id, type, map: mapOf(id) }));
+    },
+  };
+}

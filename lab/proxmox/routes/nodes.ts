@@ -5,9 +5,10 @@ import type { Site } from '../site.js';
 import type { ProxmoxHost } from '../../world/inventory.js';
 
 /** Only the bridge with the host's address has a gateway. */
-function bridgeRow({ world }: Site, { address }: ProxmoxHost, iface: string): object {
+function bridgeRow({ world }: Site, { address, mtus }: ProxmoxHost, iface: string): object {
   const { uplink } = world.inventory;
-  const row = { iface, type: 'bridge', active: 1, autostart: 1 };
+  const mtu = mtus?.[iface];
+  const row = { iface, type: 'bridge', active: 1, autostart: 1, ...(mtu !== undefined && { mtu: String(mtu) }) };
   if (uplink?.bridge !== iface) return { ...row, method: 'manual' };
   const { prefix, gateway } = uplink;
   return { ...row, method: 'static', address, netmask: String(prefix), cidr: `${address}/${prefix}`, gateway };

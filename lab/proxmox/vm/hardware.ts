@@ -1,4 +1,4 @@
-import type { Hardware, VirtualDisk } from '../../world/world.js';
+import { isSystemDisk, type Hardware, type VirtualDisk } from '../../world/world.js';
 import { parseProperties } from '../property-string.js';
 import type { Volumes } from '../volumes.js';
 import { isCloudInitDrive, ownDrives } from './drives.js';
@@ -71,11 +71,13 @@ function reservedAddress(mac: string): string | undefined {
   return bytes && `${bytes.replaceAll(/[^:]+/g, (byte) => String(parseInt(byte, 16))).replaceAll(':', '.')}/16`;
 }
 
+/** The system disk comes first. */
 function disksOf(vm: Vm, config: Config, volumes: Volumes): VirtualDisk[] {
   return ownDrives(config)
     .filter(({ key, drive }) => !isCloudInitDrive(drive) && key !== 'efidisk0' && key !== 'tpmstate0')
     .flatMap(({ key, drive }) => {
       const volume = volumes.find(drive.file, vm.host);
       return volume ? [{ slot: key, volid: volume.volid, bytes: volume.bytes, content: volume.content }] : [];
-    });
+    })
+    .sort((one, other) => Number(isSystemDisk(other)) - Number(isSystemDisk(one)));
 }

@@ -7,6 +7,7 @@ import { cloudInitOf } from './hardware.js';
 import { coresOf, isTemplate, nameOf, type Vm } from './model.js';
 import { parseNic } from './nics.js';
 import { assertUnlocked } from './registry.js';
+import { mappingIn } from '../mappings.js';
 
 /** How many seconds a shutdown waits for the guest by default. */
 const SHUTDOWN_TIMEOUT = 60;
@@ -47,9 +48,14 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
   if (coresOf(vm.config) > host.cores) throw refusal(`MAX ${host.cores} vcpus allowed per VM on this node`);
   for (const { drive } of ownDrives(vm.config)) site.volumes.get(drive.file, vm.host);
   for (const key of Object.keys(vm.config).filter((name) => /^net\d+$/.test(name))) {
-    const { bridge } = parseNic(key, vm.config[key]!).options;
+    const { bridge, mtu } = parseNic(key, vm.config[key]!).options;
     if (bridge !== undefined && !host.bridges.includes(bridge)) throw refusal(`bridge '${bridge}' does not exist`);
+    const most = host.mtus?.[bridge ?? ''] ?? 1500;
+    if (Number(mtu) > most) throw refusal(`netdev ${key}: MTU '${mtu}' is bigger than the bridge MTU '${most}'`);
   }
+  for (const { type, id } of Object.entries(vm.config).flatMap(([key, value]) => mappingIn(key, value) ?? []))
+    if (type !== 'pci' && host[type]?.includes(id) !== true)
+      throw refusal(`${type === 'usb' ? 'USB' : 'Directory'} mapping for '${id}' not found on this host`);
   const pci = reservePci(site, vm);
   vm.power = {
     pid: 10_000 + vm.generation,

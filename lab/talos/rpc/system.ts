@@ -4,6 +4,7 @@ import type { Service } from '../services.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { SendQueue } from './send-queue.js';
 import { notFound, unknown } from './status.js';
+import { isSystemDisk } from '../../world/world.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const M = '/machine.MachineService';
@@ -65,7 +66,7 @@ function disks({ hardware }: Guest): object {
     serial: `drive-${slot}`,
     type: 'SSD',
     bus_path: `/pci0000:00/virtio/scsi/${slot}`,
-    system_disk: slot === 'scsi0',
+    system_disk: isSystemDisk({ slot }),
     subsystem: '/sys/class/block',
   }));
   return { messages: [{ disks: list }] };

@@ -29,7 +29,7 @@ export async function keptPaths(step: Step): Promise<string[]> {
   const { progress } = await requireLease(step);
   if (progress.dataDisk) return progress.dataDisk.paths;
   try {
-    const { paths, contents } = await seenDataDisk(step.session.talos, step.node.address);
+    const { paths, contents } = await seenDataDisk(step.session.talos, step.node.address, step.node.dataSlots);
     const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
     await recordProgress(step, { dataDisk: { paths, contents, ...(boot !== undefined && { boot }) } });
     return paths;

@@ -26,6 +26,7 @@ export async function cloneVm(vm: VmApi, planned: PropertyMap): Promise<void> {
     ...named({
       description: text(planned['description']),
       name: text(planned['name']),
+      pool: text(planned['poolId']),
       storage: text(clone['datastoreId']),
     }),
   };
@@ -74,6 +75,7 @@ function settings(planned: PropertyMap): Params {
     ...encode.hostpcis(planned['hostpcis']),
     ...encode.memory(planned['memory']),
     ...encode.networkDevices(planned['networkDevices']),
+    ...encode.optional(planned),
     ...encode.serialDevices(planned['serialDevices']),
     ...encode.smbios(planned['smbios']),
     ...encode.startup(planned['startup']),

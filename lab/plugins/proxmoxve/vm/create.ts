@@ -56,6 +56,7 @@ function creation(vmId: number, planned: PropertyMap): Params {
     ...encode.hostpcis(planned['hostpcis']),
     ...encode.memory(planned['memory']),
     ...encode.networkDevices(planned['networkDevices']),
+    ...encode.optional(planned),
     ...encode.serialDevices(planned['serialDevices']),
     ...encode.smbios(planned['smbios']),
     ...encode.startup(planned['startup']),
@@ -67,6 +68,7 @@ function creation(vmId: number, planned: PropertyMap): Params {
       description: text(planned['description']),
       machine: text(planned['machine']),
       name: text(planned['name']),
+      pool: text(planned['poolId']),
       tags: encode.tags(planned['tags']),
     }),
   };

@@ -2,6 +2,7 @@ import { flag, maps, member, text, texts } from '../../protocol/read-value.js';
 import type { PropertyMap, Value } from '../../protocol/values.js';
 import { boolSetting, isSet, numbered, numberSetting, optionMap, options, setting } from './config.js';
 import type { VmConfig } from './config.js';
+import { OF_CPU, OF_NIC, OF_PCI, OF_VGA, propertiesOf, SMBIOS_TEXTS } from './devices.js';
 
 /**
  * Converts Proxmox VE's configuration to a VM's properties, with one function for each block. `current` is the block in
@@ -30,6 +31,8 @@ export function cdrom(config: VmConfig, current: PropertyMap | undefined): Value
 export function cpu(config: VmConfig): PropertyMap {
   const emulation = optionMap(setting(config, 'cpu'));
   return {
+    ...propertiesOf(OF_CPU, config),
+    ...(emulation['flags'] !== undefined && { flags: emulation['flags'].split(';') }),
     cores: numberSetting(config, 'cores', 1),
     numa: boolSetting(config, 'numa'),
     sockets: numberSetting(config, 'sockets', 1),
@@ -38,7 +41,8 @@ export function cpu(config: VmConfig): PropertyMap {
 }
 
 export function memory(config: VmConfig): PropertyMap {
-  return { dedicated: numberSetting(config, 'memory') };
+  const floating = numberSetting(config, 'balloon');
+  return { dedicated: numberSetting(config, 'memory'), ...(floating > 0 && { floating }) };
 }
 
 export function networkDevices(config: VmConfig): { devices: Value[]; macAddresses: Value[] } {
@@ -51,6 +55,7 @@ function networkDevice(value: string): PropertyMap {
   // Proxmox echoes model and address as one option: virtio=BC:24:11:...
   const echo = options(value).find(([, content]) => /^[0-9A-F]{2}(:[0-9A-F]{2}){5}$/i.test(content ?? ''));
   return {
+    ...propertiesOf(OF_NIC, read),
     bridge: read['bridge'] ?? '',
     firewall: read['firewall'] === '1',
     macAddress: read['macaddr'] ?? echo?.[1] ?? '',
@@ -69,6 +74,7 @@ export function hostpcis(config: VmConfig): Value {
     const device: PropertyMap = {
       device: `hostpci${i}`,
       id,
+      ...propertiesOf(OF_PCI, read),
       mapping: read['mapping'] ?? '',
       pcie: read['pcie'] === '1',
       rombar: (read['rombar'] ?? '1') === '1',
@@ -83,7 +89,12 @@ export function serialDevices(config: VmConfig): Value {
 
 export function smbios(config: VmConfig): Value {
   if (!isSet(config, 'smbios1')) return null;
-  return { uuid: optionMap(setting(config, 'smbios1'))['uuid'] ?? null };
+  const read = optionMap(setting(config, 'smbios1'));
+  const decoded = (name: string): [string, string] => [name, Buffer.from(read[name] ?? '', 'base64').toString()];
+  return {
+    ...Object.fromEntries(SMBIOS_TEXTS.filter((name) => name in read).map(decoded)),
+    uuid: read['uuid'] ?? null,
+  };
 }
 
 export function startup(config: VmConfig): Value {
@@ -95,7 +106,7 @@ export function startup(config: VmConfig): Value {
 
 export function vga(config: VmConfig): PropertyMap {
   const read = optionMap(setting(config, 'vga'));
-  return { type: read['type'] ?? read[''] ?? 'std' };
+  return { ...propertiesOf(OF_VGA, read), type: read['type'] ?? read[''] ?? 'std' };
 }
 
 export function efiDisk(config: VmConfig): PropertyMap | undefined {

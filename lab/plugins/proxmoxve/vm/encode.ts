@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { flag, maps, member, num, text, texts } from '../../protocol/read-value.js';
 import type { PropertyMap, Value } from '../../protocol/values.js';
 import type { Params } from '../api.js';
+import { encodeDevices, OF_CPU, OF_NIC, OF_PCI, OF_VGA, optionsOf, pairsOf, SMBIOS_TEXTS } from './devices.js';
 
 /** Converts a VM's properties to Proxmox VE's configuration parameters, with one function for each block. */
 
@@ -33,7 +34,8 @@ export function cpu(value: Value | undefined): Params {
     cores: num(block['cores']),
     sockets: num(block['sockets']),
     numa: flag(block['numa']),
-    cpu: text(block['type']),
+    cpu: [text(block['type']), ...pair('flags', texts(block['flags']).join(';'))].join(','),
+    ...optionsOf(OF_CPU, block),
   };
 }
 
@@ -61,6 +63,7 @@ export function hostpcis(value: Value | undefined): Params {
       ...pair('mapping', text(device['mapping'])),
       bit('pcie', device['pcie']),
       bit('rombar', device['rombar']),
+      ...pairsOf(OF_PCI, device),
     ].join(',');
   }
   return params;
@@ -68,7 +71,7 @@ export function hostpcis(value: Value | undefined): Params {
 
 export function memory(value: Value | undefined): Params {
   const block = member(value);
-  return block ? { memory: num(block['dedicated']), balloon: 0 } : {};
+  return block ? { memory: num(block['dedicated']), balloon: num(block['floating']) } : {};
 }
 
 export function networkDevices(value: Value | undefined): Params {
@@ -83,6 +86,7 @@ function networkDevice(device: PropertyMap): string {
     ...pair('macaddr', text(device['macAddress'])),
     ...(num(device['vlanId']) === 0 ? [] : [`tag=${num(device['vlanId'])}`]),
     ...pair('trunks', text(device['trunks'])),
+    ...pairsOf(OF_NIC, device),
   ].join(',');
 }
 
@@ -93,7 +97,10 @@ export function serialDevices(value: Value | undefined): Params {
 /** A block without a UUID gets a random one. */
 export function smbios(value: Value | undefined): Params {
   const block = member(value);
-  return block ? { smbios1: `uuid=${text(block['uuid']) || randomUUID()}` } : {};
+  if (!block) return {};
+  const given = SMBIOS_TEXTS.flatMap((name) => pair(name, Buffer.from(text(block[name])).toString('base64')));
+  const uuid = `uuid=${text(block['uuid']) || randomUUID()}`;
+  return { smbios1: [...(given.length > 0 ? ['base64=1'] : []), ...given, uuid].join(',') };
 }
 
 export function startup(value: Value | undefined): Params {
@@ -116,7 +123,7 @@ export function tags(value: Value | undefined): string {
 
 export function vga(value: Value | undefined): Params {
   const block = member(value);
-  return block ? { vga: text(block['type']) } : {};
+  return block ? { vga: [text(block['type']), ...pairsOf(OF_VGA, block)].join(',') } : {};
 }
 
 /** cloud-init's addresses. */
@@ -128,4 +135,14 @@ export function cloudInit(block: PropertyMap): Params {
     if (options.length > 0) params[`ipconfig${i}`] = options.join(',');
   });
   return params;
+}
+
+/** What a VM has only on request. @param planned properties of a VM. */
+export function optional(planned: PropertyMap): Params {
+  const keyboard = text(planned['keyboardLayout']);
+  return {
+    ...encodeDevices(planned),
+    ...(keyboard !== '' && { keyboard }),
+    ...(planned['tabletDevice'] === false && { tablet: false }),
+  };
 }

@@ -10,6 +10,7 @@ import { readDisks } from './read-disks.js';
 import { datastoreOf, decodeDisk, isCloudInitDrive, splitOnce } from './disks.js';
 import { VM_SCHEMA } from './schema.js';
 import type { VmApi, VmStatus } from './vm-api.js';
+import { decodeDevices } from './devices.js';
 
 /**
  * Reads a VM as the real provider does after every create and update, and in a refresh.
@@ -22,7 +23,7 @@ export async function readVm(
   current: PropertyMap,
   warn: (message: string) => void,
 ): Promise<PropertyMap | undefined> {
-  const node = await nodeOf(api, vm.vmId);
+  const { node, pool: poolId = '' } = (await listed(api, vm.vmId)) ?? {};
   if (node === undefined) return undefined;
   const here = vm.on(node);
   let config: VmConfig;
@@ -32,13 +33,13 @@ export async function readVm(
     if (isGone((error as Error).cause)) return undefined;
     throw error;
   }
-  return new VmReader(here, config, await here.status(), current, warn).read();
+  return new VmReader(here, config, await here.status(), { ...current, poolId }, warn).read();
 }
 
-/** The host of a VM in the cluster's list; undefined when it isn't listed. */
-async function nodeOf(api: Api, vmId: number): Promise<string | undefined> {
-  const vms = await api.read<{ vmid: number; node: string; type: string }[]>('cluster/resources', { type: 'vm' });
-  return vms.find((resource) => resource.vmid === vmId)?.node;
+/** Host and pool of a VM in the cluster's list; undefined when it isn't listed. */
+async function listed(api: Api, vmId: number): Promise<{ node: string; pool?: string } | undefined> {
+  const vms = await api.read<{ vmid: number; node: string; pool?: string }[]>('cluster/resources', { type: 'vm' });
+  return vms.find((resource) => resource.vmid === vmId);
 }
 
 class VmReader {
@@ -73,6 +74,8 @@ class VmReader {
     const { config } = this;
     this.scalar('bios', setting(config, 'bios') || 'seabios');
     this.scalar('description', setting(config, 'description'));
+    this.scalar('keyboardLayout', setting(config, 'keyboard'));
+    this.scalar('tabletDevice', boolSetting(config, 'tablet', true));
     this.scalar('machine', setting(config, 'machine'));
     this.scalar('name', setting(config, 'name'));
     this.scalar('protection', boolSetting(config, 'protection'));
@@ -100,6 +103,7 @@ class VmReader {
     this.block('serialDevices', decode.serialDevices(config));
     this.block('startup', decode.startup(config));
     this.block('hostpcis', decode.hostpcis(config));
+    for (const [name, value] of Object.entries(decodeDevices(config))) this.block(name, value);
     this.readSmbios();
     if (this.has('vga')) this.state['vga'] = decode.vga(config);
     const [efi, tpm] = [decode.efiDisk(config), decode.tpmState(config)];

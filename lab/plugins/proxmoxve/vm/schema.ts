@@ -3,6 +3,7 @@ import type { Property, Schema } from '../../protocol/schema.js';
 import { items, maps, text } from '../../protocol/read-value.js';
 import { equal } from '../../protocol/values.js';
 import type { PropertyMap, Value } from '../../protocol/values.js';
+import { DEVICE_SCHEMA, OF_CPU, OF_NIC, OF_PCI, OF_VGA, schemaOf, SMBIOS_TEXTS } from './devices.js';
 
 /** Default of the agent block, also for templates and clones that set none. */
 const AGENT: PropertyMap = { enabled: false, timeout: '15m', trim: false };
@@ -45,6 +46,7 @@ const disk = block({
 });
 
 const networkDevice = block({
+  ...schemaOf(OF_NIC),
   bridge: string({ default: 'vmbr0' }),
   firewall: bool({ default: false }),
   macAddress: string({ computed: true }),
@@ -61,6 +63,7 @@ const initialization = block({
 });
 
 const hostpci = block({
+  ...schemaOf(OF_PCI),
   device: string({ required: true }),
   id: string(),
   mapping: string(),
@@ -92,6 +95,8 @@ const blocks: Schema = {
   }),
   cpu: block(
     {
+      ...schemaOf(OF_CPU),
+      flags: list(string()),
       cores: number({ default: 1 }),
       numa: bool({ default: false }),
       sockets: number({ default: 1 }),
@@ -108,11 +113,14 @@ const blocks: Schema = {
   }),
   hostpcis: list(hostpci),
   initialization,
-  memory: block({ dedicated: number({ default: 512 }) }, { default: { dedicated: 512 } }),
+  memory: block({ dedicated: number({ default: 512 }), floating: number() }, { default: { dedicated: 512 } }),
   networkDevices: list(networkDevice, { computed: true }),
   operatingSystem: block({ type: string({ default: 'other' }) }, { default: { type: 'other' } }),
   serialDevices: list(block({ device: string({ default: 'socket' }) }), { default: [{ device: 'socket' }] }),
-  smbios: block({ uuid: string({ computed: true }) }),
+  smbios: block({
+    ...Object.fromEntries(SMBIOS_TEXTS.map((name) => [name, string()])),
+    uuid: string({ computed: true }),
+  }),
   startup: block({
     downDelay: number({ default: -1 }),
     order: number({ default: -1 }),
@@ -122,7 +130,7 @@ const blocks: Schema = {
     datastoreId: string({ default: 'local-lvm' }),
     version: string({ default: 'v2.0', oneOf: ['v1.2', 'v2.0'], ...replaced }),
   }),
-  vga: block({ type: string({ default: 'std' }) }, { computed: true }),
+  vga: block({ ...schemaOf(OF_VGA), type: string({ default: 'std' }) }, { computed: true }),
 };
 
 const seconds = (value: number): Property => number({ default: value });
@@ -130,12 +138,14 @@ const seconds = (value: number): Property => number({ default: value });
 /** proxmoxve:index/vmLegacy:VmLegacy: what prox-ops sets, or finds on VMs that were built by hand. */
 export const VM_SCHEMA: Schema = {
   ...blocks,
+  ...DEVICE_SCHEMA,
   bios: string({ default: 'seabios', oneOf: ['seabios', 'ovmf'] }),
   bootOrders: list(string(), { computed: true }),
   deleteUnreferencedDisksOnDestroy: bool({ default: true }),
   description: string({ default: '' }),
   ipv4Addresses: list(list(string()), { outputOnly: true }),
   ipv6Addresses: list(list(string()), { outputOnly: true }),
+  keyboardLayout: string(),
   macAddresses: list(string(), { computed: true }),
   machine: string({ default: '' }),
   migrate: bool({ default: false }),
@@ -143,12 +153,15 @@ export const VM_SCHEMA: Schema = {
   networkInterfaceNames: list(string(), { outputOnly: true }),
   nodeName: string({ required: true }),
   onBoot: bool({ default: true }),
+  // As in the real provider: a VM stays in its pool when the input is removed.
+  poolId: string({ same: (_, planned) => text(planned) === '' }),
   protection: bool({ default: false }),
   purgeOnDestroy: bool({ default: true }),
   rebootAfterUpdate: bool({ default: true }),
   scsiHardware: string({ default: 'virtio-scsi-pci' }),
   started: bool({ default: true }),
   stopOnDestroy: bool({ default: false }),
+  tabletDevice: bool({ default: true }),
   tags: list(string(), { same: sameTags }),
   template: bool({ default: false }),
   timeoutClone: seconds(1800),

@@ -11,11 +11,15 @@ import * as encode from './encode.js';
 import { managedDisks } from './read-disks.js';
 import { Power } from './power.js';
 import type { VmApi } from './vm-api.js';
+import { DEVICE_SCHEMA } from './devices.js';
 
 const MAX_HOSTPCI = 16;
 
 /** Changes that a running VM applies only after a restart, including memory. */
 const NEEDS_RESTART = new Set([
+  ...Object.keys(DEVICE_SCHEMA),
+  'keyboardLayout',
+  'tabletDevice',
   'agent',
   'bios',
   'bootOrders',
@@ -62,6 +66,7 @@ class VmUpdate {
   }
 
   async run(): Promise<void> {
+    if (this.changed.has('poolId')) await this.vm.changePool(text(this.state['poolId']), text(this.planned['poolId']));
     if (this.changed.has('nodeName')) await this.migrate();
     const config = await this.vm.config();
     const disks = this.changed.has('disks') ? this.disks(config) : {};
@@ -105,6 +110,7 @@ class VmUpdate {
     const { planned, changed } = this;
     const when = (name: string, params: () => Params): Params => (changed.has(name) ? params() : {});
     return {
+      ...this.optional(),
       ...when('agent', () => encode.agent(planned['agent'])),
       ...when('bootOrders', () => encode.bootOrder(planned['bootOrders'])),
       ...when('cdrom', () => this.cdrom()),
@@ -120,6 +126,12 @@ class VmUpdate {
       ...when('startup', () => this.orRemove('startup', encode.startup(planned['startup']))),
       ...when('vga', () => encode.vga(planned['vga'])),
     };
+  }
+
+  private optional(): Params {
+    const [old, now] = [encode.optional(this.state), encode.optional(this.planned)];
+    this.removals.push(...Object.keys(old).filter((key) => now[key] === undefined));
+    return Object.fromEntries(Object.entries(now).filter(([key, value]) => old[key] !== value));
   }
 
   private orRemove(key: string, params: Params): Params {

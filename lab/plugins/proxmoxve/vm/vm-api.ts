@@ -39,6 +39,11 @@ export class VmApi {
     await retry(CONFIG_RULE, () => this.api.put(this.path('config'), params));
   }
 
+  async changePool(from: string, to: string): Promise<void> {
+    if (from !== '') await this.api.put('pools', { poolid: from, vms: this.vmId, delete: true });
+    await this.api.put('pools', { poolid: to, vms: this.vmId });
+  }
+
   create(params: Params, deadline: Deadline): Promise<void> {
     const post = (): Promise<string> => this.api.task('POST', `nodes/${this.node}/qemu`, params);
     return this.dispatch('VM create', CREATE_RULE, () => wrap('error creating VM', post), { deadline });

@@ -1,0 +1,42 @@
+import type { Finding, NodeChange } from '@prox-ops/operations';
+import { hostOf } from '../../config/ip';
+import type { StackConfig } from '../../config/schema';
+
+type Change = Pick<NodeChange, 'name' | 'role' | 'action' | 'address' | 'vmAddress'>;
+
+/** Changes of the control plane whose own address is the endpoint of the Kubernetes API. */
+export function endpointFindings(
+  changes: Change[],
+  { cluster: { vip, endpoint }, nodes }: Pick<StackConfig, 'cluster' | 'nodes'>,
+): Finding[] {
+  const change = changes.find(({ role, vmAddress }) => {
+    if (role !== 'controlplane' || vmAddress === undefined) return false;
+    return endpoint === undefined ? vip === undefined : hostOf(endpoint) === vmAddress;
+  });
+  if (!change) return [];
+  const { name: node, address, vmAddress } = change;
+  const about = { topic: 'node', node, object: `endpoint ${vmAddress}` } as const;
+  // The other nodes get their new configuration only after the last replacement.
+  if (address !== vmAddress)
+    return [
+      {
+        ...about,
+        severity: 'blocker',
+        expected: 'a control plane at the address by which the other nodes reach the Kubernetes API',
+        found: address === undefined ? `${node} leaves` : `${node} moves to ${address}`,
+        remedy:
+          'undo this change, give the cluster another cluster.endpoint or a cluster.vip with npx prox-ops up, then repeat it',
+      },
+    ];
+  // The only control plane has its own warning.
+  if (Object.values(nodes).filter(({ role }) => role === 'controlplane').length === 1) return [];
+  return [
+    {
+      ...about,
+      severity: 'warning',
+      expected: 'an endpoint that does not depend on one node',
+      found: `kubectl and other clients get no answer while ${node} is away`,
+      remedy: 'to avoid it, set cluster.vip instead of cluster.endpoint',
+    },
+  ];
+}

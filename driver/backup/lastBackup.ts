@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
 import { duration } from '../run/format';
+import { runnable } from '../run/hints';
 
 const shape = z.object({ created: z.iso.datetime(), address: z.string() });
 type LastBackup = z.infer<typeof shape>;
@@ -18,5 +19,7 @@ export function ageText(created: string, now = Date.now()): string {
 }
 
 export function lastBackupText(last: LastBackup | undefined, now = Date.now()): string {
-  return last ? `Backup: ${ageText(last.created, now)}, ${last.address}` : 'Backup: none. Next: prox-ops backup FILE';
+  return last
+    ? `Backup: ${ageText(last.created, now)}, ${last.address}`
+    : runnable('Backup: none. Next: prox-ops backup FILE');
 }

@@ -151,7 +151,8 @@ function changeText({ node, release, settings }: Survey['changed'][number]): str
 function withoutProxmox({ directory, stackName }: Project, { message }: Error): Blocked {
   return new Blocked(
     `The files are restored, but the state must be compared with Proxmox first: ${message}\n` +
-      `Next: if the token has changed, write it to ${savedAccess(directory, stackName).token}. For a new Proxmox, also ` +
+      `Next: if the token has changed, write it to ${savedAccess(directory, stackName).token}, or replace the secret ` +
+      'proxmoxToken if the stack file has it. For a new Proxmox, also ' +
       'correct proxmox.endpoint and proxmox.certificate in the stack file. Then run the same command again',
   );
 }

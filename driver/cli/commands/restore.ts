@@ -7,6 +7,7 @@ import { restore, type Restored } from '../../backup/restore';
 import { fetchArchive, placeAt } from '../../backup/store';
 import { projectDirectory } from '../../init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
+import { runnable } from '../../run/hints';
 import { readIdentities } from '../../secrets/copy';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
@@ -22,7 +23,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const json = options.json === true;
   const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
   const finish = (result: object, text: string): void =>
-    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
+    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : runnable(text)}\n`);
   const { address, sealed } = await fetchArchive(placeAt(file, process.cwd()));
   const key = await keyFor(address, needsPassphrase(sealed, address), options);
   const archive = await unpackArchive(await decrypt(sealed, key, address), address);

@@ -17,8 +17,8 @@ describe('backups of one control plane and one worker on real Talos', function (
   this.bail(true);
   let lab: RealLab;
   const safe = (name: string): string => join(lab.target.directory.kubernetes, name);
-  const proxOps = (...args: string[]): Promise<string> =>
-    lab.succeeds('run', 'env', ...ACCESS.map((name) => `--unset=${name}`), 'prox-ops', ...args);
+  const onLaptop = ['env', ...ACCESS.map((name) => `--unset=${name}`), 'prox-ops'];
+  const proxOps = (...args: string[]): Promise<string> => lab.succeeds('run', ...onLaptop, ...args);
   const restore = (name: string): Promise<string> => proxOps('restore', safe(name), '--identity', safe('key.txt'));
   const photos = (script: string): Promise<string> =>
     lab.kubectl('exec', 'deployment/photos', '--', 'sh', '-c', script);
@@ -110,5 +110,11 @@ describe('backups of one control plane and one worker on real Talos', function (
     await proxOps('rebuild', '--yes');
 
     await eventually(async () => assert.equal(await photos('cat /photos/first'), 'beach\n'));
+  });
+
+  it('names the data disk that no backup job covers, and what it needs after a destroy', async () => {
+    assert.match((await lab.command('run', ...onLaptop, 'verify', '--json')).stdout, /lab-work-1 \(no job for VM/);
+    // Without --yes, it only shows its plan.
+    assert.match((await lab.command('run', ...onLaptop, 'destroy')).stdout, /rebuild from the snapshot that this/);
   });
 });

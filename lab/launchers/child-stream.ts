@@ -15,14 +15,14 @@ export function streamChild<T>(
   call: OutputStream<T>,
   start: () => ChildProcess,
   wrap: { stdout(bytes: Buffer): T; stderr(bytes: Buffer): T },
-): void {
+): ChildProcess | undefined {
   const fail = (details: string) => call.emit('error', { code: status.UNKNOWN, details });
   let child: ChildProcess;
   try {
     child = start();
   } catch (error) {
     fail(messageOf(error));
-    return;
+    return undefined;
   }
   call.once('cancelled', () => child.kill('SIGKILL'));
   child.stdout?.on('data', (bytes: Buffer) => call.write(wrap.stdout(bytes)));
@@ -35,4 +35,5 @@ export function streamChild<T>(
         `${child.spawnargs.slice(0, 2).join(' ')} ${code === null ? `was killed by ${signal}` : `exited with code ${code}`}`,
       );
   });
+  return child;
 }

@@ -1,7 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type handleUnaryCall, type sendUnaryData, type ServerUnaryCall, status } from '@grpc/grpc-js';
+import {
+  type handleUnaryCall,
+  type sendUnaryData,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  status,
+} from '@grpc/grpc-js';
 import type { ILanguageRuntimeServer } from '@pulumi/pulumi/proto/language_grpc_pb';
 import {
   AboutResponse,
@@ -23,6 +29,7 @@ import { streamChild } from './child-stream';
 import { programDependencies } from './dependencies';
 import { messageOf } from './message';
 import { optionsEnv, parseOptions } from './options';
+import { relayPolicyPack } from './policy-relay';
 import { programCommand, programInfo, programOutcome, resolveRunner, runtimeOptions, startProgram } from './program';
 
 /** State of the service: the engine's address and the running programs. */
@@ -85,12 +92,7 @@ export function languageService(host: LanguageHost): ILanguageRuntimeServer {
         found.map(({ name, version }) => new DependencyInfo().setName(name).setVersion(version)),
       );
     }),
-    runPlugin: (call) => {
-      streamChild(call, () => startPlugin(host, call.request), {
-        stdout: (bytes) => new RunPluginResponse().setStdout(bytes),
-        stderr: (bytes) => new RunPluginResponse().setStderr(bytes),
-      });
-    },
+    runPlugin: (call) => runPlugin(host, call),
     cancel: unary((call) => {
       host.endPrograms();
       return call.request;
@@ -134,8 +136,27 @@ function installCommand(host: LanguageHost, request: WithInfo): ChildProcess {
   return host.adopt(spawn('npm', args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] }));
 }
 
+function runPlugin(host: LanguageHost, call: ServerWritableStream<RunPluginRequest, RunPluginResponse>): void {
+  const stdout = (bytes: Buffer): RunPluginResponse => new RunPluginResponse().setStdout(bytes);
+  const stderr = (bytes: Buffer): RunPluginResponse => new RunPluginResponse().setStderr(bytes);
+  if (call.request.getKind() !== 'analyzer') {
+    streamChild(call, () => startPlugin(host, call.request), { stdout, stderr });
+    return;
+  }
+  // The engine gets the port of the relay, and would print that of the pack.
+  let chunks = 0;
+  const withoutPort = (bytes: Buffer): RunPluginResponse =>
+    stdout(chunks++ === 0 ? bytes.subarray(bytes.indexOf('\n') + 1) : bytes);
+  relayPolicyPack((stack) =>
+    streamChild(call, () => startPlugin(host, call.request, stack), { stdout: withoutPort, stderr }),
+  ).then(
+    (port) => call.write(stdout(Buffer.from(`${port}\n`))),
+    (error: unknown) => call.emit('error', { code: status.UNKNOWN, details: messageOf(error) }),
+  );
+}
+
 /** Starts a plugin or policy pack written for Node. Some engines start them through the language host. */
-function startPlugin(host: LanguageHost, request: RunPluginRequest): ChildProcess {
+function startPlugin(host: LanguageHost, request: RunPluginRequest, stack: NodeJS.ProcessEnv = {}): ChildProcess {
   const info = programInfo(request);
   const directory = info.getProgramDirectory();
   const options = parseOptions(runtimeOptions(info));
@@ -148,7 +169,7 @@ function startPlugin(host: LanguageHost, request: RunPluginRequest): ChildProces
   return host.adopt(
     spawn(process.execPath, [...options.nodeargs, resolveRunner(runner, directory), ...programArgs], {
       cwd: isPolicyPack ? directory : request.getPwd(),
-      env: { ...(request.getEnvList().length === 0 ? process.env : env), ...optionsEnv(options) },
+      env: { ...(request.getEnvList().length === 0 ? process.env : env), ...optionsEnv(options), ...stack },
       stdio: ['ignore', 'pipe', 'pipe'],
     }),
   );

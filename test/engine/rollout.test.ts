@@ -60,11 +60,16 @@ describe('a rollout on the real engine', () => {
   it('is refused by a policy before a node is touched', async () => {
     const before = generations(engine);
     const settings = join(engine.project, 'Pulumi.lab.policies.json');
-    writeFileSync(settings, JSON.stringify({ 'vm-tags': { required: ['backup-daily'] } }));
+    writeFileSync(
+      settings,
+      JSON.stringify({ 'vm-tags': { required: ['backup-daily'] }, 'host-memory': { reserve: 262_000 } }),
+    );
     const roll = await engine.proxOps('roll', '--yes');
     writeFileSync(settings, '{}');
     assert.equal(roll.code, 2, roll.output);
     assert.match(roll.output, /expected the tag backup-daily/);
+    // This policy needs the hosts of the stack file.
+    assert.match(roll.output, /expected at most 144 MiB for VMs/);
     assert.deepEqual(generations(engine), before);
   });
 

@@ -1,5 +1,5 @@
 import { patchLayers } from '../machinePatches';
-import { planCluster } from '../plan';
+import { installerImage, planCluster } from '../plan';
 import { Problem } from '../problem';
 import { isMapping, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
@@ -10,7 +10,7 @@ import { patchJson } from './patchText';
 export function overwrittenSettings(config: StackConfig): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
-    const layers = patchLayers(config, node, 'the installer of the release');
+    const layers = patchLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos));
     return layers.flatMap((patch, index) => {
       const at = paths.get(patch);
       if (!at) return [];

@@ -13,7 +13,7 @@ export function cleanStack(raw: Mapping): Mapping {
   ]);
   const stack = Object.fromEntries(sections.filter(([, value]) => value !== undefined));
   cleanAddresses(stack);
-  cleanHosts(stack);
+  cleanNames(stack);
   return stack;
 }
 
@@ -42,15 +42,25 @@ function cleanAddresses({ cluster, networks, nodes, proxmox }: Mapping): void {
   );
 }
 
-/** A node may name its host in another letter case. */
-function cleanHosts({ nodes, proxmox }: Mapping): void {
-  const { hosts } = mapping(proxmox);
-  const names = (Array.isArray(hosts) ? hosts : []).map((host) => String(mapping(host).name));
-  for (const node of Object.values(mapping(nodes)))
-    change(node, 'host', (typed) => {
+/** Keys that name a host or a part of it, by the key of the host that has the exact names. */
+const NAMED_BY = {
+  name: ['host'],
+  bridges: ['bridge', 'trunkBridge'],
+  storages: ['storage', 'dataStorage', 'imageStorage'],
+};
+
+/** Such a name may be in another letter case. */
+function cleanNames({ nodes, proxmox }: Mapping): void {
+  const hosts = [mapping(proxmox).hosts].flat();
+  for (const [list, keys] of Object.entries(NAMED_BY)) {
+    const names = [...new Set(hosts.flatMap((host) => mapping(host)[list] ?? []).map(String))];
+    const exact = (typed: string): string | undefined => {
       const same = names.filter((name) => name.toLowerCase() === typed.toLowerCase());
       return same.length === 1 ? same[0] : typed;
-    });
+    };
+    for (const owner of [proxmox, ...hosts, ...Object.values(mapping(nodes))])
+      for (const key of keys) change(owner, key, exact);
+  }
 }
 
 function change(owner: unknown, key: string, clean: (typed: string) => string | undefined): void {

@@ -24,6 +24,16 @@ export function readYaml(text: string, lineCounter?: LineCounter): { document: D
   document.errors = document.errors.filter(({ code, pos }) => code !== 'MULTIPLE_DOCS' || !isEmptyRest(pos[0]));
   const respelled: Respelled[] = [];
   visit(document, {
+    // For Pulumi, a colon before a comma or a bracket is part of the text: `[fd00::]` is a list of one address.
+    Map: (_, { flow, items, range }) => {
+      for (const { key } of flow === true ? items : []) {
+        if (!isScalar(key) || key.type !== 'PLAIN' || !key.range) continue;
+        if (!/^:[,\]}]/.test(text.slice(key.range[1], key.range[1] + 2))) continue;
+        key.value = key.source = `${key.source}:`;
+        if (text[range?.[0] ?? 0] !== '{') return key;
+      }
+      return undefined;
+    },
     Scalar: (_, node, parents) => {
       if (Buffer.isBuffer(node.value)) node.value = node.value.toString();
       if (!hasImpliedType(node)) return;

@@ -74,7 +74,7 @@ export const talos = z
       .catchall(patches)
       .prefault({})
       .describe(
-        'Patches of the machine configuration, also by variant. Each is applied after that of prox-ops for the same nodes.',
+        'Patches of the machine configuration, also by variant: mappings, YAML as text, or `@FILE`. Each is applied after that of prox-ops for the same nodes.',
       ),
     importSecrets: text
       .optional()

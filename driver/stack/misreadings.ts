@@ -10,6 +10,8 @@ export interface TextProblem {
   found: string;
 }
 
+const SPACES = { expected: 'ordinary spaces', found: 'a non-breaking one. Type the spaces of this line again' };
+
 /** Causes that the message of a YAML reader misses. */
 const CAUSES: { pattern: RegExp; onlyIfBroken?: true; expected: string; found: string }[] = [
   { pattern: /\r(?![\r\n]|$)/, expected: 'lines that end with LF or CRLF', found: 'only CR. Save the file with LF' },
@@ -18,8 +20,7 @@ const CAUSES: { pattern: RegExp; onlyIfBroken?: true; expected: string; found: s
   {
     pattern: /^[^#\n]*\u00a0/m,
     onlyIfBroken: true,
-    expected: 'ordinary spaces',
-    found: 'a non-breaking one. Type the spaces of this line again',
+    ...SPACES,
   },
 ];
 
@@ -61,8 +62,9 @@ export function disputedValues(respelled: Respelled[]): Problem[] {
     });
 }
 
-/** A problem with a disputed value would show a value that is not in the file. */
+/** Names a cause that cannot be seen in the file: a disputed value, or a space that makes a value part of its key. */
 export function withCause(problem: Problem, disputed: Problem[]): Problem {
+  if (problem.path.includes('\u00a0')) return new Problem(problem.at, SPACES.expected, SPACES.found);
   return disputed.find(({ path }) => path === problem.path) ?? problem;
 }
 

@@ -109,7 +109,8 @@ function aliasesOf(document: Document): Alias[] {
 /** Duplicate keys, and the first other error: the parser's further ones follow from it. */
 function syntaxProblems(document: Document, text: string, lines: LineCounter): FileProblem[] {
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
-  const shown = document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
+  const tab = document.errors.find(({ code }) => code === 'TAB_AS_INDENT');
+  const shown = tab ? [tab] : document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
   return shown.map(({ code, message, pos }) => {
     const line = lines.linePos(pos[0]).line;
     // The rest of the message repeats text of the file.

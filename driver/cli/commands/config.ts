@@ -15,6 +15,7 @@ import { checkStackFile, problemLine, problemText } from '../../stack/stackFile'
 import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
 import { hostLoads, stackText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
+import { printText } from '../../run/hints';
 
 /** `prox-ops config check`: lists all problems of the stack file, or summarizes the planned cluster. */
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
@@ -25,7 +26,7 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
   const text = options.json === true ? checkJson(stackFile, checked) : checkText(stackFile, checked);
-  process.stdout.write(`${text}\n`);
+  printText(`${text}\n`);
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
 }
 

@@ -21,6 +21,7 @@ import { fingerprint } from '../../secrets/bundle';
 import { mustBeSame } from '../../secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../secrets/held';
 import { projectFrom, type RunOptions } from './options';
+import { printText } from '../../run/hints';
 
 export interface DestroyCommandOptions extends RunOptions {
   yes?: boolean;
@@ -53,7 +54,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   (options.json === true ? process.stderr : process.stdout).write(`${planText({ ...plan, disks })}\n`);
   if (scope.deleted.length === 0 && scope.kept.every(({ why }) => why === 'the Talos secrets') && !deletesSecrets) {
     new RecordFile(project.directory, stack.name).reset();
-    process.stdout.write(options.json === true ? '' : 'Nothing to destroy.\n');
+    printText(options.json === true ? '' : 'Nothing to destroy.\n');
     return ExitCode.ok;
   }
   if (disks?.ceph?.length && options.loseCeph !== true)

@@ -10,6 +10,7 @@ import { Blocked, ExitCode } from '../../run/exit';
 import { setSecret } from '../../engine/stackSecrets';
 import { stackText } from '../../show/stackCheck';
 import { answerTo, secretFrom } from '../ask';
+import { printText } from '../../run/hints';
 
 export interface InitCommandOptions extends Omit<Answers, 'token'> {
   cwd?: string;
@@ -63,7 +64,7 @@ function onlyProject(directory: string): ExitCode {
 }
 
 function report(text: string): void {
-  process.stdout.write(`${text}\n`);
+  printText(`${text}\n`);
 }
 
 /** With --yes, every question has the answer that is proposed, as without a terminal. */

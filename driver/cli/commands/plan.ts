@@ -13,6 +13,7 @@ import { openStack } from '../../engine/project';
 import { type StrategyOptions, withStrategy } from '../../rollout/strategy';
 import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
+import { printText } from '../../run/hints';
 
 export interface PlanCommandOptions extends CommonOptions, StrategyOptions {
   nodes?: string[];
@@ -44,7 +45,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   const as = (ending: string) => FORMATS[ending]?.(stack.name, plan, report) ?? '';
   for (const file of files) await writeFile(file, as(extname(file)));
   addSummary(planMarkdown(stack.name, plan, report));
-  process.stdout.write(as(options.json === true ? '.json' : '.txt'));
+  printText(as(options.json === true ? '.json' : '.txt'));
   return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 

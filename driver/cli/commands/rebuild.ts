@@ -17,6 +17,7 @@ import { mustBeSame, readCopy, readIdentities } from '../../secrets/copy';
 import { type HeldSecrets } from '../../secrets/held';
 import { projectFrom, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
+import { printText } from '../../run/hints';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   yes?: boolean;
@@ -43,7 +44,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished });
   const missing = missingNodes(state, planCluster(config));
   if (missing.length === 0 && unfinished === undefined) {
-    process.stdout.write(options.json === true ? '' : 'Nothing to rebuild: every node exists. Next: prox-ops health\n');
+    printText(options.json === true ? '' : 'Nothing to rebuild: every node exists. Next: prox-ops health\n');
     return ExitCode.ok;
   }
   const { name } = config.cluster;

@@ -11,6 +11,7 @@ import { heldSecrets, type HeldSecrets } from '../../secrets/held';
 import { importSecrets } from '../../secrets/importing';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
 import { textTable } from '../../show/table';
+import { printText } from '../../run/hints';
 
 export interface ExportOptions extends RunOptions {
   recipient?: string[];
@@ -27,7 +28,7 @@ export async function secretsCommand(options: CommonOptions): Promise<ExitCode> 
   const ages = agesOf(held, new Date());
   const json = () =>
     JSON.stringify({ authority: fingerprint(held.bundle), rotationDays: ROTATION_DAYS, ages }, null, 2);
-  process.stdout.write(`${options.json === true ? json() : agesText(held, ages)}\n`);
+  printText(`${options.json === true ? json() : agesText(held, ages)}\n`);
   return ExitCode.ok;
 }
 
@@ -52,9 +53,7 @@ export async function secretsCheckCommand(file: string, options: ImportOptions):
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   mustBeSame(file, await copyFrom(file, options), held.bundle);
-  process.stdout.write(
-    `${file}: complete, with the secrets of this stack (OS authority ${fingerprint(held.bundle)}).\n`,
-  );
+  printText(`${file}: complete, with the secrets of this stack (OS authority ${fingerprint(held.bundle)}).\n`);
   return ExitCode.ok;
 }
 

@@ -10,6 +10,7 @@ import { refusePendingChanges, rotate, type Rotation, wasInterrupted } from '../
 import { rotationText } from '../../secrets/rotationView';
 import { projectFrom, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
+import { printText } from '../../run/hints';
 
 export interface RotateOptions extends RunOptions {
   yes?: boolean;
@@ -55,6 +56,6 @@ async function rotateAndReport(rotation: Rotation, session: Session, { json, yes
   const now = new Date();
   const { table, facts } = rotationText(agesOf(held, now), agesOf(after, now), former);
   for (const fact of facts) session.log.progress(fact);
-  if (json !== true) await session.aside(() => Promise.resolve(process.stdout.write(`${table}\n`)));
+  if (json !== true) await session.aside(() => Promise.resolve(printText(`${table}\n`)));
   return ExitCode.ok;
 }

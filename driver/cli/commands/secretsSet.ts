@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import type { SECRET_KEYS } from '../../../config/secretKeys';
+import { pastedToken, type SECRET_KEYS } from '../../../config/secretKeys';
 import { openStack } from '../../engine/project';
 import { CommandError, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
@@ -14,7 +14,7 @@ export async function secretsSetCommand(
   options: CommonOptions,
 ): Promise<ExitCode> {
   const project = projectFrom(options);
-  const value = file === undefined ? await typed(name) : secretFrom(file, name);
+  const value = file === undefined ? pastedToken(await typed(name)) : secretFrom(file, name);
   await setSecret(await openStack(project, true), `prox-ops:${name}`, value);
   process.stdout.write(`prox-ops:${name} is in ${relative(process.cwd(), project.stackFile)}, encrypted.\n`);
   return ExitCode.ok;

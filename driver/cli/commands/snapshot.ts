@@ -8,6 +8,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { bytesText } from '../../run/format';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
+import { printText } from '../../run/hints';
 
 /** `prox-ops snapshot [FILE]`: saves an etcd snapshot and verifies it. Changes nothing in the cluster. */
 export async function snapshotCommand(file: string | undefined, options: CommonOptions): Promise<ExitCode> {
@@ -23,7 +24,7 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
   );
   const path = file === undefined ? defaultPath : resolve(file);
   const saved = await withExitCode(saveSnapshot(await clusterAccess(stack, config), controlPlanes, path));
-  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
+  printText(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
   return ExitCode.ok;
 }
 

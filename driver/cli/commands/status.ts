@@ -9,6 +9,7 @@ import type { Staleness } from '../../plan/staleness';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { groupedBy } from '../../run/format';
+import { printText } from '../../run/hints';
 
 /** `prox-ops status`: shows each node's current and wanted release, and who holds the rollout lease. */
 export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
@@ -18,7 +19,7 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const backup = await lastBackup(project).read();
   const text = () => `${statusText(nodes, state, stale, stopped)}\n${lastBackupText(backup)}`;
   const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup }, null, 2);
-  process.stdout.write(`${options.json === true ? json() : text()}\n`);
+  printText(`${options.json === true ? json() : text()}\n`);
   return ExitCode.ok;
 }
 

@@ -9,6 +9,7 @@ import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 import { leaseText } from './status';
+import { printText } from '../../run/hints';
 
 export interface UnlockCommandOptions extends CommonOptions {
   owner?: string;
@@ -39,7 +40,7 @@ export async function unlockCommand(options: UnlockCommandOptions): Promise<Exit
     if (verdict.cleared) await store.remove(lock);
     verdicts.push(verdict);
   }
-  process.stdout.write(options.json === true ? json(verdicts, rollout) : text(verdicts, rollout));
+  printText(options.json === true ? json(verdicts, rollout) : text(verdicts, rollout));
   return verdicts.every(({ cleared }) => cleared) ? ExitCode.ok : ExitCode.held;
 }
 

@@ -17,13 +17,8 @@ const SECTIONS = [...PAGE.matchAll(/^## (.+)\n[^]*?```yaml\n([^]*?)```/gm)].map(
 describe('docs/homelabs.md', () => {
   const [common, ...homelabs] = SECTIONS;
 
-  it('describes each home lab of its table', () => {
-    const named = [...PAGE.matchAll(/^\| \[([^\]]+)\]/gm)].map(([, name]) => name);
-    assert.equal(named.length, 10);
-    assert.deepEqual(
-      homelabs.map(({ name }) => name),
-      named,
-    );
+  it('says where it differs from each home lab', () => {
+    assert.equal(PAGE.match(/^Differences: /gm)?.length, homelabs.length);
   });
 
   for (const { name, file } of homelabs)

@@ -57,7 +57,8 @@ export function knownKey(key: string, known: string[]): string {
 /** The keys that the schema knows at a path. */
 function knownKeys(at: PropertyKey[]): string[] {
   const schema = unwrap(at.reduce<unknown>(partOf, stackShape));
-  return schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
+  const choices: readonly unknown[] = schema instanceof z.ZodUnion ? schema.options : [schema];
+  return choices.flatMap((choice) => (choice instanceof z.ZodObject ? Object.keys(choice.shape) : []));
 }
 
 /** A value for a message. */

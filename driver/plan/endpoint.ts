@@ -2,7 +2,7 @@ import type { Finding, NodeChange } from '@prox-ops/operations';
 import { hostOf } from '../../config/ip';
 import type { StackConfig } from '../../config/schema';
 
-type Change = Pick<NodeChange, 'name' | 'role' | 'action' | 'address' | 'vmAddress'>;
+type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'>;
 
 /** Changes of the control plane whose own address is the endpoint of the Kubernetes API. */
 export function endpointFindings(

@@ -6,6 +6,7 @@ import { MachineConfigs } from '../support/machine-config';
 import { kindsOfNodes, SHIPPED, shippedStack, TALOS_RELEASES } from '../support/shipped-stacks';
 import { rawStack, REPOSITORY } from '../support/stack-files';
 import { configuration, Recording, VALIDATION } from './support/recording';
+import { twoHosts } from '../support/two-hosts';
 
 describe('machine configurations, rendered and validated by talosctl', () => {
   let machines: MachineConfigs;
@@ -39,6 +40,20 @@ describe('machine configurations, rendered and validated by talosctl', () => {
       assert.match(worker, /registerWithTaints:\n +- effect: NoSchedule\n +key: gpu\n +value: "true"/);
       assert.doesNotMatch(worker, /^ +nodeTaints/m);
       assert.match(await machines.of(config, 'home-1'), /^ +nodeTaints/m);
+    });
+
+    it('are valid without a VIP, with an MTU and a volume on the second data disk', async () => {
+      const match = "disk.symlinks.exists(link, link.endsWith('_data2') || link.endsWith('-scsi2'))";
+      const volume = {
+        apiVersion: 'v1alpha1',
+        kind: 'UserVolumeConfig',
+        name: 'bulk',
+        provisioning: { diskSelector: { match }, minSize: '1GB' },
+      };
+      const config = validate(
+        twoHosts({ 'cluster.vip': undefined, 'cluster.mtu': 1400, 'nodes.ctrl-1.patches': [volume] }),
+      );
+      assert.match(await machines.of(config, 'ctrl-1'), /mtu: 1400[^]*endpoint: https:\/\/10\.0\.0\.1:6443[^]*_data2/);
     });
 
     it('have IPv6 next to IPv4 addresses', async () => {

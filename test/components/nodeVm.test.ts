@@ -6,6 +6,12 @@ import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';
 import { vmAddress } from '../../driver/engine/halfMade';
 import { rawStack, REPOSITORY } from '../support/stack-files';
+import { vmArguments } from '../../config/shapes/vm';
+import { vmHardware } from '../../config/vmHardware';
+import { plan, planCreation } from '../../lab/plugins/protocol/plan';
+import type { PropertyMap } from '../../lab/plugins/protocol/values';
+import { VM_SCHEMA } from '../../lab/plugins/proxmoxve/vm/schema';
+import { twoHosts, VM_ARGUMENTS } from '../support/two-hosts';
 
 describe('components/nodeVm', () => {
   for (const { title, file, dhcp, given, found } of [
@@ -29,6 +35,22 @@ describe('components/nodeVm', () => {
       assert.deepEqual(initialization.ipConfigs, [given]);
       assert.equal(vmAddress({ initialization }), found);
     });
+
+  it('replaces the VM for each provider argument that needs a restart', () => {
+    assert.deepEqual(Object.keys(VM_ARGUMENTS), Object.keys(vmArguments.shape));
+    const [before, after] = [{}, VM_ARGUMENTS].map((vm) => {
+      const devices = { 'nodes.work-1.pci': ['igpu'], 'nodes.work-1.usb': ['zigbee'], 'roles.worker.dataDisk': 9 };
+      const config = validate(twoHosts({ ...devices, 'nodes.work-1.vm': vm }));
+      const node = planCluster(config).nodes[1]!;
+      return { inputs: vmHardware(config, node) as PropertyMap, replacing: replacingPaths(node) };
+    });
+    const changed = [...plan(VM_SCHEMA, planCreation(VM_SCHEMA, before!.inputs), after!.inputs).changes.keys()];
+    assert.ok(changed.includes('disks[0].cache') && changed.includes('watchdog'));
+    assert.deepEqual(
+      changed.filter((path) => !after!.replacing.some((start) => path.startsWith(start))),
+      [],
+    );
+  });
 
   it('replaces an adopted VM, too, if another bridge or VLAN would disconnect the running machine', () => {
     const config = validate(rawStack(join(REPOSITORY, 'test/fixtures/valid/home.yaml')));

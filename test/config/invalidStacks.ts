@@ -147,7 +147,7 @@ const EDITS: Record<string, Record<string, string>> = {
   'memory-sum-over-host': {
     'address: 10.0.0.2}': '$&\n    work-2: {role: worker, vmId: 103, host: odin, address: 10.0.0.3}',
   },
-  'missing-key': { 'vip: 10.0.0.9, subnet: 10.0.0.0/24': 'subnet: 10.0.0.0/24' },
+  'missing-key': { 'vip: 10.0.0.9, subnet: 10.0.0.0/24': 'vip: 10.0.0.9' },
   'missing-section': { '\n  prox-ops:talos:\n    extensions: {standard: [siderolabs/drbd], gpu: []}': '' },
   'name-of-a-template': { 'work-1: {role: worker': 'talos-v1-12-4-standard-odin: {role: worker' },
   'network-address-outside': {

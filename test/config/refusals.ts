@@ -15,7 +15,7 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.address: expected a unique address, found 10.0.0.1, already used by ctrl-1',
   'alias-without-anchor': 'line 6: expected aliases that can be resolved, found no anchor before *pve',
   'bridge-missing-on-host':
-    'line 23, prox-ops:nodes.work-1.host: expected a host with the bridge vmbr0 (proxmox.bridge), found thor, which has vmbr1',
+    'line 23, prox-ops:nodes.work-1.host: expected a host with the bridge vmbr0 (proxmox.bridge), or with another one in proxmox.hosts[].bridge, found thor, which has vmbr1',
   'bridge-unknown': 'line 9, prox-ops:proxmox.bridge: expected a bridge that a host has (vmbr0), found vmbr9',
   'certificate-not-pem': 'line 7, prox-ops:proxmox.certificate: expected a certificate in PEM, found "00:11:22"',
   'cilium-chart-repository':
@@ -121,7 +121,8 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.hardware.memory: expected at most the 16384 MiB of odin, found 32768 MiB',
   'memory-sum-over-host':
     'line 8, prox-ops:proxmox.hosts.0.memory: expected at least the 20480 MiB of its nodes (ctrl-1, work-1, work-2), found 16384 MiB',
-  'missing-key': 'line 3, prox-ops:cluster.vip: expected an IP address, found nothing',
+  'missing-key':
+    'line 3, prox-ops:cluster.subnet: expected a network in CIDR notation, like 10.0.0.0/24 or fd00:1::/64, found nothing',
   'missing-section': 'line 2, prox-ops:talos: expected a mapping, found nothing',
   'name-of-a-template':
     'line 22, prox-ops:nodes.talos-v1-12-4-standard-odin: expected a name that does not begin like that of a template, found talos-v1-12-4-standard-odin',
@@ -148,7 +149,7 @@ export const REFUSALS: Record<string, string> = {
     'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 2048 (MiB, or with a unit like 8GiB), found 1024',
   'pci-not-on-host': 'line 22, prox-ops:nodes.work-1.pci.0: expected a PCI mapping of odin (odin-gpu), found thor-gpu',
   'pci-twice':
-    'line 22, prox-ops:nodes.work-1.pci.0: expected a unique PCI mapping, found odin-gpu, already used by ctrl-1',
+    'line 22, prox-ops:nodes.work-1.pci.0: expected a PCI mapping with a free device on odin, found odin-gpu, already used by ctrl-1',
   'pod-subnet-too-small':
     'line 5, prox-ops:cluster.podSubnets.0: expected a /8 or smaller with room for 2 nodes, each with a /24, found 10.42.0.0/24',
   'pods-overlap-services':
@@ -158,7 +159,7 @@ export const REFUSALS: Record<string, string> = {
   'service-subnet-too-large':
     'line 5, prox-ops:cluster.serviceSubnets.0: expected at most a /12, the largest that Kubernetes accepts, found 11.0.0.0/8',
   'storage-missing-on-host':
-    'line 23, prox-ops:nodes.work-1.host: expected a host with the storage ceph (proxmox.storage), found thor, which has local',
+    'line 23, prox-ops:nodes.work-1.host: expected a host with the storage ceph (proxmox.storage), or with another one in proxmox.hosts[].storage, found thor, which has local',
   'storage-unknown':
     'line 10, prox-ops:proxmox.storage: expected a storage that a host has (ceph, local), found cephfs',
   'subnet-with-host-bits':
@@ -181,7 +182,7 @@ export const REFUSALS: Record<string, string> = {
   'token-in-plain-text':
     'line 20, prox-ops:proxmoxToken: expected a secret, as `prox-ops secrets set proxmoxToken` writes it, found plain text',
   'trunk-without-trunk-bridge':
-    'line 5, prox-ops:proxmox.trunkBridge: expected a bridge that carries VLANs, because work-1 has a NIC on one, found none',
+    'line 5, prox-ops:proxmox.trunkBridge: expected a bridge for further NICs, because work-1 has one, found none',
   'two-pod-subnets': 'line 5, prox-ops:cluster.podSubnets: expected one network, found ["10.42.0.0/16","10.44.0.0/16"]',
   'unknown-key-of-host':
     "line 8, prox-ops:proxmox.hosts.0.pcis: expected a known key (did you mean 'pci'?), found 'pcis'",
@@ -201,7 +202,7 @@ export const REFUSALS: Record<string, string> = {
     "line 21, prox-ops:networks.iot.vlan: expected a unique VLAN, found 62, already used by the cluster's own network",
   'vlan-twice': 'line 22, prox-ops:networks.dmz.vlan: expected a unique VLAN, found 62, already used by iot',
   'vlan-without-trunk-bridge':
-    'line 5, prox-ops:proxmox.trunkBridge: expected a bridge that carries VLANs, because work-1 has a NIC on one, found none',
+    'line 5, prox-ops:proxmox.trunkBridge: expected a bridge for further NICs, because work-1 has one, found none',
   'vm-id-twice': 'line 22, prox-ops:nodes.work-1.vmId: expected a unique VM id, found 101, already used by ctrl-1',
   'wrong-type-list': 'line 4, prox-ops:cluster.nameservers: expected a list, found "router"',
   'wrong-type-mapping': 'line 16, prox-ops:releases: expected a mapping, found ["v1.12.4"]',

@@ -38,7 +38,8 @@ function rows(schema: Schema, path: string): string[][] {
         required.includes(key) ? 'required' : code(inner.default),
         escaped(inner.description),
       ],
-      ...rows(inner, below(key)),
+      // Its keys are listed once, at the key that the description names.
+      ...(inner.description?.startsWith('Like ') === true ? [] : rows(inner, below(key))),
     ]),
     ...(typeof values === 'object' ? rows(values, below('<name>')) : []),
     ...(items ? rows(items, `${path}[]`) : []),

@@ -214,6 +214,16 @@ describe('orphans: the data disk of a node that left', () => {
     assert.deepEqual(found([...OWN.nodes][0] ?? ''), []);
   });
 
+  it('is listed if its node has given it up, and does not make the other disk of that node look stale', () => {
+    const tags = holderTags({ cluster: OWN.cluster, node: 'w1', slot: 2 });
+    const second = { ...guest(2_008_001, { name: 'w1-data2', host: 'odin' }), tags };
+    const machines = [holder('w1'), second, guest(8001, { name: 'w1', host: 'odin' })];
+    assert.deepEqual(
+      judge(nothingBut({ machines }), OWN).map(({ name }) => name),
+      ['2008001 w1-data2'],
+    );
+  });
+
   it('is listed if the node has moved to another host, and has a new one there', () => {
     const node = [...OWN.nodes][0] ?? '';
     const there = { ...holder(node), vmId: 1_008_002, host: 'odin' };

@@ -6,6 +6,10 @@ import { text } from '../../../lab/plugins/protocol/read-value.js';
 import { HalfMade, PluginClient } from './plugin-client.js';
 import type { Created } from './plugin-client.js';
 import { IMAGE_URL, ProxmoxLab } from './proxmox-lab.js';
+import { planCluster } from '../../../config/plan.js';
+import { validate } from '../../../config/validate.js';
+import { vmHardware } from '../../../config/vmHardware.js';
+import { twoHosts, VM_ARGUMENTS } from '../../support/two-hosts.js';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 const FILE = 'proxmoxve:download/file:File';
@@ -109,6 +113,16 @@ describe('proxmoxve plugin', () => {
       const { detail } = await plugin.diff(VM, vm, vm.inputs);
       assert.deepEqual(detail, { 'disks[0].speed': 'ADD' });
       assert.equal((await plugin.diff(VM, vm, vm.inputs, SPEED)).changes, false);
+    });
+
+    it('finds no change in a VM with all arguments that a stack file can pass', async () => {
+      const config = validate(twoHosts({ 'nodes.work-1.usb': ['zigbee'], 'roles.worker.vm': VM_ARGUMENTS }));
+      const node = { ...planCluster(config).nodes[1]!, storage: 'vms-ceph' };
+      const vm = await createClone(8190, vmHardware(config, node) as PropertyMap);
+      const { usb0, cpu, numa0, tablet } = lab.cluster.site.vms.find(8190)!.config;
+      assert.deepEqual([usb0, cpu, tablet], ['mapping=zigbee,usb3=1', 'x86-64-v3,flags=+aes;-pcid', '0']);
+      assert.match(numa0 ?? '', /cpus=0-3/);
+      assert.deepEqual((await plugin.diff(VM, vm, vm.inputs, SPEED)).detail, {});
     });
 
     it('replaces a VM if its template changes, and deletes it first if the program sets the name', async () => {

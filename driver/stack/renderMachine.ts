@@ -31,11 +31,13 @@ export async function renderMachine(
   const folder = dirname(file.path);
   try {
     await Promise.all(patches.map((patch, index) => writeFile(join(folder, `${index}.yaml`), patchText(patch))));
+    // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
+    const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
     const generation = [
       ...['gen', 'config', config.cluster.name, planCluster(config).endpoint, '--with-secrets', file.path],
       ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
       ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', 'machine.yaml'],
-      ...patches.flatMap((_, index) => ['--config-patch', `@${index}.yaml`]),
+      ...patches.flatMap((_, index) => [patchFlag, `@${index}.yaml`]),
     ];
     await talosctl(generation, folder);
     if (validate) await talosctl(['validate', '--mode', 'cloud', '--config', 'machine.yaml'], folder);

@@ -22,7 +22,7 @@ function generation(args: PropertyMap): string[] {
   const versions = ['--kubernetes-version', text(args['kubernetesVersion']).replace(/^v/, '') || DEFAULT_KUBERNETES];
   if (text(args['talosVersion']) !== '') versions.push('--talos-version', withV(text(args['talosVersion'])));
   const patches = Object.keys(patchFiles(texts(args['configPatches']))).flatMap((file) => [
-    '--config-patch',
+    type === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane',
     `@{${file}}`,
   ]);
   const comments = [`--with-docs=${flag(args['docs'])}`, `--with-examples=${flag(args['examples'])}`];

@@ -1,10 +1,9 @@
 import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import { describeMachine, type NodePlan } from '../config/plan';
-import { familyOf } from '../config/ip';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/bootConfiguration';
-import { dataDiskOf, systemDiskOf, vmHardware } from '../config/vmHardware';
+import { dataDiskOf, firstAddress, systemDiskOf, vmHardware } from '../config/vmHardware';
 
 /**
  * Properties that Proxmox changes only while the VM is off. The node is replaced instead, one at a time. An update in place
@@ -99,12 +98,6 @@ export function nodeVmArgs(
       ipConfigs: [firstAddress(config, node)],
     },
   };
-}
-
-function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics, address }: NodePlan) {
-  if (dhcp) return { ipv4: { address: 'dhcp' } };
-  const fixed = { address: nics[0]?.address ?? address, gateway };
-  return familyOf(address) === 4 ? { ipv4: fixed } : { ipv6: fixed };
 }
 
 /** When it changes, the VM is replaced. */

@@ -2,11 +2,14 @@ import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget, ProxmoxAccess } from '@prox-ops/operations';
 import { LIFECYCLE } from '@prox-ops/operations/lifecycle/table';
 import { stepSettings } from '@prox-ops/operations/lifecycle/settings';
+import { deviceSlots } from '@prox-ops/operations/vm/vmDifferences';
+import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
+import { vmHardware } from '../config/vmHardware';
 import { after } from './after';
 import { configurationGuards } from './lifecycle/configurationGuards';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
@@ -117,7 +120,8 @@ export class TalosNode extends pulumi.ComponentResource {
   private createIdentity(): NodeIdentity {
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
-    const args = { node: this.target(), macs, pci: node.pci, access, settings: stepSettings(config) };
+    const devices = deviceSlots(plannedOptions(vmHardware(config, node)));
+    const args = { node: this.target(), macs, devices, access, settings: stepSettings(config) };
     return new NodeIdentity(`${node.name}-identity`, args, { parent: this });
   }
 

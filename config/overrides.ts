@@ -8,9 +8,16 @@ export const SETTABLE = ['rollout', 'linstor'] as const;
 export type Settings = NonNullable<RunContext['overrides']>;
 
 /** The stack file's configuration, as this run changes it. @throws ConfigError */
-export function inRun(config: StackConfig, { overrides, slots, importSecrets }: RunContext): StackConfig {
-  const changed = withSlots(withSettings(config, overrides), slots);
+export function inRun(config: StackConfig, { overrides, slots, importSecrets, replacedVms }: RunContext): StackConfig {
+  const changed = withNewVms(withSlots(withSettings(config, overrides), slots), replacedVms);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
+}
+
+/** The next VM of an adopted node is that of the stack file, also if it is replaced without a new release. */
+function withNewVms(config: StackConfig, replaced: readonly string[] = []): StackConfig {
+  if (!replaced.some((name) => name in config.adopted.nodes)) return config;
+  const nodes = Object.entries(config.adopted.nodes).filter(([name]) => !replaced.includes(name));
+  return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
 }
 
 /** Overrides settings. @throws ConfigError for an unknown setting or an invalid value. */

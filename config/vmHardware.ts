@@ -1,6 +1,7 @@
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { serialOf } from '@prox-ops/operations/dataDisk/slots';
 import type { Unwrap } from '@pulumi/pulumi';
+import { familyOf } from './ip';
 import type { DataDiskPlan } from './placement';
 import type { NicPlan, NodePlan } from './plan';
 import type { StackConfig } from './schema';
@@ -83,4 +84,11 @@ export function dataDiskOf(
 function diskAt(slot: string, { vm }: NodePlan): Disk {
   const isScsi = slot.startsWith('scsi');
   return { interface: slot, iothread: !isScsi || vm.scsiHardware !== 'virtio-scsi-pci', discard: 'on', ssd: isScsi };
+}
+
+/** Of the first NIC, for cloud-init. */
+export function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics, address }: NodePlan) {
+  if (dhcp) return { ipv4: { address: 'dhcp' } };
+  const fixed = { address: nics[0]?.address ?? address, gateway };
+  return familyOf(address) === 4 ? { ipv4: fixed } : { ipv6: fixed };
 }

@@ -1,4 +1,5 @@
 import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations';
+import type { VmOptions } from '@prox-ops/operations/vm/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
@@ -6,8 +7,8 @@ export interface NodeIdentityArgs {
   node: pulumi.Input<NodeTarget>;
   /** In the order of the NICs. */
   macs: string[];
-  /** PCI mappings. A replacement checks that the next VM loses no device. */
-  pci?: string[];
+  /** A replacement checks that the next VM loses no device. */
+  devices?: VmOptions;
   access: pulumi.Output<LifecycleInputs['access']>;
   settings: LifecycleInputs['settings'];
 }

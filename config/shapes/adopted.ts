@@ -15,6 +15,12 @@ const node = z.strictObject({
   vmName: text.optional().describe('Name of its VM, if it is not that of the node.'),
   keep,
   keepConfiguration: z.boolean().default(false).describe('Whether its machine configuration stays unchanged.'),
+  undescribed: z
+    .array(text)
+    .optional()
+    .describe(
+      'Its settings that the stack file lacked at its adoption. Each blocks its replacement. Absent: any may be.',
+    ),
 });
 
 const template = z.strictObject({

@@ -2,10 +2,8 @@ import {
   admissionFindings,
   findProblems,
   dataDiskFindings,
-  ProxmoxClient,
   ProxmoxWriter,
   realClock,
-  vmDeviceFindings,
   type Finding,
   type NodeStorage,
   type Preflight,
@@ -18,6 +16,7 @@ import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
 import { expectedDuration, readHistory, type ExpectedDuration, type MeasuredOutcome } from './history';
+import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
 import { membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
@@ -34,6 +33,8 @@ export interface PreflightReport {
   /** What each storage system keeps on a node, by node. */
   storage: Record<string, NodeStorage[]>;
   expected: Record<string, ExpectedDuration>;
+  /** How the VMs, images and machine configurations change. */
+  differences?: MachineDifference[];
   /** Only when several workers may be replaced at the same time. */
   parallelPlan?: ParallelPlan;
 }
@@ -50,13 +51,14 @@ const MEASURED_AS: Partial<Record<PlannedNode['action'], MeasuredOutcome>> = {
 
 export async function preflightReport(
   stack: Stack,
-  plan: Pick<RollPlan, 'nodes' | 'prepare'>,
+  plan: ComparedPlan,
   context: RolloutContext,
 ): Promise<PreflightReport> {
   const request = preflightRequest(plan, context.config);
   const { findings, replicas, storage } = assessPlan(request, context);
   // A half-made VM has its own finding. Another one, that its id or address is in use, would only confuse.
   const halfMade = context.halfMade.map(({ vm }) => vm.vmId);
+  const machines = await machineReport(stack, plan, context);
   const all = [
     ...context.locks,
     ...missingFor(plan, context),
@@ -65,7 +67,7 @@ export async function preflightReport(
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await admission(stack, request, context)),
-    ...(await lostDevices(stack, request, context)),
+    ...machines.findings,
     ...(await keptDisks(stack, request, context)),
     ...(await usedAddresses(
       request.changes.filter(({ vmId }) => !halfMade.includes(vmId)),
@@ -81,6 +83,7 @@ export async function preflightReport(
     warnings: all.filter(({ severity }) => severity === 'warning'),
     replicas,
     storage,
+    differences: machines.differences,
     expected: Object.fromEntries(expected),
   };
 }
@@ -111,16 +114,6 @@ async function admission(
 ): Promise<Finding[]> {
   if (request.changes.length === 0 || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
   return admissionFindings(await connectKubernetes(stack, config), snapshot.kubernetes.value, request);
-}
-
-async function lostDevices(
-  stack: Stack,
-  request: PreflightRequest,
-  { config, token, snapshot }: RolloutContext,
-): Promise<Finding[]> {
-  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  return vmDeviceFindings(proxmox, request, snapshot.kubernetes.value.nodes);
 }
 
 async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: RolloutContext): Promise<Finding[]> {

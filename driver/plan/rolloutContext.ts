@@ -6,7 +6,7 @@ import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engi
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock, ownership } from '../engine/locks/owner';
 import { lockStore, type StackLock } from '../engine/locks/store';
-import { readState } from '../engine/state';
+import { readState, type StackState } from '../engine/state';
 import { CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { readTokenAccess, type TokenAccess } from './privileges';
@@ -14,6 +14,7 @@ import { readTokenAccess, type TokenAccess } from './privileges';
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
   config: StackConfig;
+  state: StackState;
   /** `unbuilt`: why there is no snapshot of a cluster that has no etcd. */
   snapshot: Snapshot | { unbuilt: string };
   locks: Finding[];
@@ -35,7 +36,7 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
     readToken(stack, config),
     halfMadeVms(stack, state),
   ]);
-  return { config, snapshot, locks, token, halfMade, controlPlanes };
+  return { config, state, snapshot, locks, token, halfMade, controlPlanes };
 }
 
 /** Each request to an API that does not answer takes until the client's timeout. */

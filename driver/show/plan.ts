@@ -3,6 +3,7 @@ import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
+import { differenceLines, differencesMarkdown } from './differences';
 import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, resourcesText } from './resourceWords';
 import { textTable, wrapped } from './table';
@@ -34,6 +35,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     inPlace: plan.inPlace.map(brief),
     ...(plan.components?.length && { components: plan.components }),
     effects: vmEffects(plan.inPlace),
+    differences: report.differences,
     blockers: report.blockers,
     warnings: report.warnings,
     ...(report.parallelPlan && {
@@ -55,7 +57,7 @@ export function planText(
   const { nodes, prepare, inPlace, removed = [], components = [] } = plan;
   const nothing = nodes.length + prepare.length + inPlace.length + removed.length + components.length === 0;
   const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
-  return [...lines, ...(report ? verdict(report, nothing) : [])].join('\n');
+  return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
 }
 
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
@@ -170,6 +172,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
     ...batchTable(report),
     ...others(plan),
+    ...differencesMarkdown(report.differences),
     ...(plan.components ?? []).map((component) => `Update ${markdownText(component)}.\n`),
     ...(warnings.length > 0
       ? [`<details><summary>${warnings.length} warning(s)</summary>\n\n${findings(warnings)}\n</details>\n`]

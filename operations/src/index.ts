@@ -94,7 +94,6 @@ export {
 export { clusterState, type ClusterState, type NodeState } from './node/status.js';
 export { findProblems, readCluster, type Preflight } from './preflight/findProblems.js';
 export { admissionFindings } from './preflight/admission.js';
-export { vmDeviceFindings } from './preflight/vmDevices.js';
 export { dataDiskFindings } from './preflight/dataDisks.js';
 export { formBatches, nextBatch, type Batch } from './preflight/batches.js';
 export { TOPICS, type Finding } from './preflight/finding.js';

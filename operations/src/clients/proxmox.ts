@@ -2,7 +2,7 @@ import { realClock } from '../runtime/clock.js';
 import { ProxmoxError, requestProxmox } from './proxmoxRequest.js';
 import { type ProxmoxRow, readGuests, type ResourceRow } from './proxmoxGuests.js';
 import { ProxmoxMemberships, type VmMemberships } from './proxmoxMemberships.js';
-import { hostDevicesIn, uuidIn } from './proxmoxOptions.js';
+import { uuidIn } from './proxmoxOptions.js';
 import { type ProxmoxSite, readSite } from './proxmoxSite.js';
 import { ProxmoxWriter } from './proxmoxWriter.js';
 
@@ -14,8 +14,8 @@ export interface ProxmoxVm {
   host: string;
   /** SMBIOS UUID in lower case; empty if its configuration has none. */
   uuid: string;
-  /** Devices of its host that are passed through, by their option, such as `usb0`. Absent: none. */
-  devices?: Record<string, string>;
+  /** All its options. */
+  config?: Record<string, unknown>;
 }
 
 const TIMEOUT = 15_000;
@@ -57,13 +57,12 @@ export class ProxmoxClient {
     if (!row) return undefined;
     // The cluster's list may still have the name of an earlier VM with this id. The host has the current configuration.
     const config = await this.get<{ name?: string; smbios1?: string }>(`/nodes/${row.node}/qemu/${vmid}/config`);
-    const devices = hostDevicesIn(config);
     return {
       vmid,
       name: config.name ?? '',
       host: row.node,
       uuid: uuidIn(config.smbios1) ?? '',
-      ...(Object.keys(devices).length > 0 && { devices }),
+      config,
     };
   }
 

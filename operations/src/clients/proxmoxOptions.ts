@@ -29,14 +29,3 @@ export function sizeInGib(size: string | undefined): number | undefined {
 export function tagsIn(tags: string | undefined): string[] {
   return (tags ?? '').split(/[;, ]+/).filter((tag) => tag !== '');
 }
-
-/** The options of a VM that give it a device or a directory of its host. A console is none. */
-export function hostDevicesIn(config: Record<string, unknown>): Record<string, string> {
-  const options = Object.entries(config).map(([key, value]): [string, string] => [key, String(value)]);
-  return Object.fromEntries(
-    options.filter(
-      ([key, value]) =>
-        /^(usb|hostpci|serial|parallel|virtiofs)\d+$/.test(key) && !/^(socket|(host=)?spice)(,|$)/.test(value),
-    ),
-  );
-}

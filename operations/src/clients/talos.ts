@@ -39,7 +39,15 @@ const KILL_AFTER = 2_000;
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
   TalosCli,
-  'clientOf' | 'clock' | 'discovered' | 'linkAddresses' | 'links' | 'machineConfiguration' | 'recoverEtcd' | 'secretsOf'
+  | 'clientOf'
+  | 'clock'
+  | 'discovered'
+  | 'linkAddresses'
+  | 'links'
+  | 'machineConfiguration'
+  | 'recoverEtcd'
+  | 'secretsOf'
+  | 'specs'
 >;
 
 /**
@@ -66,6 +74,12 @@ export class TalosCli {
 
   async extensions(address: string): Promise<output.Extension[]> {
     return output.parseExtensions(await this.run(address, ['get', 'extensionstatuses', '-o', 'json'], QUICK));
+  }
+
+  /** The `spec` of each resource of a kind. */
+  async specs(address: string, kind: string): Promise<Record<string, unknown>[]> {
+    const text = await this.run(address, ['get', kind, '-o', 'json'], QUICK);
+    return output.parseObjects<{ spec: Record<string, unknown> }>(text).map(({ spec }) => spec);
   }
 
   /** The volumes that Talos manages: system partitions and user volumes. */

@@ -1,5 +1,5 @@
 import type { Node } from '../clients/kubernetesObjects.js';
-import { refuseLostDevices } from '../preflight/vmDevices.js';
+import { refuseLostDevices } from '../preflight/lostSettings.js';
 import type { Step } from './step.js';
 import { apiServerProblems } from '../checks/apiServers.js';
 import { type EtcdView, memberAt, readEtcd } from '../checks/etcdView.js';

@@ -168,8 +168,8 @@ export interface StepContext {
   keepsRunning?: true;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
-  /** The PCI mappings of the next VM. Absent: not known. */
-  nextPci?: string[];
+  /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */
+  devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
 }
 
 /** Time. Tests replace it with a virtual clock. */

@@ -10,6 +10,8 @@ import {
 } from './planRefusal.js';
 import type { Environment } from './runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
+import { deviceId } from '../vm/vmDifferences.js';
+import type { VmOptions } from '../vm/vmOptions.js';
 import { isTornDown } from './teardown.js';
 
 export interface LifecycleDiff {
@@ -26,9 +28,16 @@ const COMPARED = ['node', 'access', 'settings', 'release', 'deletesOnlyItself', 
 /** Inputs of a node's identity resource, which is never replaced. */
 export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings'> & {
   macs: string[];
-  /** Only for the next VM, so it is not compared. */
-  pci?: string[];
+  /** Of the next VM, see `deviceSlots`. */
+  devices?: VmOptions;
+  /** An output: the ids of the devices of earlier updates. */
+  formerDevices?: string[];
 };
+
+/** The ids of all devices that the stack file has described for the node. Undefined in a state up to format 2. */
+export function describedDevices({ devices, formerDevices = [] }: IdentityInputs): string[] | undefined {
+  return devices && [...new Set([...formerDevices, ...Object.entries(devices).map((device) => deviceId(...device))])];
+}
 
 const COMPARED_OF_IDENTITY = ['node', 'access', 'settings', 'macs'] as const;
 
@@ -44,7 +53,8 @@ export function diffIdentity(
   processes.endWithEngine();
   refuseOtherRole(olds.node, news.node);
   noteGuard(olds.node.name, olds, news);
-  return { changes: differs(olds, news, COMPARED_OF_IDENTITY) };
+  const hasNewDevice = describedDevices(news)?.some((id) => describedDevices(olds)?.includes(id) === false) === true;
+  return { changes: hasNewDevice || differs(olds, news, COMPARED_OF_IDENTITY) };
 }
 
 /** Also compares the provider's code: the state keeps that of an earlier release until the resource is updated. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
 import { StepError, type LifecycleStep } from './contract.js';
-import { diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
+import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, successorOf } from './successors.js';
@@ -60,12 +60,13 @@ export function identityProvider(): Provider<IdentityInputs> {
     create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
-        noteSuccessor(news.node, news.pci);
+        noteSuccessor(news.node, news.devices && { next: news.devices, former: describedDevices(olds) });
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);
       }),
-    update: (_id, _olds, news) => Promise.resolve({ outs: news }),
+    update: (_id, olds, news) =>
+      Promise.resolve({ outs: { ...news, ...(olds.devices && { formerDevices: describedDevices(olds) }) } }),
     delete: (_id, inputs) => withoutTrace(() => removeNode(inputs)),
   };
 }

@@ -6,11 +6,11 @@ import type { NodeTarget, StepContext } from './contract.js';
  */
 
 const nodes = new Map<string, NodeTarget>();
-const mappings = new Map<string, string[] | undefined>();
+const vmDevices = new Map<string, StepContext['devices']>();
 const dataDiskHosts = new Map<string, string>();
 
-export function noteSuccessor(node: NodeTarget, pci?: string[]): void {
-  mappings.set(node.name, pci);
+export function noteSuccessor(node: NodeTarget, devices?: StepContext['devices']): void {
+  vmDevices.set(node.name, devices);
   nodes.set(node.name, node);
 }
 
@@ -19,11 +19,11 @@ export function noteDataDisk({ node, host }: { node: string; host: string }): vo
 }
 
 /** What the program describes for the next VM of a node that leaves. */
-export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'nextPci'> {
-  const nextPci = mappings.get(name);
+export function successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices'> {
+  const devices = vmDevices.get(name);
   return {
     successor: nodes.get(name) ?? null,
     wantsDataDisk: dataDiskHosts.get(name) === host,
-    ...(nextPci && { nextPci }),
+    ...(devices && { devices }),
   };
 }

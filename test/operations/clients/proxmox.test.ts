@@ -44,7 +44,9 @@ describe('Proxmox client', () => {
         smbios1: 'base64=1,serial=eA==,uuid=ABCDEF00-0000-4000-8000-000000000000',
       },
     });
-    assert.deepEqual(await client.vm(8011), {
+    const { config, ...vm } = (await client.vm(8011)) ?? assert.fail();
+    assert.equal(config?.['name'], 'w1');
+    assert.deepEqual(vm, {
       vmid: 8011,
       name: 'w1',
       host: 'pve1',

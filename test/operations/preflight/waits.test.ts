@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { hostDevicesIn } from '../../../operations/src/clients/proxmoxOptions';
-import { DEFAULT_SETTINGS, join, leave, vmDeviceFindings } from '../../../operations/src/index';
+import { DEFAULT_SETTINGS, join, leave } from '../../../operations/src/index';
 import { noteSuccessor, successorOf } from '../../../operations/src/lifecycle/successors';
 import { onlyOn } from '../storage/world';
 import { claim, deploy, dnsPod, of, STARTING } from '../support/controllers';
@@ -217,36 +216,28 @@ describe('the plan of an untidy cluster', () => {
     assert.equal(await plan({ acceptMissing: ['default/web'] }), '');
   });
 
-  it('blocks for devices that the next VM does not get, as the first step does', async () => {
-    const config = { usb0: 'host=10c4:ea60', serial0: 'socket', hostpci0: 'mapping=gpu', hostpci1: '0000:03:00' };
-    Object.assign(world.proxmox.vms.get(8011)!, { devices: hostDevicesIn(config) });
-    const found = async (acceptMissing: string[], more = {}) => {
-      const request = {
-        changes: [change(world, 'w1', { pci: ['gpu'], ...more })],
-        settings: { ...DEFAULT_SETTINGS, acceptMissing },
-      };
-      return (await vmDeviceFindings(world.proxmox, request, [])).map(
-        ({ severity, object }) => `${severity} ${object}`,
-      );
-    };
-    assert.deepEqual(await found([]), ['blocker device usb0', 'blocker device hostpci1']);
-    assert.deepEqual(await found(['w1:usb0']), ['warning device usb0', 'blocker device hostpci1']);
-    assert.deepEqual(await found([], { keepsVm: true }), []);
+  it('stops a plain update whose next VM lacks a device that the stack file has never described', async () => {
+    Object.assign(world.proxmox.vms.get(8011)!, { config: { usb0: 'mapping=ups', usb1: 'mapping=zigbee' } });
     const { ctx, deps } = world.run('run');
-    await expectStepError(world.clock.run(leave('turn', world.inputs('w1'), ctx, deps)), /acceptMissing=w1:usb0/);
+    const update = (former: string[]) => {
+      const devices = { next: { usb0: { mapping: 'zigbee' } }, former };
+      return world.clock.run(leave('turn', world.inputs('w1'), { ...ctx, devices }, deps));
+    };
+    await expectStepError(update([]), /mapping=ups[^]*acceptMissing=w1:usb0/);
+    await update(['usbN ups']);
   });
 
   it('stops a plain update whose next VM lacks a PCI device', async () => {
     world.addWorker('w7');
-    Object.assign(world.proxmox.vms.get(8017)!, { devices: hostDevicesIn({ hostpci0: 'mapping=gpu' }) });
+    Object.assign(world.proxmox.vms.get(8017)!, { config: { hostpci0: 'mapping=gpu' } });
     node('w7').status.allocatable = { 'gpu.intel.com/i915': '1' };
     const { ctx, deps } = world.run('run');
     const inputs = world.inputs('w7');
-    const update = (pci: string[]) => {
-      noteSuccessor(inputs.node, pci);
+    const update = (next: Record<string, { mapping: string }>) => {
+      noteSuccessor(inputs.node, { next, former: undefined });
       return world.clock.run(leave('turn', inputs, { ...ctx, ...successorOf(inputs.node) }, deps));
     };
-    await expectStepError(update([]), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);
-    await update(['gpu']);
+    await expectStepError(update({}), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);
+    await update({ hostpci0: { mapping: 'gpu' } });
   });
 });

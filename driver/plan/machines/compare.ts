@@ -1,0 +1,125 @@
+import { ProxmoxError, TalosError, type ProxmoxClient, type TalosCli } from '@prox-ops/operations';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import type { NodePlan } from '../../../config/plan';
+import { valueAt } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { plain } from '../../engine/deployment';
+import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state';
+import { differenceOf } from './configuration';
+import { byHardwareAddress, documentsOf } from './documents';
+import { compareImage, readImage } from './image';
+import { settingChanges } from './settings';
+import { compareVm } from './vm';
+
+export interface Sources {
+  config: StackConfig;
+  state: Pick<StackState, 'ofNode'>;
+  proxmox: Pick<ProxmoxClient, 'vm' | 'get'>;
+  talos: Pick<TalosCli, 'machineConfiguration' | 'specs'>;
+  nextConfiguration: (node: NodePlan) => Promise<string>;
+  /** The values that the stack file has as secrets. */
+  encrypted: string[];
+}
+
+/** What a node gets. Each includes those before it. */
+export type Renewal = 'configuration' | 'image' | 'vm';
+
+export interface Compared extends Record<Renewal, Difference[]> {
+  /** Why the machine was not read. Its configuration is then that of the last update. */
+  unread?: string;
+}
+
+/**
+ * Compares the live machine of a node with the next one. The state shows which differences come from the stack file.
+ * @param answers false for a machine that is known to be down.
+ */
+export async function compareMachine(
+  sources: Sources,
+  node: NodePlan,
+  gets: Renewal,
+  answers = true,
+): Promise<Compared> {
+  const { config, state } = sources;
+  const applied = inputsOf(state, node.name, VM_TYPE);
+  const options = gets === 'vm' && applied ? await readVm(sources, applied) : undefined;
+  const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
+  const { configuration, image, unread } = await compareTalos(sources, node, gets, macs, answers);
+  const vm = options ? compareVm(config, node, options, applied) : [];
+  // The state has an adopted machine as it was found, not as the stack file described it.
+  const adopted = config.adopted.nodes[node.name];
+  const corrected = (differences: Difference[]): Difference[] =>
+    differences.map((one) =>
+      adopted && (adopted.undescribed?.includes(one.setting) ?? true) ? { ...one, isIntended: false } : one,
+    );
+  return {
+    vm: corrected(vm),
+    configuration: corrected(configuration),
+    image: corrected(image),
+    ...(unread && { unread }),
+  };
+}
+
+function inputsOf(state: Sources['state'], node: string, type: string): Record<string, unknown> | undefined {
+  return plain(state.ofNode(node).find((one) => one.type === type)?.inputs) as Record<string, unknown> | undefined;
+}
+
+/** The machine configuration of the last update. */
+export function appliedConfiguration(state: Sources['state'], node: string): string | undefined {
+  const text = inputsOf(state, node, CONFIGURATION_TYPE)?.['machineConfigurationInput'];
+  return typeof text === 'string' && /^machine:/m.test(text) ? text : undefined;
+}
+
+/** By the number of the NIC, in lower case. */
+export function macsOf(options: VmOptions): string[] {
+  const macs: string[] = [];
+  for (const [option, { macaddr }] of Object.entries(options))
+    if (macaddr !== undefined) macs[Number(option.slice('net'.length))] = macaddr.toLowerCase();
+  return macs;
+}
+
+/** Undefined for a VM that is missing, does not answer or is another one: these have their own findings. */
+async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unknown>): Promise<VmOptions | undefined> {
+  const unreadable = (error: unknown): undefined => {
+    if (!(error instanceof ProxmoxError)) throw error;
+  };
+  const vm = await proxmox.vm(Number(vmId)).catch(unreadable);
+  if (!vm?.config || vm.name !== name) return undefined;
+  const options = liveOptions(vm.config, vm.vmid);
+  if (!Object.values(options).some(({ firewall }) => firewall === '1')) return options;
+  // Proxmox keeps them in a separate file, and deletes it with the VM.
+  const rules = await proxmox.get<unknown[]>(`/nodes/${vm.host}/qemu/${vm.vmid}/firewall/rules`).catch(unreadable);
+  return rules?.length ? { ...options, firewall: { rules: String(rules.length) } } : options;
+}
+
+async function compareTalos(
+  { config, state, talos, nextConfiguration, encrypted }: Sources,
+  node: NodePlan,
+  gets: Renewal,
+  macs: string[],
+  answers: boolean,
+): Promise<Omit<Compared, 'vm'>> {
+  const applied = appliedConfiguration(state, node.name);
+  if (applied === undefined) return { configuration: [], image: [] };
+  const address = String(inputsOf(state, node.name, CONFIGURATION_TYPE)?.['node']);
+  let unread = answers ? undefined : 'a node that is not Ready';
+  const unreadable = (error: unknown): undefined => {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    unread = error.message;
+  };
+  const [next, live = applied, image] = await Promise.all([
+    nextConfiguration(node),
+    answers ? talos.machineConfiguration(address).catch(unreadable) : undefined,
+    answers && gets !== 'configuration' ? readImage(talos, address).catch(unreadable) : undefined,
+  ]);
+  const read = (text: string) => byHardwareAddress(documentsOf(text), macs);
+  const changes = settingChanges(read(live), read(next), read(applied));
+  const schematic = valueAt(inputsOf(state, node.name, NODE_READY_TYPE), ['release', 'schematic']);
+  const wasDescribed = image?.schematic === schematic || node.name in config.adopted.nodes;
+  return {
+    configuration: changes.map((change) => differenceOf(node.name, change, encrypted)),
+    image: image ? compareImage(config, node.variant, image, wasDescribed) : [],
+    ...(unread && { unread }),
+  };
+}

@@ -1,0 +1,48 @@
+import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
+import { editsFor, isSame, onlyIn, patchesFrom, type SettingChange } from './settings';
+import { HIDDEN, oneLine, withoutSecrets } from './shown';
+
+/** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
+const SET_BY_PROX_OPS =
+  /^(HostnameConfig\b|persist$|machine\.(type|network\.(hostname|interfaces\.[\w:]+\.selector)|features\.stableHostname|install\.(image|disk|diskSelector\..*|wipe))$)/;
+const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
+
+/** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
+export function isSetByProxOps({ name, live }: SettingChange): boolean {
+  if (SET_BY_PROX_OPS.test(name)) return true;
+  return name.endsWith('.image') && (live === undefined || (typeof live === 'string' && IMAGE_OF_RELEASE.test(live)));
+}
+
+/**
+ * A change of the machine configuration, without its secrets.
+ * @param encrypted the values that the stack file has as secrets.
+ */
+export function differenceOf(node: string, change: SettingChange, encrypted: string[] = []): Difference {
+  const { name: setting, path, live, next, applied } = change;
+  const isList = Array.isArray(live);
+  const vanishes = !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined);
+  const isIntended = isList ? onlyIn(live, next, applied).length === 0 : !isSame(applied, next);
+  const texts = JSON.stringify([live, next]);
+  // A text that was removed from the stack file may have been encrypted there.
+  const wasRemoved = vanishes && isIntended && (next === undefined || (isList && onlyIn(next, live).length === 0));
+  const isEncrypted = encrypted.some((text) => texts.includes(JSON.stringify(text)));
+  const shown = (value: unknown, hides: boolean): string | undefined => {
+    if (value === undefined) return undefined;
+    return hides ? HIDDEN : oneLine(withoutSecrets(value, path));
+  };
+  const values = {
+    live: shown(live, isEncrypted || (wasRemoved && texts.includes('"'))),
+    next: shown(next, isEncrypted),
+  };
+  return { setting, ...values, vanishes, isIntended, toKeep: toKeep(node, change, isEncrypted) };
+}
+
+function toKeep(node: string, change: SettingChange, isEncrypted: boolean): string {
+  const edits = editsFor(change).map(({ value, ...place }) => ({
+    ...place,
+    value: isEncrypted && value !== undefined ? HIDDEN : withoutSecrets(value, place.path),
+  }));
+  const patches = patchesFrom(edits).map(oneLine).join(', ');
+  const hint = patches.includes(HIDDEN) ? ' (talosctl get machineconfig -o yaml shows what is hidden)' : '';
+  return `add to nodes.${node}.patches: ${patches}${hint}`;
+}

@@ -1,0 +1,116 @@
+import { holds, ProxmoxClient, stepSettings, TalosCli, type Finding } from '@prox-ops/operations';
+import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
+import { planCluster } from '../../../config/plan';
+import { proxmoxToken } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
+import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
+import { secrets } from '../../run/secretFilter';
+import type { PlannedNode, RollPlan } from '../plan';
+import type { RolloutContext } from '../rolloutContext';
+import { wantedSchematics } from '../staleness';
+import { appliedConfiguration, compareMachine, type Renewal, type Sources } from './compare';
+import { readPlaintexts, render, withPlaintexts } from './render';
+
+/** A setting that the rollout changes. It has no secret. */
+export interface MachineDifference {
+  node: string;
+  of: Renewal;
+  setting: string;
+  /** Absent: the machine does not have the setting. */
+  live?: string | undefined;
+  next?: string | undefined;
+}
+
+export interface MachineReport {
+  differences: MachineDifference[];
+  findings: Finding[];
+}
+
+export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'inPlace'>>;
+
+const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
+  replace: 'vm',
+  'roll back': 'vm',
+  upgrade: 'image',
+  kubernetes: 'configuration',
+};
+
+/** How the machines of a plan change, and what they would lose. */
+export async function machineReport(
+  stack: ReadableStack,
+  plan: ComparedPlan,
+  context: RolloutContext,
+): Promise<MachineReport> {
+  const { config, snapshot, token } = context;
+  const report: MachineReport = { differences: [], findings: [] };
+  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;
+  const { nodes, lease } = snapshot.kubernetes.value;
+  let sources: Sources | undefined;
+  // One at a time, because each starts three talosctl processes.
+  for (const planned of planCluster(config).nodes) {
+    const node = planned.name;
+    const { action } = plan.nodes.find(({ name }) => name === node) ?? {};
+    const isConfigured = plan.inPlace?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
+    const keepsConfiguration = planned.found?.keepConfiguration === true;
+    const gets = action ? RENEWALS[action] : isConfigured && !keepsConfiguration ? 'configuration' : undefined;
+    if (!gets) continue;
+    sources ??= await sourcesOf(stack, plan, context);
+    const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
+    const compared = await compareMachine(sources, planned, gets, isReady);
+    // A node that is out of service must return, and a new configuration may be the cure for one that stays.
+    const mayBlock = action !== undefined && !lease?.inProgress.some((one) => one.node === node);
+    for (const of of ['vm', 'image', 'configuration'] as const) {
+      report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
+      const lost = lostSettingFindings(
+        { node, topic: of === 'vm' ? 'proxmox' : 'node' },
+        compared[of],
+        nodes,
+        stepSettings(config),
+      );
+      report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
+    }
+    if (compared.unread !== undefined) report.findings.push(unread(node, compared.unread));
+  }
+  return secrets.clean(report);
+}
+
+/** No blocker: a replacement is the cure for a machine that does not answer. */
+function unread(node: string, found: string): Finding {
+  const remedy = 'if you changed it with talosctl, add these changes to the stack file first';
+  return {
+    severity: 'warning',
+    topic: 'node',
+    node,
+    object: 'machine configuration',
+    expected: 'to read it',
+    found,
+    remedy,
+  };
+}
+
+async function sourcesOf(
+  stack: ReadableStack,
+  { prepare }: ComparedPlan,
+  { config, state }: RolloutContext,
+): Promise<Sources> {
+  const talos = new TalosCli(String(state.outputs()['talosconfig']));
+  const plaintexts = await readPlaintexts(stack, config);
+  const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
+    ({ role }) => role === 'controlplane',
+  );
+  let bundle: string | undefined;
+  const nextConfiguration: Sources['nextConfiguration'] = async ({ name, variant }) => {
+    bundle ??= await talos.secretsOf(
+      controlPlanes.flatMap((one) => appliedConfiguration(state, one.name) ?? [])[0] ?? '',
+    );
+    const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
+    return render(
+      withPlaintexts(config, plaintexts),
+      name,
+      bundle,
+      isNew ? undefined : wantedSchematics(state)[variant],
+    );
+  };
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  return { config, state, proxmox, talos, nextConfiguration, encrypted: [...plaintexts.values()] };
+}

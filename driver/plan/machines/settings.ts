@@ -1,0 +1,135 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
+import { INTERFACES, objects } from './documents';
+
+/** A value in which two machine configurations differ. It may be a secret. A list is one value. */
+export interface SettingChange {
+  /** `machine.sysctls.vm.nr_hugepages`, `UserVolumeConfig/data.provisioning.maxSize` */
+  name: string;
+  /** What identifies its document. Empty for the v1alpha1 document. */
+  document: Mapping;
+  /** What identifies its entry of `machine.network.interfaces`. The path then starts there. */
+  nic?: Mapping;
+  /** Empty for a whole document. */
+  path: string[];
+  live: unknown;
+  next: unknown;
+  applied: unknown;
+}
+
+type Place = Pick<SettingChange, 'name' | 'document' | 'nic' | 'path'>;
+type Sides<T> = [live: T, next: T, applied: T];
+
+/** Talos replaces these with the value of a patch. It merges other mappings, and appends other lists. */
+const REPLACED = /^(auditPolicy|podSubnets|serviceSubnets|ingress|ports)$/;
+/** Mappings of texts. An empty text counts, and a number means its text. */
+const TEXTS = /^(node(Labels|Annotations|Taints)|extraArgs|env|sysctls|sysfs)$/;
+
+/** @param applied the configuration of the last update. */
+export function settingChanges(live: Mapping[], next: Mapping[], applied = next): SettingChange[] {
+  return paired([live, next, applied], ['apiVersion', 'kind', 'name']).flatMap(([document, sides]) => {
+    const place = {
+      name: [document['kind'] ?? [], document['name'] ?? []].flat().map(String).join('/'),
+      document,
+      path: [],
+    };
+    return sides[0] && sides[1]
+      ? changesAt(place, sides)
+      : [{ ...place, live: sides[0], next: sides[1], applied: sides[2] }];
+  });
+}
+
+/** The entries of three lists that have the same values of these keys. */
+function paired(lists: Mapping[][], keys: string[]): [Mapping, Sides<unknown>][] {
+  const idOf = (entry: Mapping): string => JSON.stringify(Object.fromEntries(keys.map((key) => [key, entry[key]])));
+  return [...new Set(lists.slice(0, 2).flat().map(idOf))].map((id) => [
+    JSON.parse(id) as Mapping,
+    lists.map((list) => list.find((entry) => idOf(entry) === id)) as Sides<unknown>,
+  ]);
+}
+
+function changesAt(place: Place, sides: unknown[]): SettingChange[] {
+  const { name, path, nic } = place;
+  if (name === INTERFACES.join('.'))
+    return paired(sides.map(objects), ['interface', 'deviceSelector']).flatMap(([id, entries]) => {
+      const label = [id['interface'] ?? Object.values(mapping(id['deviceSelector']))].flat().map(String).join('-');
+      return changesAt({ ...place, name: `${name}.${label}`, nic: id, path: [] }, entries);
+    });
+  const [live, next, applied] = sides.map((side) => meaningOf(side, path));
+  const keys = Object.keys({ ...mapping(live), ...mapping(next) }).filter(
+    (key) => path.length > 0 || !(nic && key in nic),
+  );
+  if (![live, next].some(isMapping) || REPLACED.test(path.at(-1) ?? ''))
+    return isSame(live, next) ? [] : [{ ...place, live, next, applied }];
+  return keys.flatMap((key) =>
+    changesAt(
+      { ...place, name: name === '' ? key : `${name}.${key}`, path: [...path, key] },
+      sides.map((side) => mapping(side)[key]),
+    ),
+  );
+}
+
+function meaningOf(value: unknown, path: string[]): unknown {
+  if (TEXTS.test(path.at(-2) ?? ''))
+    return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
+  return isEmpty(value) ? undefined : value;
+}
+
+function isEmpty(value: unknown): boolean {
+  return value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0);
+}
+
+/** Releases of Talos differ in the empty values that they write. */
+export function isSame(left: unknown, right: unknown): boolean {
+  const filled = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(filled);
+    if (!isMapping(value)) return value;
+    return Object.fromEntries(
+      Object.entries(value).flatMap(([key, inner]) => (isEmpty(inner) ? [] : [[key, filled(inner)]])),
+    );
+  };
+  return isDeepStrictEqual(filled(left), filled(right));
+}
+
+/** The entries of a list that none of the others has. */
+export function onlyIn(list: unknown, ...others: unknown[]): unknown[] {
+  return [list ?? []].flat().filter((item) => !others.flat().some((other) => isSame(item, other)));
+}
+
+/** One step of a patch. Without a value, it deletes. */
+export interface Edit extends Place {
+  value?: unknown;
+}
+
+/** What turns the next value into the live one. */
+export function editsFor({ live, next, name, document, nic, path }: SettingChange): Edit[] {
+  const place = { name, document, path, ...(nic && { nic }) };
+  // Talos cannot delete within an entry of a list.
+  if (live === undefined) return nic ? [] : [place];
+  if (!Array.isArray(live) || !Array.isArray(next) || REPLACED.test(path.at(-1) ?? ''))
+    return [{ ...place, value: live }];
+  if (!nic && path.at(-1) !== 'certSANs' && !isSame(live.slice(0, next.length), next))
+    return [place, { ...place, value: live }];
+  const value = onlyIn(live, next);
+  return value.length === 0 ? [] : [{ ...place, value }];
+}
+
+/** Strategic merge patches: for each document, one that deletes and then one that sets. */
+export function patchesFrom(edits: Edit[]): Mapping[] {
+  const patches = new Map<string, Mapping>();
+  const deletes = ({ value }: Edit): number => Number(value === undefined);
+  for (const edit of edits.toSorted((left, right) => deletes(right) - deletes(left))) {
+    const { document, nic, path, value = { $patch: 'delete' } } = edit;
+    const id = JSON.stringify([deletes(edit), document]);
+    const patch = patches.get(id);
+    const changed = nic ? withNicValue(patch, nic, path, value) : withValueAt(patch, path, value);
+    patches.set(id, { ...document, ...mapping(changed) });
+  }
+  return [...patches.values()];
+}
+
+function withNicValue(patch: unknown, nic: Mapping, path: string[], value: unknown): unknown {
+  const entries = objects(valueAt(patch, INTERFACES));
+  const entry = entries.find((one) => isDeepStrictEqual(one, { ...one, ...nic })) ?? nic;
+  return withValueAt(patch, INTERFACES, [...entries.filter((one) => one !== entry), withValueAt(entry, path, value)]);
+}

@@ -1,0 +1,104 @@
+import { kindOf, OPTION_KINDS } from '@prox-ops/operations/vm/optionTable';
+import { type VmDifference, vmDifferences } from '@prox-ops/operations/vm/vmDifferences';
+import { argumentsFor, plannedOptions, usualValue, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import type { NodePlan } from '../../../config/plan';
+import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { vmArguments } from '../../../config/shapes/vm';
+import { firstAddress, vmHardware } from '../../../config/vmHardware';
+import { oneLine } from './shown';
+
+/** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
+export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, applied?: object): VmDifference[] {
+  const { name, tags, onBoot, startup, dataDisks } = node;
+  const hardware = vmHardware(
+    config,
+    node,
+    dataDisks.map(({ storage }) => `${storage}:kept`),
+  );
+  const initialization = { ipConfigs: [firstAddress(config, node)] };
+  const next = plannedOptions({ ...hardware, name, tags, onBoot, startup, initialization });
+  return vmDifferences(live, next, applied && plannedOptions(applied)).map((difference) => ({
+    ...difference,
+    toKeep: toKeep(node, difference, live),
+  }));
+}
+
+/** Settings that have their own key in a node. */
+const NODE_KEYS: Record<string, string> = {
+  bios: 'bios',
+  cores: 'hardware.cores',
+  memory: 'hardware.memory',
+  sockets: 'hardware.sockets',
+  'net0.bridge': 'bridge',
+  'net0.macaddr': 'mac',
+  'smbios1.uuid': 'uuid',
+  'startup.down': 'startup.downDelay',
+  'startup.order': 'startup.order',
+  'startup.up': 'startup.upDelay',
+  'system.size': 'hardware.disk',
+  'system.storage': 'storage',
+};
+
+function toKeep(node: NodePlan, difference: VmDifference, options: VmOptions): string | undefined {
+  const { setting, option, part, live } = difference;
+  const own = `nodes.${node.name}`;
+  const vm = argumentsToKeep(difference, options).reduce<unknown>((all, one) => withValueAt(all, ...one), undefined);
+  if (vm !== undefined) return `add to ${own}.vm: ${oneLine(vm)}`;
+  if (setting in NODE_KEYS) return `set ${own}.${NODE_KEYS[setting]}: ${live}`;
+  if (setting === 'onboot') return `set ${own}.onBoot: true`;
+  if (option === 'tags') return `add ${part} to ${own}.tags`;
+  if (/^net\d+\.(tag|mtu)$|^net[1-9]\d*\.bridge$/.test(setting)) {
+    const network = node.nics[Number(difference.nextOption.slice(3))]?.network;
+    const section = option === 'net0' ? 'cluster' : network && `networks.${network}`;
+    return section && `set ${section}.${part === 'tag' ? 'vlan' : part}: ${live}`;
+  }
+  return part === undefined ? toKeepDevice(node, option, options) : undefined;
+}
+
+function toKeepDevice({ name, host }: NodePlan, option: string, options: VmOptions): string | undefined {
+  const own = `nodes.${name}`;
+  const { mapping: mapped, macaddr, size, storage } = options[option] ?? {};
+  const key = { usbN: 'usb', hostpciN: 'pci' }[kindOf(option)];
+  if (key !== undefined) {
+    const add = mapped ? `add ${mapped}` : 'create a mapping in Proxmox (Datacenter, Resource Mappings), and add it';
+    return `${add} to ${own}.${key}, and to ${key} of ${host} in proxmox.hosts`;
+  }
+  if (option === 'efidisk0') return `set ${own}.bios: ovmf`;
+  if (macaddr !== undefined)
+    return `describe the NIC in ${own}.networks or ${own}.trunk, with ${macaddr} in ${own}.macs`;
+  if (size === undefined) return undefined;
+  const slot = /^scsi([1-9]\d*)$/.exec(option)?.[1];
+  const first = slot === undefined ? 'attach the disk as scsiN (N from 1) in Proxmox, then ' : '';
+  return `${first}make { size: ${size}, storage: ${storage} } entry ${slot ?? 'N'} of ${own}.hardware.dataDisk`;
+}
+
+/** What to set below the key `vm` of a node, so that its next VM has the live value. Empty if `vm` cannot describe it. */
+export function argumentsToKeep(difference: VmDifference, options: VmOptions): [path: string[], value: unknown][] {
+  const { option, nextOption, part, live } = difference;
+  const kind = kindOf(option);
+  const { block } = OPTION_KINDS[kind] ?? {};
+  if (live === undefined) return [];
+  let settings: [string[], unknown][];
+  if (block === 'numas' || block === 'virtiofs') {
+    const slots = Object.keys(options).filter((one) => kindOf(one) === kind);
+    const list = slots.sort().map((device) => ({
+      ...(block === 'numas' && { device }),
+      ...argumentsFor(device, options[device] ?? {}),
+    }));
+    settings = [[[block], list]];
+  } else {
+    if (part === undefined && (kind.endsWith('N') || block === 'efiDisk')) return [];
+    const at = [block ?? [], kind.endsWith('N') ? nextOption : []].flat();
+    const values = part === undefined ? wholeDevice(option, options) : argumentsFor(option, { [part]: live });
+    settings = Object.entries(values).map(([argument, value]) => [[...at, argument], value]);
+  }
+  return settings.filter((one) => vmArguments.safeParse(mapping(withValueAt({}, ...one))).success);
+}
+
+/** With the usual values, because the provider has other defaults than Proxmox. */
+function wholeDevice(option: string, options: VmOptions): Mapping {
+  const parts = Object.keys(OPTION_KINDS[option]?.parts ?? {});
+  const usual = Object.fromEntries(parts.map((part) => [part, usualValue(option, part) ?? '']));
+  return argumentsFor(option, { ...usual, ...options[option] });
+}

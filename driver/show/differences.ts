@@ -1,0 +1,46 @@
+import type { MachineDifference } from '../plan/machines/report';
+import { groupedBy } from '../run/format';
+import { markdownTable } from './markdown';
+
+const TITLES = { vm: 'VM', image: 'Image', configuration: 'Machine configuration' };
+
+/** Each difference once, with all nodes that have it. */
+function shared(differences: MachineDifference[]): MachineDifference[] {
+  const groups = groupedBy(differences, ({ of, setting, live, next }) => JSON.stringify([of, setting, live, next]));
+  return [...groups.values()].flatMap((same) =>
+    same.slice(0, 1).map((one) => ({ ...one, node: same.map(({ node }) => node).join(', ') })),
+  );
+}
+
+/** Shortens the id of a schematic. */
+function short(value = '(none)'): string {
+  return value.replaceAll(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1…');
+}
+
+/** A difference on one line if it fits a terminal, else on three. */
+function changeLines(setting: string, live?: string, next?: string): string[] {
+  const line = `  ${setting}: ${short(live)} -> ${short(next)}`;
+  return line.length <= 80 ? [line] : [`  ${setting}:`, `       ${short(live)}`, `    -> ${short(next)}`];
+}
+
+export function differenceLines(differences: MachineDifference[] = []): string[] {
+  const groups = groupedBy(shared(differences), ({ of, node }) => `${TITLES[of]} of ${node}:`);
+  return [...groups].flatMap(([title, own]) => [
+    '',
+    title,
+    ...own.flatMap(({ setting, live, next }) => changeLines(setting, live, next)),
+  ]);
+}
+
+export function differencesMarkdown(differences: MachineDifference[] = []): string[] {
+  const rows = shared(differences).map(({ node, of, setting, live, next }) => [
+    node,
+    TITLES[of],
+    setting,
+    short(live),
+    short(next),
+  ]);
+  if (rows.length === 0) return [];
+  const table = markdownTable(['Nodes', 'Of', 'Setting', 'Now', 'Next'], rows);
+  return [`<details><summary>${rows.length} changed setting(s)</summary>\n\n${table}\n</details>\n`];
+}

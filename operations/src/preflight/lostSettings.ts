@@ -1,0 +1,64 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { Settings } from '../lifecycle/contract.js';
+import type { Step } from '../lifecycle/step.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { kindOf } from '../vm/optionTable.js';
+import { deviceId, devicesIn, type Difference, vmDifferences } from '../vm/vmDifferences.js';
+import { liveOptions } from '../vm/vmOptions.js';
+import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
+import { devicesOf } from '../workloads/served.js';
+import type { Finding } from './finding.js';
+
+/** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
+export function lostSettingFindings(
+  about: { node: string; topic: Finding['topic'] },
+  differences: Difference[],
+  nodes: Node[],
+  settings: Settings,
+): Finding[] {
+  const { node } = about;
+  const offered = nodes.filter(({ metadata }) => metadata.name === node).flatMap((one) => Object.keys(devicesOf(one)));
+  return differences.flatMap(({ setting, live, next, vanishes, isIntended, toKeep }): Finding[] => {
+    // The health checks wait for the node's extended resources, and some may come from this card.
+    const resources = kindOf(setting) === 'hostpciN' ? offered : [];
+    if (!vanishes || (isIntended && resources.length === 0)) return [];
+    const details = {
+      ...about,
+      object: setting,
+      expected: 'the node to keep it',
+      found: `${live} on the machine, and ${next ?? 'none'} in the stack file`,
+    };
+    const subjects = [setting.replaceAll(/[^\w./-]/g, '-'), ...resources].map((name) => subjectOn(node, name));
+    if (isAccepted(subjects[0], settings))
+      return [{ ...details, severity: 'warning', remedy: 'nothing to do: rollout.acceptMissing lets it go' }];
+    const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
+    const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
+    return [{ ...details, severity: 'blocker', remedy: `${keep}. To let it go: ${howToAccept(subjects)}${only}` }];
+  });
+}
+
+/**
+ * The same for the first step of a replacement, which a plain `pulumi up` runs, too. A step does not get the state of the VM,
+ * so it compares only which devices exist. @throws PreconditionFailed.
+ */
+export async function refuseLostDevices({ session, node, settings, ctx, report }: Step, nodes: Node[]): Promise<void> {
+  if (ctx.keepsVm || !ctx.devices) return;
+  const { next, former } = ctx.devices;
+  const live = devicesIn(liveOptions((await session.proxmox.vm(node.vmId))?.config ?? {}, node.vmId));
+  const differences = vmDifferences(live, next)
+    .filter(({ part }) => part === undefined)
+    .map(({ option, ...difference }) => ({
+      ...difference,
+      isIntended: former?.includes(deviceId(option, live[option])) ?? OF_FORMAT_2.test(deviceId(option, live[option])),
+      toKeep: 'add the lines that npx prox-ops plan shows',
+    }));
+  for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
+    const found = `${lost.object}: ${lost.found}`;
+    if (lost.severity === 'blocker')
+      throw new PreconditionFailed('only devices that the next VM gets, too', found, lost.remedy);
+    report(`the next VM lacks ${found}`);
+  }
+}
+
+/** A state up to format 2 has no list of devices. Its stack file may have described these. */
+const OF_FORMAT_2 = /^(netN |hostpciN |efidisk0)/;

@@ -1,0 +1,110 @@
+import { isDevice, kindOf, SYSTEM_DISK } from './optionTable.js';
+import { type Parts, usualValue, type VmOptions } from './vmOptions.js';
+
+/** A setting in which the next machine of a node differs from the live one. It has no secret. */
+export interface Difference {
+  /** `usb0`, `net0.tag`, `machine.sysctls.vm.nr_hugepages` */
+  setting: string;
+  live: string | undefined;
+  next: string | undefined;
+  /** Something that the live machine has would be gone. */
+  vanishes: boolean;
+  /** A change of the stack file causes it. */
+  isIntended: boolean;
+  /** What to write into the stack file to keep it. */
+  toKeep?: string | undefined;
+}
+
+export interface VmDifference extends Difference {
+  option: string;
+  /** Undefined if only one of the VMs has the device. */
+  part: string | undefined;
+  /** The slot of the same device in the next VM. */
+  nextOption: string;
+}
+
+/**
+ * What every replacement changes: how Talos is installed and gets its first address, the name and notes, and snapshots of the
+ * old system disk (`parent`). The agent follows the extensions, all data disks have one backup
+ * setting, and a mapping takes the place of a device's address.
+ */
+const REPLACED =
+  /^(name|description|parent|boot|cdrom|ci[a-z]+|sshkeys|nameserver|searchdomain|(ipconfig\d+|agent)\..*|system\.interface|scsi\d+\.backup|\w+\d\.host)$/;
+
+/** @param applied what the stack file described at the last update. */
+export function vmDifferences(live: VmOptions, next: VmOptions, applied: VmOptions = next): VmDifference[] {
+  const [inNext, inApplied] = [slotsIn(next, live), slotsIn(applied, live)];
+  const added = Object.keys(next).filter((option) => ![...inNext.values()].includes(option));
+  return [
+    ...Object.keys(live).flatMap((option) => {
+      const [nextOption = '', appliedOption = ''] = [inNext.get(option), inApplied.get(option)];
+      return ofOption(option, nextOption || option, live[option], next[nextOption], applied[appliedOption]);
+    }),
+    ...added.flatMap((option) => ofOption(option, option, undefined, next[option], applied[option])),
+  ].sort((left, right) => left.setting.localeCompare(right.setting));
+}
+
+function ofOption(option: string, nextOption: string, live?: Parts, next?: Parts, applied?: Parts): VmDifference[] {
+  const about = { option, nextOption };
+  if (isDevice(option) && !(live && next)) {
+    const texts = { live: live && shown(live), next: next && shown(next) };
+    return [{ ...about, part: undefined, setting: option, ...texts, vanishes: !next, isIntended: !applied !== !next }];
+  }
+  // The next VM gets the same volume, wherever it is and however large.
+  const kept = kindOf(option) === 'diskN' && option !== SYSTEM_DISK ? ['storage', 'size'] : [];
+  const parts = Object.keys({ ...live, ...next }).filter(
+    (part) => !kept.includes(part) && live?.[part] !== next?.[part],
+  );
+  const changed = parts.map((part): VmDifference => {
+    const setting = part === '' ? option : `${option}.${part}`;
+    const [was, will] = [live, next].map((side) => side?.[part] ?? usualValue(option, part));
+    const vanishes = live?.[part] !== undefined && !REPLACED.test(setting);
+    // People keep passwords in notes, too.
+    const text = /^(cipassword|description|sshkeys)$/.test(option) ? '(hidden)' : was;
+    return { ...about, part, setting, live: text, next: will, vanishes, isIntended: applied?.[part] !== next?.[part] };
+  });
+  if (option === nextOption) return changed;
+  const moved = { part: 'slot', setting: `${option}.slot`, live: option, next: nextOption };
+  return [...changed, { ...about, ...moved, vanishes: false, isIntended: false }];
+}
+
+function shown(parts: Parts): string {
+  const texts = Object.entries(parts).map(([part, value]) => (part === '' ? value : `${part}=${value}`));
+  return texts.join(',') || 'present';
+}
+
+const IDENTIFYING = ['mapping', 'dirid', 'macaddr'];
+
+/** What identifies a device, in whichever slot it is. The first NIC is always that of the cluster. */
+export function deviceId(option: string, parts: Parts = {}): string {
+  const id = IDENTIFYING.map((part) => parts[part]).find(Boolean);
+  return id === undefined || option === 'net0' || !isDevice(option) ? option : `${kindOf(option)} ${id}`;
+}
+
+/** The option of `other` that corresponds to each live one. */
+function slotsIn(other: VmOptions, live: VmOptions): Map<string, string> {
+  const slots = new Map<string, string>();
+  const free = new Set(Object.keys(other));
+  const pair = (fits: (option: string, candidate: string) => boolean): void => {
+    for (const option of Object.keys(live).sort()) {
+      const found = slots.has(option) ? undefined : [...free].find((candidate) => fits(option, candidate));
+      if (found !== undefined && free.delete(found)) slots.set(option, found);
+    }
+  };
+  pair((option, candidate) => deviceId(option, live[option]) === deviceId(candidate, other[candidate]));
+  // A device that is given by its address may be the one of a mapping, so only their numbers can be compared.
+  pair((option, candidate) => live[option]?.['host'] !== undefined && kindOf(option) === kindOf(candidate));
+  return slots;
+}
+
+/** Without disks, which have their own guards. */
+export function devicesIn(options: VmOptions): VmOptions {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => isDevice(name) && kindOf(name) !== 'diskN'));
+}
+
+/** The same with only what identifies each. */
+export function deviceSlots(options: VmOptions): VmOptions {
+  const idOf = (parts: Parts): Parts =>
+    Object.fromEntries(Object.entries(parts).filter(([part]) => IDENTIFYING.includes(part)));
+  return Object.fromEntries(Object.entries(devicesIn(options)).map(([option, parts]) => [option, idOf(parts)]));
+}

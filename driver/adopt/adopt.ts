@@ -1,12 +1,13 @@
 import { KubernetesClient, ProxmoxClient, realClock, secretFile, TalosCli } from '@prox-ops/operations';
 import { nodeImage, templateImage } from '../../config/adopted';
-import type { StackConfig } from '../../config/schema';
-import { ConfigError } from '../../config/problem';
-import { validate } from '../../config/validate';
+import type { Mapping } from '../../config/reading/values';
+import { inspect } from '../../config/validate';
 import { Blocked, type CommandError } from '../run/exit';
 import type { Project } from '../engine/project';
+import type { Plaintexts } from '../plan/machines/render';
 import { compose, type Composed } from './compose';
 import type { Deployment } from '../engine/deployment';
+import { describeMachines, type Described } from './describe';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
 import { readLinstor } from './liveLinstor';
@@ -20,6 +21,8 @@ import { tryOut, type Entry } from './trial';
 export interface AdoptOptions {
   project: Project;
   proxmoxEndpoint: string;
+  /** In PEM, unless the system trusts Proxmox. */
+  certificate: string | undefined;
   /** USER@REALM!ID=UUID */
   proxmoxToken: string;
   /** Talosconfig of an administrator (YAML). */
@@ -34,7 +37,10 @@ export interface AdoptOptions {
 }
 
 export interface Adoption {
+  /** With placeholders for `plaintexts`. */
   stackFile: string;
+  plaintexts: Plaintexts;
+  differences: Described['differences'];
   /** Contains secrets in plain text. Only import it into the stack. */
   deployment: Deployment;
   findings: Findings;
@@ -44,11 +50,10 @@ export interface Adoption {
   creates: string[];
 }
 
-interface Live {
+interface Live extends Described {
   nodes: LiveNode[];
   pairs: Pair[];
   composed: Composed;
-  config: StackConfig;
   kubeconfig: string;
   secrets: string;
 }
@@ -61,15 +66,15 @@ interface Live {
 export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const findings = new Findings();
   const live = await readLive(options, findings);
-  const entries = [...nodeEntries(live), ...templateEntries(live)];
+  const entries = entriesOf(live);
   const stackFile = (known: Entry[], kept: string[]): string =>
-    stackDocument({ ...live.composed.raw, adopted: adopted(live, known, kept) });
+    stackDocument({ ...live.raw, adopted: adopted(live, known, kept) });
   options.report('test run: the Pulumi providers read the existing machines');
   const secrets = await secretFile('secrets.yaml', live.secrets);
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
-  const scratch = await Scratch.open(options.project, stackFile(entries, []), environment);
+  const scratch = await Scratch.open(options.project, stackFile(entries, []), live.plaintexts, environment);
   try {
-    const { nodes, kubeconfig } = live;
+    const { nodes, kubeconfig, plaintexts, differences } = live;
     const trial = await tryOut({
       scratch,
       findings,
@@ -81,7 +86,14 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
     });
     refuse(findings);
     const names = nodes.map(({ name }) => name);
-    return { ...trial, findings, nodes: names, templates: [...live.composed.templates.keys()] };
+    return {
+      ...trial,
+      plaintexts,
+      differences,
+      findings,
+      nodes: names,
+      templates: [...live.composed.templates.keys()],
+    };
   } finally {
     scratch.remove();
     secrets.remove();
@@ -89,7 +101,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
 }
 
 async function readLive(options: AdoptOptions, findings: Findings): Promise<Live> {
-  const { proxmoxEndpoint: endpoint, proxmoxToken, imageFactory, linstorUrl } = options;
+  const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
   const talos = new TalosCli(options.talosconfig);
   const kubeconfig = await talos.kubeconfig(options.controlPlane);
   const kubernetes = new KubernetesClient(kubeconfig, realClock);
@@ -102,21 +114,19 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   for (const { name, ready } of nodes)
     if (!ready) findings.problem(`node ${name}: expected it to be Ready, found it not Ready; fix it first`);
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);
-  const composed = compose(pairs, proxmox, { endpoint, imageFactory, linstor }, findings);
-  return { nodes, pairs, composed, config: checked(composed, findings), kubeconfig, secrets };
-}
-
-/** @throws CommandError with all problems, including those of the stack file. */
-function checked({ raw }: Composed, findings: Findings): StackConfig {
-  try {
-    const config = validate(raw);
+  const composed = compose(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);
+  const check = (raw: Mapping): void => {
+    for (const { path, message } of inspect(raw).problems) findings.problem(`${path}: ${message}`);
     refuse(findings);
-    return config;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    for (const { path, message } of error.problems) findings.problem(`${path}: ${message}`);
-    throw refusal(findings);
-  }
+  };
+  return {
+    nodes,
+    pairs,
+    composed,
+    kubeconfig,
+    secrets,
+    ...(await describeMachines(composed.raw, pairs, secrets, check)),
+  };
 }
 
 function refuse(findings: Findings): void {
@@ -129,25 +139,15 @@ function refusal({ problems }: Findings): CommandError {
 }
 
 /** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */
-function nodeEntries({ pairs }: Live): Entry[] {
-  return pairs.map(({ node: { name } }) => ({
-    resource: `${name}-vm`,
-    path: `adopted.nodes.${name}`,
-    subject: name,
+function entriesOf({ pairs, composed }: Live): Entry[] {
+  const templates = [...composed.templates.keys()].map((key) => `template-${key}`);
+  return [...pairs.map(({ node }) => `${node.name}-vm`), ...templates].map((resource) => ({
+    resource,
     keep: ['description'],
   }));
 }
 
-function templateEntries({ composed }: Live): Entry[] {
-  return [...composed.templates.keys()].map((key) => ({
-    resource: `template-${key}`,
-    path: `adopted.templates.${key}`,
-    subject: `template-${key}`,
-    keep: ['description'],
-  }));
-}
-
-function adopted({ pairs, composed, config }: Live, entries: Entry[], kept: string[]): object {
+function adopted({ pairs, composed, config, differences }: Live, entries: Entry[], kept: string[]): object {
   const keepOf = (resource: string): string[] => entries.find((entry) => entry.resource === resource)?.keep ?? [];
   const nodes = pairs.map(({ node: { name }, vm }): [string, object] => {
     const node = config.nodes[name];
@@ -158,11 +158,11 @@ function adopted({ pairs, composed, config }: Live, entries: Entry[], kept: stri
         ...(vm.name !== name && { vmName: vm.name }),
         keep: keepOf(`${name}-vm`),
         ...(kept.includes(name) && { keepConfiguration: true }),
+        undescribed: differences.filter((one) => one.node === name && one.vanishes).map(({ setting }) => setting),
       },
     ];
   });
-  const templates = [...composed.templates].map(([key, { vmId }]): [string, object] => {
-    const variant = key.endsWith('-gpu') ? 'gpu' : 'standard';
+  const templates = [...composed.templates].map(([key, { vmId, variant }]): [string, object] => {
     return [key, { image: templateImage(config, 'a', variant), vmId, keep: keepOf(`template-${key}`) }];
   });
   return { nodes: Object.fromEntries(nodes), templates: Object.fromEntries(templates) };

@@ -1,14 +1,18 @@
 import { canStore } from '@prox-ops/operations';
 import type { LinstorAccess } from '@prox-ops/operations';
-import { networkOf } from '../../config/ip';
-import { composeNode, disksOf, roleHardware, variantOf, type Raw } from './composeNodes';
-import { networksOf, nicsOf, vipOf } from './composeNetwork';
-import { findTemplates, templateIds } from './composeTemplates';
+import semver from 'semver';
+import { hasHostnameDocument, newestContract } from '../../config/contract';
+import type { Mapping } from '../../config/reading/values';
+import { mainDocument, objects } from '../plan/machines/documents';
+import { apiAddress, clusterNetwork } from './composeNetwork';
+import { composeNode, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
+import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
-import { at, mainDocument, strings, text } from './liveCluster';
-import type { LiveProxmox, LiveVm } from './liveProxmox';
+import { at, strings, text } from './liveCluster';
+import type { LiveHost, LiveProxmox } from './liveProxmox';
 import type { Pair } from './pairing';
-import { mostCommon } from './properties';
+import { filled, mostCommon, numbered } from './properties';
 
 export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
@@ -17,6 +21,8 @@ export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
 export interface ComposeOptions {
   /** https URL of the Proxmox API. */
   endpoint: string;
+  /** In PEM, unless the system trusts Proxmox. */
+  certificate?: string | undefined;
   /** URL of the image factory, if it is not the public one. */
   imageFactory: string | undefined;
   linstor: LiveLinstor | undefined;
@@ -24,40 +30,45 @@ export interface ComposeOptions {
 
 export interface Composed {
   /** The sections of the stack file. */
-  raw: Record<string, Raw>;
+  raw: Record<string, Mapping>;
   /** Adopted templates, by the keys that prox-ops uses for them. */
-  templates: Map<string, LiveVm>;
+  templates: Map<string, FoundTemplate>;
 }
 
-/** Creates the stack file for the existing cluster. What it cannot describe is added to `findings`. */
+/** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
 export function compose(pairs: Pair[], live: LiveProxmox, options: ComposeOptions, findings: Findings): Composed {
+  const { linstor, endpoint, certificate } = options;
   const releases = composeReleases(pairs, findings);
-  const templates = findTemplates(pairs, live, releases.a.talos, findings);
-  const networks = networksOf(pairs);
+  const variants = composeVariants(pairs);
+  const templates = findTemplates(pairs, live, releases.a.talos, variants);
+  const networks: Record<string, Mapping> = {};
   const roles = { controlplane: roleHardware(pairs, 'controlplane'), worker: roleHardware(pairs, 'worker') };
   const cluster = composeCluster(pairs, findings);
-  const nodes = pairs.map((pair): [string, Raw] => {
-    const release = pair.node.talos === releases.a.talos ? undefined : 'b';
-    return [pair.node.name, composeNode(pair, { clusterName: cluster.name, roles, networks, release, findings })];
+  const nodes = pairs.map((pair): [string, Mapping] => {
+    const { name, role, talos } = pair.node;
+    const own = { role: roles[role], places: placesOn(pair.vm.host, pairs), variant: variants.of[name] ?? 'standard' };
+    const release = talos === releases.a.talos ? undefined : 'b';
+    return [name, composeNode(pair, { ...own, clusterName: cluster.name, networks, release })];
   });
-  const { linstor } = options;
-  const raw = {
+  const raw = filled({
     cluster,
-    proxmox: composeProxmox(pairs, live, options, templates, findings),
-    talos: composeTalos(pairs, options),
+    proxmox: {
+      endpoint,
+      certificate,
+      ...composeProxmox(pairs, live, findings),
+      templateIds: templateIds(live, templates, variants),
+    },
+    talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
-    roles: { controlplane: withoutNone(roles.controlplane), worker: withoutNone(roles.worker) },
-    ...(Object.keys(networks).length > 0 && { networks }),
+    roles,
+    networks,
     nodes: Object.fromEntries(nodes),
-    ...(linstor && { linstor: composeLinstor(linstor, findings) }),
+    linstor: linstor && composeLinstor(linstor, findings),
     // The first update must not write anything to the cluster.
     addons: { driverAccess: false, nvidiaRuntimeClass: false },
-  };
-  return { raw, templates };
-}
-
-function withoutNone({ dataDisk, ...hardware }: ReturnType<typeof roleHardware>): Raw {
-  return { ...hardware, ...(dataDisk > 0 && { dataDisk }) };
+  });
+  // Drops the keys without a value.
+  return { raw: JSON.parse(JSON.stringify(raw)) as Composed['raw'], templates };
 }
 
 interface RawRelease {
@@ -85,92 +96,95 @@ function kubernetesOf(pairs: Pair[], talos: string, findings: Findings): string 
   return main;
 }
 
-function composeCluster(pairs: Pair[], findings: Findings): Raw & { name: string } {
-  const nodes = pairs.map(({ node }) => node);
-  const main = mainDocument(nodes.find(({ role }) => role === 'controlplane')?.documents ?? []);
-  const first = pairs.flatMap((pair) => nicsOf(pair).slice(0, 1));
-  const cluster = at(main, 'cluster', 'network');
-  const own = (...path: string[]): string[] => strings(at(main, 'machine', ...path));
+function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: string } {
+  const { documents = [], node, options } = pairs.find((pair) => pair.node.role === 'controlplane') ?? {};
+  const main = mainDocument(documents);
+  const ofKind = (wanted: string, ...path: string[]): unknown =>
+    at(
+      documents.find(({ kind }) => kind === wanted),
+      ...path,
+    );
+  const firstOf = (...lists: unknown[]): string[] | undefined => lists.map(strings).find(({ length }) => length > 0);
   return {
     name: text(at(main, 'cluster', 'clusterName')) ?? '',
-    vip: vipOf(nodes, findings),
-    subnet: mostCommon(first.flatMap(({ address }) => (address === undefined ? [] : [networkOf(address)]))) ?? '',
-    gateway: mostCommon(first.flatMap(({ gateway }) => gateway ?? [])) ?? '',
-    nameservers: or(own('network', 'nameservers'), ['1.1.1.1', '1.0.0.1']),
-    timeServers: or(own('time', 'servers'), ['time.cloudflare.com']),
-    podSubnets: or(strings(at(cluster, 'podSubnets')), ['10.244.0.0/16']),
-    serviceSubnets: or(strings(at(cluster, 'serviceSubnets')), ['10.96.0.0/12']),
-    cni: at(cluster, 'cni', 'name') === 'none' ? 'none' : 'flannel',
-  };
-}
-
-/** The configured values, or the defaults of Talos. */
-function or(found: string[], otherwise: string[]): string[] {
-  return found.length > 0 ? found : otherwise;
-}
-
-function composeProxmox(
-  pairs: Pair[],
-  live: LiveProxmox,
-  { endpoint }: ComposeOptions,
-  templates: Map<string, LiveVm>,
-  findings: Findings,
-): Raw {
-  const hosts = live.hosts.map(({ storages, pci, ...host }) => ({
-    ...host,
-    storages: storages.map(({ name }) => name),
-    ...(pci.length > 0 && { pci }),
-  }));
-  const nics = pairs.map(nicsOf);
-  const disks = pairs.map(disksOf);
-  const storage = mostCommon(disks.flatMap(([system]) => system?.storage ?? [])) ?? '';
-  const trunkBridge = mostCommon(nics.flatMap(([, ...others]) => others.map(({ bridge }) => bridge)));
-  return {
-    endpoint,
-    hosts,
-    bridge: mostCommon(nics.flatMap(([first]) => first?.bridge ?? [])) ?? '',
-    ...(trunkBridge !== undefined && { trunkBridge }),
-    storage,
-    dataStorage: mostCommon(disks.flatMap(([, data]) => data?.storage ?? [])) ?? storage,
-    imageStorage: imageStorage(live, findings),
-    templateIds: templateIds(
-      live.hosts.map(({ name }) => name),
-      live,
-      templates,
+    ...apiAddress(main),
+    ...clusterNetwork(pairs, main, findings),
+    nameservers: firstOf(
+      at(main, 'machine', 'network', 'nameservers'),
+      objects(ofKind('ResolverConfig', 'nameservers')).map(({ address }) => address),
+      node?.nameservers,
+      options?.['nameserver']?.['']?.split(/[ ,;]+/),
+      ['1.1.1.1', '8.8.8.8'],
     ),
-    cpuType: mostCommon(pairs.map(({ vm }) => (vm.config['cpu'] ?? 'kvm64').split(',')[0] ?? '')) ?? 'host',
+    timeServers: firstOf(at(main, 'machine', 'time', 'servers'), ofKind('TimeSyncConfig', 'ntp', 'servers'), [
+      'time.cloudflare.com',
+    ]),
+    cni: (at(main, 'cluster', 'network', 'cni', 'name') ?? 'flannel') === 'flannel' ? 'flannel' : 'none',
+    allowSchedulingOnControlPlanes:
+      (at(main, 'cluster', 'allowSchedulingOnControlPlanes') ?? at(main, 'cluster', 'allowSchedulingOnMasters')) ===
+      true,
   };
 }
 
-/** A storage on every host that accepts imported images. */
-function imageStorage({ hosts }: LiveProxmox, findings: Findings): string {
-  const able = hosts.map(({ storages }) => storages.filter((one) => canStore(one, 'import')));
-  const everywhere = able[0]?.find(({ name }) =>
-    able.every((storages) => storages.some((other) => other.name === name)),
-  );
-  if (everywhere) return everywhere.name;
-  findings.problem(
-    'proxmox.imageStorage: expected a storage on every host with the content type `import`, found none; add it to a ' +
-      'directory storage in Proxmox (Datacenter, Storage)',
-  );
-  return '';
-}
-
-/** The extensions of most nodes of a variant. Talos reports their names without the author. */
-function composeTalos(pairs: Pair[], { imageFactory }: ComposeOptions): Raw {
-  const of = (variant: 'standard' | 'gpu'): string[] => {
-    const own = pairs.filter((pair) => variantOf(pair) === variant);
-    const common = mostCommon((own.length > 0 ? own : pairs).map(({ node }) => node.extensions.join(' '))) ?? '';
-    return common
-      .split(' ')
-      .filter((name) => name !== '')
-      .map((name) => `siderolabs/${name}`);
+/** The bridge and storages of most nodes on a host; without a host, or without a node on it, those of the cluster. */
+function placesOn(host: string | undefined, pairs: Pair[]): Places {
+  const own = pairs.filter(({ vm }) => vm.host === host);
+  const common = (key: keyof Places): string | undefined =>
+    mostCommon((own.length > 0 ? own : pairs).flatMap((pair) => placesOf(pair)[key] ?? []));
+  return {
+    bridge: common('bridge'),
+    storage: common('storage'),
+    dataStorage: common('dataStorage') ?? common('storage'),
   };
-  const extensions = { standard: of('standard'), gpu: of('gpu') };
-  return { ...(imageFactory !== undefined && { imageFactory }), imageFormat: 'qcow2', extensions };
 }
 
-function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Raw {
+function composeProxmox(pairs: Pair[], live: LiveProxmox, findings: Findings): Mapping {
+  const imageStorage = mostCommon(live.hosts.flatMap(imageStorages)) ?? 'local';
+  const usual = { ...placesOn(undefined, pairs), imageStorage };
+  const hosts = live.hosts.map((host) => {
+    const own = pairs.filter(({ vm }) => vm.host === host.name);
+    const able = imageStorages(host);
+    if (own.length > 0 && able.length === 0)
+      findings.problem(
+        `proxmox.imageStorage: expected a storage on ${host.name} with the content type \`import\`, found none; add it to a ` +
+          'directory storage in Proxmox (Datacenter, Storage)',
+      );
+    const used = (kind: string): string[] =>
+      own.flatMap(({ options }) => numbered(options, kind)).flatMap(({ value }) => value['mapping'] ?? []);
+    const places = { ...placesOn(host.name, pairs), imageStorage: able.includes(imageStorage) ? undefined : able[0] };
+    return filled({
+      ...host,
+      storages: host.storages.map(({ name }) => name),
+      pci: [...used('hostpci'), ...host.pci.filter((name) => !used('hostpci').includes(name))],
+      usb: used('usb'),
+      ...overrides(places, usual),
+    });
+  });
+  const backupDataDisks =
+    pairs.some(({ options }) => numbered(options, 'scsi').some(({ value }) => value['backup'] !== '0')) || undefined;
+  return {
+    hosts,
+    ...usual,
+    backupDataDisks,
+    cpuType: mostCommon(pairs.map(({ options }) => options['cpu']?.['cputype'] ?? 'kvm64')),
+  };
+}
+
+function imageStorages({ storages }: LiveHost): string[] {
+  return storages.filter((one) => canStore(one, 'import')).map(({ name }) => name);
+}
+
+/** A cluster that was upgraded still has the form of its first release. */
+function composeTalos(pairs: Pair[], { extensions, kernelArgs }: Variants, { imageFactory }: ComposeOptions): Mapping {
+  const newest = newestContract(semver.sort(pairs.map(({ node }) => node.talos))[0] ?? 'v1.0.0');
+  const hasOldForm = pairs.some(
+    ({ documents }) => at(mainDocument(documents), 'machine', 'features', 'rbac') !== undefined,
+  );
+  const contract = hasOldForm && hasHostnameDocument(newest) ? 'v1.11' : newest;
+  return filled({ contract, imageFactory, imageFormat: 'qcow2', extensions, kernelArgs });
+}
+
+function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Mapping {
   const storagePool = mostCommon(pools);
   const names = [...new Set(pools)].sort();
   if (names.length > 1) {

@@ -1,58 +1,61 @@
-import type { Findings } from './findings';
-import type { LiveProxmox, LiveVm } from './liveProxmox';
+import { templateName } from '../../config/plan';
+import type { Variant } from '../../config/schema';
+import { BUILT_IN_VARIANTS } from '../../config/variants';
+import type { Variants } from './composeVariants';
+import type { LiveProxmox } from './liveProxmox';
 import type { Pair } from './pairing';
-import { variantOf, type Raw } from './composeNodes';
 
-/** Whether the name, tags or description of a template mention Talos. */
-function isTalos({ name, config }: LiveVm): boolean {
-  return /talos/i.test(`${name} ${config['tags'] ?? ''} ${config['description'] ?? ''}`);
+export interface FoundTemplate {
+  vmId: number;
+  host: string;
+  variant: Variant;
 }
 
 /**
- * Existing templates for new nodes, by key (`a-thor-gpu`): one for each host and variant with nodes. A template with
- * the release in its name is preferred, then the one with the lowest id. Others are not used.
+ * The templates that prox-ops has made for these nodes, by key (`a-thor-gpu`). Others are left alone: a clone would inherit
+ * options and an image that the stack file does not describe.
  */
 export function findTemplates(
   pairs: Pair[],
   { vms }: LiveProxmox,
   talos: string,
-  findings: Findings,
-): Map<string, LiveVm> {
-  const needed = new Set(pairs.map((pair) => `a-${pair.vm.host}-${variantOf(pair)}`));
-  const found = new Map<string, LiveVm>();
-  for (const vm of vms.filter((candidate) => candidate.template && isTalos(candidate)).sort(byRelease(talos))) {
-    const key = `a-${vm.host}-${/gpu|nvidia/i.test(`${vm.name} ${vm.config['tags'] ?? ''}`) ? 'gpu' : 'standard'}`;
-    if (needed.has(key) && !found.has(key)) found.set(key, vm);
-    else findings.differs(`template ${vm.vmId} (${vm.name})`, 'exists', 'not used', 'nothing to do: it is not changed');
+  { of }: Variants,
+): Map<string, FoundTemplate> {
+  const found = new Map<string, FoundTemplate>();
+  for (const { node, vm: own } of pairs) {
+    const [host, variant] = [own.host, of[node.name] ?? 'standard'];
+    const vm = vms.find((one) => one.template && one.host === host && one.name === templateName(talos, variant, host));
+    // The template of another cluster can have the same name.
+    const isOwn = [own, vm].every((one) => one?.config['description']?.includes(`schematic ${node.schematic}`));
+    if (vm && isOwn) found.set(`a-${host}-${variant}`, { vmId: vm.vmId, host, variant });
   }
-  for (const key of [...needed].filter((name) => !found.has(name)).sort())
-    findings.differs(`template ${key}`, 'none', 'created by the first update', 'npx prox-ops up');
   return found;
 }
 
-/** Sorts templates with the release in their name first, then by id. */
-function byRelease(talos: string): (left: LiveVm, right: LiveVm) => number {
-  const version = talos.replace(/^v/, '').replaceAll('.', '[.-]');
-  const rank = ({ name }: LiveVm): number => (new RegExp(version).test(name) ? 0 : 1);
-  return (left, right) => rank(left) - rank(right) || left.vmId - right.vmId;
-}
-
-/**
- * First ids of the two slots. Their ranges must be free, except for templates that already have the right id in slot a.
- */
-export function templateIds(hosts: string[], live: LiveProxmox, templates: Map<string, LiveVm>): Raw {
+/** First ids of the two slots and of named variants. Their ranges are free, except for adopted templates in that of slot a. */
+export function templateIds(
+  { hosts, vms, containers = [] }: LiveProxmox,
+  templates: Map<string, FoundTemplate>,
+  variants: Variants,
+): Record<string, number> {
   const width = hosts.length * 2;
   const step = Math.ceil(width / 10) * 10;
-  const fits = (first: number, vm: LiveVm): boolean =>
-    [...templates].some(([key, template]) => template === vm && first + position(hosts, key) === vm.vmId);
-  const isFree = (first: number): boolean =>
-    live.vms.every((vm) => vm.vmId < first || vm.vmId >= first + width || fits(first, vm));
-  const free: number[] = [];
-  for (let first = 9000; free.length < 2; first += step) if (isFree(first)) free.push(first);
-  return { a: free[0], b: free[1] };
-}
-
-function position(hosts: string[], key: string): number {
-  const [, host, variant] = /^a-(.+)-(standard|gpu)$/.exec(key) ?? [];
-  return hosts.indexOf(host ?? '') * 2 + (variant === 'gpu' ? 1 : 0);
+  const offsetOf = ({ host, variant }: FoundTemplate): number =>
+    hosts.findIndex(({ name }) => name === host) * 2 + BUILT_IN_VARIANTS.indexOf(variant);
+  const own = [...templates.values()].filter(({ variant }) => BUILT_IN_VARIANTS.includes(variant));
+  const used = [...vms.map(({ vmId }) => vmId), ...containers];
+  const ids: Record<string, number> = {};
+  let first = 9000;
+  for (const range of [
+    'a',
+    'b',
+    ...Object.keys(variants.extensions).filter((one) => !BUILT_IN_VARIANTS.includes(one)),
+  ]) {
+    const fits = (id: number): boolean =>
+      range === 'a' && own.some((one) => one.vmId === id && first + offsetOf(one) === id);
+    while (used.some((id) => id >= first && id < first + width && !fits(id))) first += step;
+    ids[range] = first;
+    first += step;
+  }
+  return ids;
 }

@@ -1,10 +1,10 @@
-import type { KubernetesNode, Kubernetes, TalosCli } from '@prox-ops/operations';
-import { parseAllDocuments } from 'yaml';
+import { TalosError, type KubernetesNode, type Kubernetes, type TalosCli } from '@prox-ops/operations';
+import { familyOf } from '../../config/ip';
+import { valueAt, type Mapping } from '../../config/reading/values';
+import { documentsOf, mainDocument } from '../plan/machines/documents';
+import { readImage, type LiveImage } from '../plan/machines/image';
 
-/** One document of a machine configuration. */
-export type ConfigDocument = Record<string, unknown>;
-
-export interface LiveNode {
+export interface LiveNode extends LiveImage {
   name: string;
   role: 'controlplane' | 'worker';
   /** The kubelet's address. */
@@ -17,16 +17,14 @@ export interface LiveNode {
   cordoned: boolean;
   kubernetes: string;
   talos: string;
-  schematic: string | undefined;
-  /** Names without the author. */
-  extensions: string[];
+  /** Those in use, also if they are from DHCP. */
+  gateways: string[];
+  nameservers: string[];
   /** Secret: the current machine configuration. */
   configuration: string;
   /** Secret: the same, parsed. */
-  documents: ConfigDocument[];
+  documents: Mapping[];
 }
-
-const LAYERS = ['schematic', 'modules.dep'];
 
 /** Reads every node from Kubernetes and Talos. Changes nothing. @throws KubernetesError, TalosError. */
 export async function readNodes(kubernetes: Kubernetes, talos: TalosCli): Promise<LiveNode[]> {
@@ -39,14 +37,23 @@ export async function readNodes(kubernetes: Kubernetes, talos: TalosCli): Promis
 
 async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode> {
   const { status, spec, metadata } = node;
-  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '';
-  const [version, layers, configuration, addresses] = await Promise.all([
+  const own = (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map((one) => one.address);
+  const address = own.find((one) => familyOf(one) === 4) ?? own[0] ?? '';
+  // Only needed if the machine configuration lacks them.
+  const inUse = (kind: string): Promise<Mapping[]> =>
+    talos.specs(address, kind).catch((error: unknown) => {
+      if (error instanceof TalosError && error.trouble !== 'unreachable') return [];
+      throw error;
+    });
+  const [version, image, configuration, addresses, routes, resolvers] = await Promise.all([
     talos.version(address),
-    talos.extensions(address),
+    readImage(talos, address),
     talos.machineConfiguration(address),
     talos.linkAddresses(address),
+    inUse('routes'),
+    inUse('resolvers'),
   ]);
-  const documents = parseAllDocuments(configuration).map((document) => document.toJS() as ConfigDocument);
+  const documents = documentsOf(configuration);
   return {
     name: metadata.name,
     role: at(mainDocument(documents), 'machine', 'type') === 'worker' ? 'worker' : 'controlplane',
@@ -57,33 +64,17 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     cordoned: spec?.unschedulable === true,
     kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
     talos: version,
-    schematic: layers.find(({ name }) => name === 'schematic')?.version,
-    extensions: layers
-      .map(({ name }) => name)
-      .filter((name) => !LAYERS.includes(name))
-      .sort(),
+    ...image,
+    gateways: routes.flatMap(({ dst, table, gateway }) => (!dst && table === 'main' && text(gateway)) || []),
+    nameservers: resolvers.flatMap(({ dnsServers }) => strings(dnsServers)),
     configuration,
     documents,
   };
 }
 
-/** The v1alpha1 document. */
-export function mainDocument(documents: ConfigDocument[]): ConfigDocument {
-  return documents.find((document) => document['version'] === 'v1alpha1' && document['kind'] === undefined) ?? {};
-}
-
 /** The value at a path of nested objects; undefined if it does not exist. */
 export function at(value: unknown, ...path: string[]): unknown {
-  return path.reduce<unknown>((inner, key) => (isObject(inner) ? inner[key] : undefined), value);
-}
-
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-/** The objects in a list; empty if the value is not a list. */
-export function objects(value: unknown): Record<string, unknown>[] {
-  return Array.isArray(value) ? value.filter(isObject) : [];
+  return valueAt(value, path);
 }
 
 export function strings(value: unknown): string[] {

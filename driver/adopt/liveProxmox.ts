@@ -16,6 +16,7 @@ export interface LiveVm {
   name: string;
   host: string;
   template: boolean;
+  pool?: string | undefined;
   /** The options of the VM's configuration. */
   config: Record<string, string>;
   /** SMBIOS UUID, lower case. */
@@ -25,6 +26,8 @@ export interface LiveVm {
 export interface LiveProxmox {
   hosts: LiveHost[];
   vms: LiveVm[];
+  /** Their ids. */
+  containers?: number[];
   /** Hosts that are not online. Their VMs are not known. */
   offline: string[];
 }
@@ -46,6 +49,7 @@ export async function readProxmox(client: ProxmoxClient): Promise<LiveProxmox> {
   return {
     hosts: await Promise.all(online.map((row) => readHost(client, row, mappings))),
     vms: (await Promise.all(reachable.map((row) => readVm(client, row)))).sort((a, b) => a.vmId - b.vmId),
+    containers: vms.filter(({ type }) => type === 'lxc').map(({ vmid }) => vmid),
     offline: rows.filter(({ status }) => status !== 'online').map(({ node }) => node),
   };
 }
@@ -74,7 +78,7 @@ async function readHost(
   };
 }
 
-async function readVm(client: ProxmoxClient, { vmid, node }: ProxmoxRow): Promise<LiveVm> {
+async function readVm(client: ProxmoxClient, { vmid, node, pool }: ProxmoxRow & { pool?: string }): Promise<LiveVm> {
   const raw = await client.get<Record<string, unknown>>(`/nodes/${node}/qemu/${vmid}/config`);
   const config = Object.fromEntries(Object.entries(raw).map(([key, value]) => [key, String(value)]));
   const template = config['template'] === '1';
@@ -83,6 +87,7 @@ async function readVm(client: ProxmoxClient, { vmid, node }: ProxmoxRow): Promis
     name: config['name'] ?? '',
     host: node,
     template,
+    ...(pool !== undefined && { pool }),
     config,
     uuid: uuidIn(config['smbios1']) ?? '',
   };

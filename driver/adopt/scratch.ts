@@ -11,6 +11,9 @@ import { parsePlan, type PlannedResource } from '../engine/enginePlan';
 import { withNeededPlugins } from '../engine/pluginDownloads';
 import { installPlugins } from '../engine/programs';
 import { runPulumi } from '../engine/pulumiCli';
+import { trustStackCertificate } from '../engine/savedAccess';
+import type { Plaintexts } from '../plan/machines/render';
+import { encrypter } from './encrypt';
 
 /** A resource for `pulumi import`, which its provider then reads. */
 export interface ImportOrder {
@@ -47,7 +50,12 @@ export class Scratch {
   }
 
   /** @param environment variables for the engine, with access to Proxmox. */
-  static async open(project: Project, stackFile: string, environment: NodeJS.ProcessEnv): Promise<Scratch> {
+  static async open(
+    project: Project,
+    stackFile: string,
+    plaintexts: Plaintexts,
+    environment: NodeJS.ProcessEnv,
+  ): Promise<Scratch> {
     const root = mkdtempSync(join(tmpdir(), 'prox-ops-adopt-'));
     const scratch = new Scratch(root, project.stackName, environment);
     try {
@@ -63,7 +71,10 @@ export class Scratch {
       await installPlugins(program);
       await scratch.pulumi(['stack', 'init', project.stackName]);
       scratch.salt = readFileSync(scratch.stackFile, 'utf8');
+      const copy = { ...project, directory: scratch.directory, stackFile: scratch.stackFile };
+      scratch.encrypted = await encrypter(copy, plaintexts, scratch.environment);
       scratch.describe(stackFile);
+      trustStackCertificate(copy, scratch.environment);
       return scratch;
     } catch (error) {
       scratch.remove();
@@ -78,7 +89,7 @@ export class Scratch {
 
   /** Replaces the stack file. */
   describe(stackFile: string): void {
-    writeFileSync(this.stackFile, `${stackFile}\n${this.salt}`, { mode: 0o600 });
+    writeFileSync(this.stackFile, `${this.encrypted(stackFile)}\n${this.salt}`, { mode: 0o600 });
   }
 
   /** The planned changes with the inputs of every resource. Secrets are encrypted. */
@@ -121,6 +132,7 @@ export class Scratch {
   }
 
   private salt = '';
+  private encrypted = (text: string): string => text;
 
   private get directory(): string {
     return join(this.root, 'project');

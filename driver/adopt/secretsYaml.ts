@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { TalosCli } from '@prox-ops/operations';
 import { parse } from 'yaml';
+import { mainDocument } from '../plan/machines/documents';
 import type { Findings } from './findings';
-import { at, mainDocument, type LiveNode } from './liveCluster';
+import { at, type LiveNode } from './liveCluster';
 
 /** Paths of the same values in secrets.yaml and in the machine configuration of a control plane. */
 const SAME = [

@@ -12,7 +12,8 @@ import {
   type Deployment,
   type StateEntry,
 } from '../engine/deployment';
-import { configurationDifferences, propertyOf, vmDifferences } from './differences';
+import { documentsOf } from '../plan/machines/documents';
+import { settingChanges } from '../plan/machines/settings';
 import { inputsAfter, type PlannedResource } from '../engine/enginePlan';
 import type { Findings } from './findings';
 import type { LiveNode } from './liveCluster';
@@ -23,10 +24,6 @@ import { isRead, SECRETS_TYPE, writtenEntry } from '../engine/stateEntries';
 export interface Entry {
   /** Name of its VM's resource: `k8s-work-1-vm`, `template-a-thor-gpu`. */
   resource: string;
-  /** Path in the stack file. */
-  path: string;
-  /** Name in messages. */
-  subject: string;
   keep: string[];
 }
 
@@ -55,7 +52,7 @@ const ROUNDS = 3;
 
 /**
  * Creates a state with which the first preview of the real stack changes no existing machine. Differences that the
- * engine and the providers find are reported, and listed in the stack file as properties to keep.
+ * engine and the providers find are listed in the stack file as properties to keep.
  */
 export async function tryOut(options: TrialOptions): Promise<Trial> {
   const { scratch } = options;
@@ -64,7 +61,7 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   await replaceState(scratch, skeleton(base.filter(({ inputDiff }) => !JSON.stringify(inputDiff).includes(UNKNOWN))));
   await scratch.update(base.filter(({ type }) => type === SCHEMATIC_TYPE).map(({ urn }) => urn));
   await readLive(options, await scratch.plan());
-  keepWhatDiffers(options, await scratch.plan(), await scratch.export(false));
+  keepWhatDiffers(options, await scratch.plan());
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
   scratch.describe(options.stackFile(options.entries, []));
   await writeEntries(options, await scratch.plan());
@@ -115,17 +112,11 @@ function importOrder(planned: PlannedResource, secrets: string): ImportOrder {
   return { type, name, id, parent, provider: provider.replace(/::[^:]*$/, '') };
 }
 
-function keepWhatDiffers({ entries, findings }: TrialOptions, plan: PlannedResource[], state: Deployment): void {
-  const outputs = new Map(state.deployment.resources?.map((entry) => [entry.urn, entry]));
+function keepWhatDiffers({ entries }: TrialOptions, plan: PlannedResource[]): void {
   for (const entry of entries) {
-    const planned = plan.find(({ type, name }) => type === VM_TYPE && name === entry.resource);
-    if (!planned) continue;
-    const properties = new Set(Object.keys(planned.differences).map(propertyOf));
-    const added = [...properties].filter((property) => !entry.keep.includes(property)).sort();
-    const before = outputs.get(planned.urn);
-    const wanted = inputsAfter(before?.inputs ?? {}, planned.inputDiff);
-    findings.differences.push(...vmDifferences(entry.subject, entry.path, added, before?.outputs ?? {}, wanted));
-    entry.keep = [...entry.keep, ...added].sort();
+    const { differences = {} } = plan.find(({ type, name }) => type === VM_TYPE && name === entry.resource) ?? {};
+    const properties = Object.keys(differences).map((path) => path.replace(/[.[].*/, ''));
+    entry.keep = [...new Set([...entry.keep, ...properties])].sort();
   }
 }
 
@@ -143,7 +134,7 @@ async function writeEntries({ scratch, kubeconfig }: TrialOptions, plan: Planned
 }
 
 /** Keeps machine configurations that differ. @returns the names of their nodes. */
-async function keepConfigurations({ scratch, nodes, findings }: TrialOptions): Promise<string[]> {
+async function keepConfigurations({ scratch, nodes }: TrialOptions): Promise<string[]> {
   const state = await scratch.export(true);
   const kept: string[] = [];
   for (const entry of state.deployment.resources ?? []) {
@@ -151,9 +142,7 @@ async function keepConfigurations({ scratch, nodes, findings }: TrialOptions): P
     const wanted = plain(entry.inputs?.['machineConfigurationInput']);
     const node = nodes.find(({ name }) => entry.urn.endsWith(`::${name}-config`));
     if (!node || typeof wanted !== 'string') continue;
-    const differences = configurationDifferences(node.name, node.configuration, wanted);
-    if (differences.length === 0) continue;
-    findings.differences.push(...differences);
+    if (settingChanges(node.documents, documentsOf(wanted)).length === 0) continue;
     kept.push(node.name);
     const machineConfiguration = secret(node.configuration);
     entry.inputs = { ...entry.inputs, machineConfigurationInput: machineConfiguration };

@@ -99,15 +99,18 @@ function build(program: Command): void {
     .description('set the Talos release to run in the stack file (default: the pinned one)')
     .option('--kubernetes <version>', 'Kubernetes version (default: unchanged, or the pinned one)')
     .action(run(async () => (await import('./commands/release.js')).releaseCommand));
-  neverAsks(common(program.command('adopt')))
+  common(program.command('adopt'))
     .description('import an existing cluster without changing it')
-    .option('--proxmox <url>', 'Proxmox API (default: PROXMOX_VE_ENDPOINT)')
+    .option('--proxmox <url>', 'address of Proxmox (default: PROXMOX_VE_ENDPOINT, or that of the stack file)')
+    .option('--token-file <file>', 'file with the API token; -: standard input (default: PROXMOX_VE_API_TOKEN)')
+    .option('--fingerprint <sha256>', 'trust the certificate of Proxmox if it has this fingerprint')
     .option('--talosconfig <file>', 'talosconfig of an administrator (default: TALOSCONFIG, or ~/.talos/config)')
     .option('--secrets <file>', 'secrets.yaml of the cluster (default: read from a control plane)')
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--linstor-url <url>', 'LINSTOR controller (default: found in the cluster)')
     .option('--dry-run', 'show the stack file and the differences; write nothing')
     .option('--overwrite', 'replace an existing stack file and the state of its stack')
+    .option('-y, --yes', 'ask nothing')
     .action(run(async () => (await import('./commands/adopt.js')).adoptCommand));
   const config = program.command('config').description('check the stack file, print its JSON Schema');
   common(config.command('check'))

@@ -21,8 +21,8 @@ export function projectBackend(directory: string): string | undefined {
   return read<{ backend?: { url?: string } }>(join(directory, 'Pulumi.yaml'))?.backend?.url;
 }
 
-/** The backend that the Pulumi CLI would choose, without asking it: it would log in first. @throws Blocked without one. */
-export function requireBackend(directory: string, environment = process.env): Backend {
+/** The backend that the Pulumi CLI would choose, without asking it: it would log in first. */
+export function namedBackend(directory: string, environment = process.env): Backend | undefined {
   const home = environment.PULUMI_CREDENTIALS_PATH || environment.PULUMI_HOME || join(homedir(), '.pulumi');
   const choices = {
     PULUMI_BACKEND_URL: environment.PULUMI_BACKEND_URL,
@@ -31,6 +31,13 @@ export function requireBackend(directory: string, environment = process.env): Ba
     PULUMI_ACCESS_TOKEN: environment.PULUMI_ACCESS_TOKEN && CLOUD,
   };
   for (const [source, url] of Object.entries(choices)) if (url) return { url: String(url), source };
+  return undefined;
+}
+
+/** The same. @throws Blocked without one. */
+export function requireBackend(directory: string, environment = process.env): Backend {
+  const backend = namedBackend(directory, environment);
+  if (backend) return backend;
   throw new Blocked(
     'State backend: expected a folder or an S3 bucket, found none. Pulumi would use Pulumi Cloud, which prox-ops cannot ' +
       `lock. Nothing was changed. ${NEXT}`,

@@ -1,4 +1,4 @@
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { ProxmoxClient, trustProxmoxCertificate } from '@prox-ops/operations';
 import { proxmoxOrigin } from '../../config/reading/typed';
 import { pastedToken, PROXMOX_TOKEN } from '../../config/secretKeys';
@@ -12,6 +12,8 @@ export interface AccessAnswers {
   proxmox?: string;
   token?: string;
   fingerprint?: string;
+  /** A certificate that the user has trusted before, in PEM. */
+  authority?: string | undefined;
 }
 
 interface Access {
@@ -32,7 +34,8 @@ export async function askAccess(answers: AccessAnswers, dialog: Dialog): Promise
     return { endpoint: origin, ...served };
   });
   if (!trusted) {
-    await confirmCertificate(endpoint, certificate, answers.fingerprint, dialog);
+    if (answers.fingerprint !== undefined || !isSignedBy(certificate, answers.authority))
+      await confirmCertificate(endpoint, certificate, answers.fingerprint, dialog);
     trustProxmoxCertificate(certificate.toString());
   }
   if (answers.token === undefined) dialog.report(`No API token yet? Run this on a Proxmox host:\n\n${CREATE_TOKEN}\n`);
@@ -43,6 +46,14 @@ export async function askAccess(answers: AccessAnswers, dialog: Dialog): Promise
   });
   const toTrust = trusted ? undefined : await certificateToTrust(client, certificate);
   return { endpoint, token: client.token, certificate: toTrust, client };
+}
+
+function isSignedBy(certificate: X509Certificate, authority = ''): boolean {
+  try {
+    return certificate.verify(new X509Certificate(authority).publicKey);
+  } catch {
+    return false;
+  }
 }
 
 async function required(

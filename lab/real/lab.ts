@@ -46,7 +46,7 @@ export function startRealLab(options: RealLabOptions): Promise<Pick<Closers, 'cl
     const traffic = new Traffic(directory, options.tools.kubectl);
     closers.add(() => traffic.close());
     const environment = realEnvironment(options, directory, world);
-    const routes = realRoutes({ environment, board, proxmox, fleet, traffic, addedImages });
+    const routes = realRoutes({ environment, board, proxmox, images, fleet, traffic, addedImages });
     const server = new ControlServer(credentials.controlToken, routes);
     closers.add(() => server.close());
     await server.listenOnSocket(controlSocket(process.pid));

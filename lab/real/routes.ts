@@ -3,7 +3,10 @@ import type { Route } from '../daemon/control-server.js';
 import type { LabEnvironment } from '../daemon/environment.js';
 import { LabError } from '../daemon/errors.js';
 import type { LabStatus } from '../daemon/status.js';
-import type { Hypervisors } from '../world/world.js';
+import { makeMachines } from '../handmade/machines.js';
+import type { HandmadeSpec } from '../handmade/spec.js';
+import type { ProxmoxCluster } from '../proxmox/index.js';
+import type { ImageFactory } from '../talos/index.js';
 import { adminOf } from './admin.js';
 import { dataDiskResources } from './disks.js';
 import type { RealFleet } from './fleet.js';
@@ -19,7 +22,8 @@ export interface RealStatus extends Pick<LabStatus, 'failures'> {
 export interface RealComposition {
   environment: LabEnvironment;
   board: Board;
-  proxmox: Hypervisors;
+  proxmox: ProxmoxCluster;
+  images: ImageFactory;
   fleet: RealFleet;
   traffic: Traffic;
   /** Further images of the registry, by name. */
@@ -40,6 +44,8 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
       await traffic.start(admin);
     },
     'POST /images': ({ name, image }) => void lab.addedImages.set(String(name), image as Image),
+    'POST /handmade': ({ spec }) => makeMachines(lab, spec as HandmadeSpec),
+    'POST /vm': ({ vmid }) => lab.proxmox.site.vms.find(Number(vmid))?.config,
     'POST /power-cut': ({ node }) => lab.proxmox.guestPowerOff(machine(node).hardware.vmid),
     'POST /machine/get': ({ address, kind }) => ({
       resources: dataDiskResources(machine(address).hardware, String(kind)),

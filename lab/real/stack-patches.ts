@@ -4,6 +4,7 @@ import { LAB_REGISTRY } from './application.js';
 import { GATEWAY, PORTS } from './site.js';
 
 const REGISTRIES = ['registry.k8s.io', 'ghcr.io', 'gcr.io', LAB_REGISTRY];
+const MIRROR = `http://${GATEWAY}:${PORTS.registry}`;
 
 /** No internet, and no control groups with limits. */
 const CLUSTER = {
@@ -26,12 +27,17 @@ const CONTROL_PLANE = { cluster: { proxy: { extraArgs: { 'conntrack-max-per-core
 export function addLabSettings(stackFile: string): void {
   const document = parseDocument(readFileSync(stackFile, 'utf8'));
   const talos = ['config', 'prox-ops:talos'];
-  for (const registry of REGISTRIES)
-    document.setIn([...talos, 'registryMirrors', registry], [`http://${GATEWAY}:${PORTS.registry}`]);
+  for (const registry of REGISTRIES) document.setIn([...talos, 'registryMirrors', registry], [MIRROR]);
   for (const [kind, patch] of Object.entries({ cluster: CLUSTER, controlplane: CONTROL_PLANE })) {
     const path = [...talos, 'patches', kind];
     if (document.hasIn(path)) document.addIn(path, patch);
     else document.setIn(path, [patch]);
   }
   writeFileSync(stackFile, document.toString({ lineWidth: 0 }));
+}
+
+/** The same settings as patches for talosctl. */
+export function labPatches(role: 'controlplane' | 'worker'): object[] {
+  const mirrors = Object.fromEntries(REGISTRIES.map((registry) => [registry, { endpoints: [MIRROR] }]));
+  return [{ machine: { registries: { mirrors } } }, CLUSTER, ...(role === 'controlplane' ? [CONTROL_PLANE] : [])];
 }

@@ -1,126 +1,163 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { parse } from 'yaml';
-import { cordoned, editStack, generations, powerCut, release, rollAt, talosVersions } from '../support/engine-cluster';
+import type { StackConfig } from '../../config/schema';
+import { validate } from '../../config/validate';
+import { editStack, generations, powerCut, rollAt } from '../support/engine-cluster';
+import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../support/handmade';
 import { HandmadeLab } from '../support/handmade-lab';
-import { assertInvariants } from '../support/invariants';
+import { rawStack } from '../support/stack-files';
 
-const ODD_NAME = 'k8s-work-1';
+describe('adopting and rolling a cluster that was made without prox-ops', function () {
+  this.timeout(10 * 60_000);
+  let lab: HandmadeLab;
 
-describe('adopting a cluster that was built by hand', () => {
-  let handmade: HandmadeLab;
-  let found: { writes: string[]; machines: Record<string, number> };
+  const stack = (): StackConfig => validate(rawStack(lab.engine.stackFile));
 
-  const untouched = (): void => {
-    assert.deepEqual(handmade.writes(), found.writes);
-    assert.deepEqual(generations(handmade.engine), found.machines);
-  };
+  function useLab(base: number, shape: typeof dhcpLab): void {
+    before(async () => void (lab = await HandmadeLab.start(base, shape)));
+    after(() => lab?.engine.close());
+  }
 
-  before(async () => {
-    handmade = await HandmadeLab.start(131);
-    await handmade.cordon('k8s-work-2');
-    found = { writes: handmade.writes(), machines: generations(handmade.engine) };
-  });
+  /** Adoption writes to no API, and the first update to no node. */
+  async function adoptAndUpdate(...args: string[]): Promise<string> {
+    const { length } = lab.writes();
+    const output = await lab.adopt(0, ...args);
+    assert.deepEqual(lab.writes().slice(length), []);
+    await lab.proxOps(0, 'up', '--yes');
+    const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b`;
+    assert.doesNotMatch(lab.writes().slice(length).join('\n'), new RegExp(ofNodes, 'm'));
+    return output;
+  }
 
-  after(async () => {
-    await handmade?.engine.close();
-  });
+  describe('with Terraform', function () {
+    this.bail(true);
+    useLab(131, terraformLab);
 
-  it('shows the stack file and the differences in a dry run, and writes nothing', async () => {
-    const { code, stdout, output } = await handmade.adopt('--dry-run');
-    assert.equal(code, 0, output);
-    assert.match(stdout, /what\s+│ now\s+│ prox-ops would create\s+│ what to do/);
-    assert.match(stdout, /vmName: Talos-Worker\.01/);
-    assert.match(stdout, /vm\.max_map_count/);
-    assert.equal(existsSync(handmade.engine.stackFile), false);
-    untouched();
-  });
-
-  it('writes a stack file with which the first preview changes nothing', async () => {
-    const adopted = await handmade.adopt();
-    assert.equal(adopted.code, 0, adopted.output);
-    const { config } = parse(readFileSync(handmade.engine.stackFile, 'utf8')) as {
-      config: Record<string, Record<string, Record<string, unknown>>>;
-    };
-    assert.deepEqual(config['prox-ops:nodes']?.['k8s-work-4']?.['pci'], ['thor-gpu']);
-    assert.deepEqual(config['prox-ops:nodes']?.['k8s-work-2']?.['hardware'], { memory: 65_536, disk: 120 });
-    const preview = await handmade.engine.pulumi(['preview', '--json']);
-    assert.equal(preview.code, 0, preview.output);
-    const { steps } = JSON.parse(preview.stdout) as { steps: { op: string; urn: string }[] };
-    assert.deepEqual(
-      steps.filter(({ op }) => op !== 'same'),
-      [],
-    );
-    untouched();
-  });
-
-  it('stores no secret in plain text in the state', async () => {
-    const exported = await handmade.engine.pulumi(['stack', 'export']);
-    const secrets = parse(readFileSync(handmade.made.secrets, 'utf8')) as {
-      cluster: { secret: string };
-      certs: Record<string, { key: string }>;
-    };
-    const keys = Object.values(secrets.certs).map(({ key }) => key);
-    for (const secret of [secrets.cluster.secret, ...keys]) assert.equal(exported.stdout.includes(secret), false);
-  });
-
-  it('changes no machine in the first update, and leaves a cordoned node cordoned', async () => {
-    // The lab has a pod without a controller, which may run on the node that is replaced later.
-    editStack(handmade.engine, (document) => {
-      document.setIn(['config', 'prox-ops:rollout', 'evictUnmanagedPods'], true);
+    it('keeps secrets out of the stack file, the state and the output', async () => {
+      const output = await adoptAndUpdate();
+      const state = await lab.engine.pulumi(['stack', 'export']);
+      const all = [output, state.stdout, readFileSync(lab.engine.stackFile, 'utf8')].join('\n');
+      const { certs } = parse(readFileSync(join(lab.folder, 'secrets.yaml'), 'utf8')) as {
+        certs: Record<string, { key: string }>;
+      };
+      for (const secret of [REGISTRY_PASSWORD, ...Object.values(certs).map(({ key }) => key)])
+        assert.ok(!all.includes(secret));
+      assert.match(await lab.adopt(1), /already exists\. Use --overwrite/);
     });
-    const up = await handmade.engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    untouched();
-    assert.equal(await cordoned(handmade.engine, 'k8s-work-2'), true);
+
+    it('changes what the plan names, and does not block a change of the stack file', async () => {
+      await lab.proxOps(0, 'release', 'v1.13.0');
+      editStack(lab.engine, (document) => document.setIn(['config', 'prox-ops:roles', 'worker', 'memory'], 4096));
+      await lab.roll(await lab.plan(0));
+      assert.deepEqual(stack().adopted.nodes, {});
+      const { vm, configuration } = await lab.machine(lab.spec.nodes[0]);
+      assert.match(`${vm['hostpci0']} ${vm['scsi0']}`, /mapping=igpu.*cache=writethrough/);
+      assert.ok(configuration.includes(REGISTRY_PASSWORD));
+    });
+
+    it('blocks for what was added by hand afterwards, until the stack file has the lines that it shows', async () => {
+      const { name, vmid, address } = lab.spec.nodes[1] ?? assert.fail();
+      lab.engine.lab.parts.proxmox.byHand.edit(vmid, { watchdog: 'model=i6300esb,action=reset' });
+      await lab.talosctl('patch', 'mc', '-n', address, '-p', '{"machine":{"sysctls":{"vm.nr_hugepages":"64"}}}');
+      editStack(lab.engine, (document) => document.setIn(['config', 'prox-ops:roles', 'worker', 'cores'], 2));
+      const { blockers } = await lab.plan(2);
+      assert.deepEqual(
+        blockers.map(({ object }) => object),
+        ['watchdog', 'machine.sysctls.vm.nr_hugepages'],
+      );
+      const plain = await lab.engine.pulumi(['up', '--yes', '--skip-preview']);
+      assert.match(plain.output, /acceptMissing=work-00:watchdog/);
+      const [vm, patch] = blockers.map(({ remedy }): unknown => parse(/\{.*\}/.exec(remedy)?.[0] ?? ''));
+      editStack(lab.engine, (document, nodes) => {
+        document.setIn([...nodes, name, 'vm'], vm);
+        document.setIn([...nodes, name, 'patches'], [patch]);
+      });
+      assert.deepEqual(
+        (await lab.plan(0)).differences.map(({ setting }) => setting),
+        ['cores'],
+      );
+    });
   });
 
-  it('does not overwrite the stack file without --overwrite', async () => {
-    const again = await handmade.adopt();
-    assert.equal(again.code, 1, again.output);
-    assert.match(again.output, /already exists\. Use --overwrite/);
+  describe('with DHCP on a VLAN, on a computer that has only the token', function () {
+    this.bail(true);
+    useLab(132, dhcpLab);
+    const UNSET = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
+
+    it('trusts the certificate by its fingerprint, and saves the access', async () => {
+      lab.unset = [...UNSET, 'PROXMOX_VE_API_TOKEN'];
+      const files = readdirSync(lab.engine.project);
+      const token = ['--token-file', lab.engine.lab.directory.proxmoxToken];
+      const [, fingerprint = ''] = /--fingerprint ([\w:]+)/.exec(await lab.adopt(2, ...token)) ?? [];
+      assert.match(await lab.adopt(0, ...token, '--fingerprint', fingerprint, '--dry-run'), /vlan: 40[^]*dhcp: true/);
+      assert.deepEqual(readdirSync(lab.engine.project), files);
+      await adoptAndUpdate(...token, '--fingerprint', fingerprint);
+    });
+
+    it('changes what the plan names', async () => {
+      await lab.proxOps(0, 'release', 'v1.12.4');
+      await lab.roll(await lab.plan(0));
+      const { vm } = await lab.machine(lab.spec.nodes[0]);
+      assert.match(`${vm['net0']} ${vm['ipconfig0']} ${vm['virtio0']}`, /tag=40.*ip=dhcp.*backup=0/);
+      assert.equal(lab.engine.lab.parts.proxmox.site.pools.poolOf(401), 'kubernetes');
+    });
+
+    it('adopts it again after the state and its passphrase are lost', async () => {
+      const [text, before] = [readFileSync(lab.engine.stackFile, 'utf8'), stack()];
+      rmSync(join(lab.engine.project, '.prox-ops'), { recursive: true });
+      lab.unset = [...UNSET, 'PROXMOX_VE_ENDPOINT'];
+      await adoptAndUpdate('--overwrite');
+      assert.equal(readFileSync(`${lab.engine.stackFile}.before-adopt`, 'utf8'), text);
+      const { cluster, talos, proxmox, adopted } = stack();
+      assert.deepEqual(
+        [cluster, talos, proxmox.certificate],
+        [before.cluster, before.talos, before.proxmox.certificate],
+      );
+      assert.deepEqual(Object.keys(adopted.templates), ['a-baldar-standard']);
+    });
+
+    it('gives an adopted node the VM of the stack file with --replace, without a new release', async () => {
+      await lab.proxOps(0, 'roll', '--yes', '--replace', 'talos-01', '--set', 'rollout.healthPasses=1');
+      assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
+    });
   });
 
-  it('refuses to roll while a person has a node cordoned', async () => {
-    const { engine } = handmade;
-    await release(engine, 'v1.12.4');
-    const blocked = await engine.proxOps('roll', '--yes', '--nodes', ODD_NAME);
-    assert.equal(blocked.code, 2, blocked.output);
-    assert.match(blocked.output, /node k8s-work-2[\s\S]*not cordoned by prox-ops/);
-    untouched();
-  });
+  describe('with talhelper', function () {
+    this.bail(true);
+    useLab(134, talhelperLab);
+    const dataDisks = () =>
+      lab.engine.lab.parts.proxmox.hardware(202)?.disks.filter(({ slot }) => slot !== 'scsi0') ?? [];
 
-  it('restores an adopted worker with abort after a roll was killed during its drain', async () => {
-    const { engine } = handmade;
-    await handmade.cordon('k8s-work-2', false);
-    const { driver, finished } = await rollAt(engine, ODD_NAME, 'evacuate');
-    powerCut(driver);
-    await finished;
-    const abort = await engine.proxOps('abort', ODD_NAME);
-    assert.equal(abort.code, 0, abort.output);
-    assert.deepEqual(generations(engine), found.machines);
-    assert.equal(await cordoned(engine, ODD_NAME), false);
-    await assertInvariants(engine);
-  });
+    it('names what the stack file cannot describe, and does not roll', async () => {
+      assert.match(await adoptAndUpdate(), /✗ storage rng0/);
+      assert.equal(stack().cluster.ipv6?.subnet, 'fd00:1::/64');
+      await lab.proxOps(0, 'release', 'v1.13.0');
+      assert.match(await lab.proxOps(2, 'roll', '--yes'), /1 blocker[^]*acceptMissing=storage:rng0/);
+      editStack(lab.engine, (document) =>
+        document.setIn(['config', 'prox-ops:rollout', 'acceptMissing'], ['storage:rng0']),
+      );
+    });
 
-  it('replaces an adopted worker and removes its adopted settings from the stack file', async () => {
-    const { engine } = handmade;
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', ODD_NAME);
-    assert.equal(roll.code, 0, roll.output);
-    assert.equal(talosVersions(engine)[ODD_NAME], 'v1.12.4');
-    const { config } = parse(readFileSync(engine.stackFile, 'utf8')) as {
-      config: { 'prox-ops:adopted': { nodes: Record<string, unknown> } };
-    };
-    const kept = Object.keys(config['prox-ops:adopted'].nodes);
-    assert.equal(kept.includes(ODD_NAME), false);
-    assert.equal(kept.length, 5);
-    const changed = Object.entries(generations(engine)).filter(
-      ([name, generation]) => found.machines[name] !== generation,
-    );
-    assert.deepEqual(
-      changed.map(([name]) => name),
-      [ODD_NAME],
-    );
-    await assertInvariants(engine);
+    it('restores an adopted worker with abort after a roll was killed during its drain', async () => {
+      const before = generations(lab.engine);
+      const { driver, finished } = await rollAt(lab.engine, 'storage', 'drain');
+      powerCut(driver);
+      await finished;
+      await lab.proxOps(0, 'abort', 'storage');
+      assert.deepEqual(generations(lab.engine), before);
+    });
+
+    it('changes what the plan names, and keeps both data disks and the USB device', async () => {
+      for (const { slot, content } of dataDisks()) content.state['photos'] = slot;
+      await lab.roll(await lab.plan(0));
+      assert.deepEqual(
+        dataDisks().map(({ slot, content }) => content.state['photos'] === slot),
+        [true, true],
+      );
+      const { vm } = await lab.machine(lab.spec.nodes[1] ?? assert.fail());
+      assert.match(`${vm['name']} ${vm['usb0']} ${vm['net1']}`, /^storage mapping=zigbee,usb3=1 .*mtu=9000/);
+    });
   });
 });

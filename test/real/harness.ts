@@ -24,6 +24,13 @@ export class RealLab {
 
   /** Starts the lab and runs `init`. The lab ends with this process. */
   static async start(name: string, controlPlanes: number, workers: number, ...options: string[]): Promise<RealLab> {
+    const lab = await RealLab.empty(name);
+    await lab.succeeds('init', '--control-planes', `${controlPlanes}`, '--workers', `${workers}`, ...options);
+    return lab;
+  }
+
+  /** The same without a stack file. */
+  static async empty(name: string): Promise<RealLab> {
     const plugins = process.env['PROX_OPS_TEST_PLUGINS'] ?? 'emulated';
     const up = [LAB, 'up', '--name', name, '--machines', 'real', '--plugins', plugins, '--foreground'];
     const child = spawn('setpriv', ['--pdeathsig=TERM', process.execPath, ...up], {
@@ -31,9 +38,7 @@ export class RealLab {
     });
     const [first] = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
     assert.match(String(first), /is running with real Talos machines/);
-    const lab = new RealLab(targetOf(name), child);
-    await lab.succeeds('init', '--control-planes', `${controlPlanes}`, '--workers', `${workers}`, ...options);
-    return lab;
+    return new RealLab(targetOf(name), child);
   }
 
   async close(): Promise<void> {

@@ -1,51 +1,119 @@
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CoreV1Api, PatchStrategy, setHeaderOptions } from '@kubernetes/client-node';
-import { buildByHand, type Handmade } from '../../lab/handmade/cluster';
-import { ensureTools, TOOL_NAMES } from '../../tools/index';
-import { adminConfig } from './driver-identity';
-import { EngineLab, type Finished } from './engine-lab';
-import { handmadeSpec } from './handmade';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { installTalos } from '../../lab/handmade/cluster';
+import { makeMachines } from '../../lab/handmade/machines';
+import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
+import { productionInventory } from '../../lab/inventory/production';
+import type { LabNetwork } from '../../lab/world/network';
+import { EngineLab } from './engine-lab';
 import { testNetwork } from './network';
+import { surprises, type Machine, type PlanOutput } from './unnamed-changes';
 
 /** The administrator's name in the API server's audit log. */
 const ADMINISTRATOR = 'admin';
 const READS = new Set(['get', 'list', 'watch']);
+const IGPU = {
+  path: '0000:00:02.0',
+  id: '8086:46d1',
+  subsystemId: '8086:7270',
+  iommuGroup: 0,
+  description: 'UHD',
+  mapping: 'igpu',
+};
 
-/** A cluster that was built by hand, and a project without a stack file. */
+/** A cluster that was built without prox-ops, and a project without a stack file. */
 export class HandmadeLab {
+  /** Variables of the lab that the commands do not get. */
+  unset: string[] = [];
+
   private constructor(
     readonly engine: EngineLab,
-    readonly made: Handmade,
-    private readonly imageFactory: string,
+    readonly spec: HandmadeSpec,
+    /** With the administrator's secrets.yaml and talosconfig. */
+    readonly folder: string,
   ) {}
 
   /** @param base 127.BASE.0.0/16 */
-  static async start(base: number): Promise<HandmadeLab> {
+  static async start(base: number, shape: (network: LabNetwork) => HandmadeSpec): Promise<HandmadeLab> {
     const network = testNetwork(base);
-    const spec = handmadeSpec(network);
-    const nodes = spec.nodes.map(({ name }) => name);
-    const engine = await EngineLab.start({ base, nodes, withoutStackFile: true, auditedUsers: [ADMINISTRATOR] });
+    const hosts = productionInventory(network).hosts.map((host) => ({ ...host, pci: [IGPU] }));
+    // The lab's workloads need three storage nodes. It waits for this node, and so installs none.
+    const options = {
+      base,
+      nodes: ['absent'],
+      withoutStackFile: true,
+      auditedUsers: [ADMINISTRATOR],
+      inventory: { hosts },
+    };
+    const engine = await EngineLab.start(options);
+    const made = new HandmadeLab(engine, shape(network), join(engine.project, '..', 'home'));
     try {
-      const { talosctl } = await ensureTools(TOOL_NAMES);
-      const made = await buildByHand(engine.lab, talosctl, spec, join(engine.project, '..', 'home'));
-      return new HandmadeLab(engine, made, network.imageFactoryUrl);
+      makeMachines(engine.lab.parts, made.spec);
+      const TALOSCONFIG = await installTalos((...args) => made.talosctl(...args), made.spec, made.folder);
+      // A CI job may not replace the only control plane.
+      Object.assign(engine.environment, { TALOSCONFIG, CI: '' });
+      const ready = (): number => engine.lab.status().kubernetes.nodes.filter((node) => node.ready).length;
+      for (let left = 600; ready() < made.spec.nodes.length; left -= 1) {
+        assert.ok(left > 0, 'expected Ready nodes');
+        await sleep(200);
+      }
+      return made;
     } catch (error) {
       await engine.close();
       throw error;
     }
   }
 
-  /** Runs `prox-ops adopt ARGS`. */
-  adopt(...args: string[]): Promise<Finished> {
-    const environment = { TALOSCONFIG: this.made.talosconfig };
-    return this.engine.proxOpsWith(environment, 'adopt', '--image-factory', this.imageFactory, ...args);
+  async talosctl(...args: string[]): Promise<string> {
+    const { code, stdout, output } = await this.engine.runWith({}, 'talosctl', ...args);
+    assert.equal(code, 0, output);
+    return stdout;
   }
 
-  async cordon(name: string, unschedulable = true): Promise<void> {
-    const api = (await adminConfig(this.engine)).makeApiClient(CoreV1Api);
-    const headers = setHeaderOptions('Content-Type', PatchStrategy.MergePatch);
-    await api.patchNode({ name, body: { spec: { unschedulable } } }, headers);
+  /** Runs `prox-ops ARGS`, and expects this exit code. @returns its JSON, or else all that it printed. */
+  async proxOps(expected: number, ...args: string[]): Promise<string> {
+    const command = [
+      ...this.unset.flatMap((name) => ['-u', name]),
+      process.execPath,
+      'node_modules/.bin/prox-ops',
+      ...args,
+    ];
+    const { code, stdout, output } = await this.engine.runWith({}, 'env', ...command);
+    assert.equal(code, expected, output);
+    return args.includes('--json') ? stdout : output;
+  }
+
+  adopt(expected: number, ...args: string[]): Promise<string> {
+    return this.proxOps(expected, 'adopt', '--image-factory', this.engine.lab.world.network.imageFactoryUrl, ...args);
+  }
+
+  async plan(expected: number): Promise<PlanOutput> {
+    return JSON.parse(await this.proxOps(expected, 'plan', '--json', '--strategy', 'replace')) as PlanOutput;
+  }
+
+  /** Replaces all nodes, and asserts that their machines change as the plan says. */
+  async roll(plan: PlanOutput, ...args: string[]): Promise<void> {
+    const before = await Promise.all(this.spec.nodes.map(async (node) => [node, await this.machine(node)] as const));
+    await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', '--set', 'rollout.healthPasses=1', ...args);
+    const found = before.map(async ([node, was]) => surprises(node.name, was, await this.machine(node), plan));
+    assert.deepEqual((await Promise.all(found)).flat(), []);
+  }
+
+  async machine({ vmid, address }: HandmadeNode): Promise<Machine> {
+    const configuration = await this.talosctl(
+      'get',
+      'machineconfig',
+      'v1alpha1',
+      '-o',
+      'json',
+      '-e',
+      address,
+      '-n',
+      address,
+    );
+    return { vm: { ...this.engine.lab.parts.proxmox.site.vms.find(vmid)?.config }, configuration };
   }
 
   /** Every write request so far, of all APIs. */

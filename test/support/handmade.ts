@@ -1,62 +1,168 @@
-import type { HandmadeSpec } from '../../lab/handmade/spec';
+import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import type { LabNetwork } from '../../lab/world/network';
 
-/** A cluster that was built without this program: odd names, a GPU, different firmware and sizes. */
-export function handmadeSpec(network: LabNetwork): HandmadeSpec {
-  const address = (last: number): string => network.map(`10.20.67.${last}`);
-  const vlans = (last: number) => [
-    { vlan: 62, address: network.map(`10.20.62.${last}/23`) },
-    { vlan: 81, address: network.map(`10.20.81.${last}/24`) },
-  ];
-  const host = ['baldar', 'heimdall', 'odin'];
-  return {
-    clusterName: 'kubernetes',
-    vip: address(20),
-    subnet: network.map('10.20.66.0/23'),
-    gateway: network.map('10.20.66.1'),
-    talos: 'v1.11.3',
-    kubernetes: 'v1.34.1',
-    extensions: {
-      standard: ['siderolabs/drbd', 'siderolabs/qemu-guest-agent'],
-      gpu: [
-        'siderolabs/drbd',
-        'siderolabs/nonfree-kmod-nvidia-production',
-        'siderolabs/nvidia-container-toolkit-production',
-        'siderolabs/qemu-guest-agent',
-      ],
+/* Clusters in the shapes of public home labs, with the fewest nodes that show the shape. */
+
+const AGENT = 'siderolabs/qemu-guest-agent';
+const DELETE = { $patch: 'delete' };
+const RELEASE = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
+
+export const REGISTRY_PASSWORD = 'correct-horse-battery';
+
+export function hostname(name: string): object {
+  return { apiVersion: 'v1alpha1', kind: 'HostnameConfig', hostname: name, auto: 'off' };
+}
+
+/** Addresses from cloud-init, one PCI mapping on two hosts, a cache mode, an inline manifest and a registry password. */
+export function terraformLab(network: LabNetwork): HandmadeSpec {
+  const vip = network.map('10.20.67.20');
+  const node = (name: string, role: HandmadeNode['role'], last: number, host: string, patch: object): HandmadeNode => ({
+    ...{ name, role, host, vmid: 800 + last, address: network.map(`10.20.67.${last}`) },
+    extensions: ['siderolabs/i915', AGENT],
+    options: {
+      ...{ machine: 'q35', scsihw: 'virtio-scsi-single', ostype: 'l26', agent: 'enabled=1,type=virtio', onboot: '1' },
+      ...{ cpu: 'cputype=host', cores: '4', memory: '8192', balloon: '0', cpuunits: '1024', keyboard: 'en-us' },
+      description: 'Managed by Terraform',
+      tags: 'k8s',
+      scsi0: 'local-lvm:0,cache=writethrough,discard=on,iothread=1,ssd=1',
+      net0: `virtio=BC:24:11:2E:C8:0${last},bridge=vmbr1,firewall=0`,
+      hostpci0: 'mapping=igpu,pcie=1,rombar=1,x-vga=0',
+      ide2: 'local-lvm:cloudinit',
+      ipconfig0: network.map(`ip=10.20.67.${last}/23,gw=10.20.66.1`),
     },
-    nodes: [
-      ...[1, 2, 3].map((number) => ({
-        name: `k8s-ctrl-${number}`,
-        role: 'controlplane' as const,
-        vmid: 8000 + number,
-        host: host[number - 1] ?? '',
-        address: address(number),
-      })),
-      worker('k8s-work-1', 8004, 'thor', address(4), vlans(4), { vmName: 'Talos-Worker.01' }),
-      worker('k8s-work-2', 8020, 'baldar', address(5), vlans(5), { memory: 65_536, disk: 120 }),
-      worker('k8s-work-4', 8007, 'thor', address(7), vlans(7), {
-        gpu: 'thor-gpu',
-        labels: { 'nvidia.com/gpu.present': 'true' },
-      }),
+    patches: [
+      hostname(name),
+      {
+        machine: {
+          nodeLabels: { 'topology.kubernetes.io/zone': host },
+          sysctls: { 'fs.inotify.max_user_watches': '1048576' },
+          registries: { config: { 'ghcr.io': { auth: { username: 'me', password: REGISTRY_PASSWORD } } } },
+        },
+      },
+      patch,
     ],
-    templates: [
-      { vmid: 9000, name: 'talos-1.11.3-base-baldar', host: 'baldar' },
-      { vmid: 9002, name: 'talos-1.11.3-base-heimdall', host: 'heimdall' },
-      { vmid: 9004, name: 'talos-1.11.3-base-odin', host: 'odin' },
-      { vmid: 9906, name: 'Talos.base.thor', host: 'thor' },
-      { vmid: 9007, name: 'talos-1.11.3-gpu-thor', host: 'thor', gpu: true },
+  });
+  const controlPlane = {
+    machine: { network: { interfaces: [{ deviceSelector: { physical: true }, vip: { ip: vip } }] } },
+    cluster: {
+      allowSchedulingOnControlPlanes: true,
+      apiServer: { admissionControl: DELETE },
+      inlineManifests: [{ name: 'csi', contents: 'apiVersion: v1\nkind: Secret\nmetadata:\n  name: csi\n' }],
+    },
+  };
+  const files = [
+    { op: 'create', path: '/etc/cri/conf.d/20-customization.part', permissions: 0o644, content: '[metrics]\n' },
+  ];
+  return {
+    ...{ clusterName: 'talos', endpoint: `https://${vip}:6443`, ...RELEASE },
+    nodes: [
+      node('ctrl-00', 'controlplane', 1, 'baldar', controlPlane),
+      node('work-00', 'worker', 2, 'odin', { machine: { files } }),
     ],
   };
 }
 
-function worker(
-  name: string,
-  vmid: number,
-  host: string,
-  address: string,
-  networks: { vlan: number; address: string }[],
-  more: Partial<HandmadeSpec['nodes'][number]>,
-): HandmadeSpec['nodes'][number] {
-  return { name, role: 'worker', vmid, host, address, networks, cores: 16, memory: 32_768, dataDisk: 200, ...more };
+/** One node with DHCP on a VLAN, without a VIP, in a pool, on virtio0 and with the defaults of Proxmox. */
+export function dhcpLab(network: LabNetwork): HandmadeSpec {
+  const address = network.map('10.20.67.1');
+  // The lab's DHCP server derives the address from the MAC.
+  const mac = ['02:00', ...address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))].join(':');
+  const options = {
+    ...{ cpu: 'x86-64-v2-AES', cores: '2', memory: '4096', scsihw: 'virtio-scsi-pci', ostype: 'l26' },
+    virtio0: 'local-lvm:0,backup=0',
+    net0: `virtio=${mac.toUpperCase()},bridge=vmbr1,tag=40,firewall=1`,
+    ide2: 'local-lvm:cloudinit',
+    ipconfig0: 'ip=dhcp',
+  };
+  const patch = {
+    machine: {
+      install: { disk: '/dev/vda' },
+      network: { hostname: 'talos-01', interfaces: [{ interface: 'eth0', dhcp: true }] },
+    },
+    cluster: { allowSchedulingOnControlPlanes: true },
+  };
+  return {
+    ...{ clusterName: 'kube.home', endpoint: `https://${address}:6443`, ...RELEASE, talos: 'v1.11.3' },
+    nodes: [
+      {
+        name: 'talos-01',
+        role: 'controlplane',
+        vmid: 401,
+        host: 'baldar',
+        address,
+        pool: 'kubernetes',
+        extensions: [],
+        options,
+        patches: [patch],
+      },
+    ],
+  };
+}
+
+/** Dual stack, a storage and an image for each node, two data disks, USB, a storage network, NUMA, UEFI and a TPM. */
+export function talhelperLab(network: LabNetwork): HandmadeSpec {
+  const vip = network.map('10.20.67.20');
+  const options = (last: number, storage: string): Record<string, string> => ({
+    ...{ machine: 'q35', scsihw: 'virtio-scsi-single', ostype: 'l26', agent: '1', onboot: '1', vga: 'virtio' },
+    ...{ cpu: 'host', cores: '4', memory: '8192', numa: '1', bios: 'ovmf', startup: `order=${last},up=30` },
+    efidisk0: `${storage}:1,efitype=4m`,
+    tpmstate0: `${storage}:1,version=v2.0`,
+    scsi0: `${storage}:0,discard=on,iothread=1,ssd=1`,
+    net0: `virtio=BC:24:11:00:00:0${last},bridge=vmbr1,queues=4`,
+    ide2: `${storage}:cloudinit`,
+    ipconfig0: network.map(`ip=10.20.67.${last}/23,gw=10.20.66.1`),
+  });
+  const patches = (name: string, last: number, first: object, ...others: object[]): object[] => {
+    const addresses = [network.map(`10.20.67.${last}/23`), `fd00:1::${last}/64`];
+    const routes = [
+      { network: '0.0.0.0/0', gateway: network.map('10.20.66.1') },
+      { network: '::/0', gateway: 'fe80::1' },
+    ];
+    const nic = {
+      deviceSelector: { hardwareAddr: `bc:24:11:00:00:0${last}` },
+      dhcp: false,
+      addresses,
+      routes,
+      ...first,
+    };
+    const subnets = { podSubnets: ['10.42.0.0/16', 'fd00:42::/56'], serviceSubnets: ['10.43.0.0/16', 'fd00:43::/112'] };
+    return [
+      hostname(name),
+      { apiVersion: 'v1alpha1', kind: 'ResolverConfig', nameservers: [{ address: '9.9.9.9' }] },
+      { machine: { certSANs: [vip], network: { interfaces: [nic, ...others] } }, cluster: { network: subnets } },
+    ];
+  };
+  const storageNic = { interface: 'eth1', addresses: [network.map('10.20.81.2/24')], mtu: 9000 };
+  const mount = {
+    destination: '/var/lib/longhorn',
+    type: 'bind',
+    source: '/var/lib/longhorn',
+    options: ['bind', 'rshared'],
+  };
+  return {
+    ...{ clusterName: 'home', endpoint: `https://${vip}:6443`, ...RELEASE },
+    nodes: [
+      {
+        ...{ name: 'control', vmid: 201, host: 'baldar', address: network.map('10.20.67.1'), extensions: [AGENT] },
+        role: 'controlplane',
+        options: options(1, 'vms-ceph'),
+        patches: patches('control', 1, { vip: { ip: vip } }),
+      },
+      {
+        ...{ name: 'storage', vmid: 202, host: 'odin', address: network.map('10.20.67.2') },
+        role: 'worker',
+        extensions: ['siderolabs/iscsi-tools', AGENT],
+        options: {
+          ...options(2, 'local-lvm'),
+          name: 'Talos-Worker.01',
+          scsi1: 'local-lvm:40,discard=on,iothread=1,ssd=1',
+          scsi2: 'vms-ceph:30,cache=writeback',
+          net1: 'virtio=BC:24:11:00:01:02,bridge=vmbr0,mtu=9000',
+          usb0: 'mapping=zigbee,usb3=1',
+          rng0: 'source=/dev/urandom',
+        },
+        patches: [...patches('storage', 2, {}, storageNic), { machine: { kubelet: { extraMounts: [mount] } } }],
+      },
+    ],
+  };
 }

@@ -1,23 +1,29 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { readFile, rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { parse, parseDocument } from 'yaml';
-import { adopt, type Adoption } from '../../adopt/adopt';
-import { requireLockableBackend } from '../../engine/backend';
-import type { Deployment } from '../../engine/deployment';
-import { differencesTable, grouped } from '../../adopt/findings';
-import { importState } from '../../engine/pulumiCli';
-import { UNFINISHED } from '../../adopt/stackDocument';
-import { CommandError, ExitCode } from '../../run/exit';
-import { enclosingProject, openStack, type Project, projectIn } from '../../engine/project';
+import { ProxmoxError, TalosError } from '@prox-ops/operations';
+import { valueAt } from '../../../config/reading/values';
+import { adopt } from '../../adopt/adopt';
+import { text } from '../../adopt/liveCluster';
+import { adoptionText, allDifferences } from '../../adopt/view';
+import { refuseExistingStack, valuesIn, writeAdoption } from '../../adopt/write';
+import { namedBackend, requireLockableBackend } from '../../engine/backend';
+import { enginePrograms } from '../../engine/programs';
+import { enclosingProject, type Project, projectIn } from '../../engine/project';
 import { useSavedAccess } from '../../engine/savedAccess';
+import { askAccess } from '../../init/access';
+import { keychainStep } from '../../init/keychain';
 import { saveAccess } from '../../init/save';
 import { projectDirectory, scaffold } from '../../init/scaffold';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
 
 export interface AdoptCommandOptions extends CommonOptions {
   proxmox?: string;
+  tokenFile?: string;
+  fingerprint?: string;
+  yes?: boolean;
   talosconfig?: string;
   secrets?: string;
   imageFactory?: string;
@@ -31,130 +37,84 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   const directory = projectDirectory(options.cwd ?? process.cwd());
   const isNew = enclosingProject(directory) === undefined;
   const project = projectIn(directory, options.stack ?? (isNew ? process.env.PULUMI_STACK || 'home' : undefined));
-  if (options.dryRun !== true && (!isNew || process.env.PULUMI_BACKEND_URL)) requireLockableBackend(directory);
-  const overwriteState = checkStackFileIsOurs(project, options);
-  const json = options.json === true;
-  const access = accessFrom(options);
-  const adoption = await adopt({ ...access, project, report: json ? () => undefined : report });
-  if (options.dryRun !== true) {
-    if (isNew) makeProject(project, access.proxmoxToken);
-    await write(project, adoption, overwriteState);
-  }
-  const { findings, nodes, templates, creates } = adoption;
+  const { dryRun = false, json = false, secrets, linstorUrl } = options;
+  const hasBackend = isNew ? Boolean(process.env.PULUMI_BACKEND_URL) : namedBackend(directory) !== undefined;
+  if (!dryRun && hasBackend) requireLockableBackend(directory);
+  const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
+  const talos = talosAccess(options);
+  const { endpoint: proxmoxEndpoint, token: proxmoxToken, certificate } = await proxmoxAccess(project, options);
+  const imageFactory = options.imageFactory ?? earlier(project, 'talos', 'imageFactory');
+  await enginePrograms();
+  const access = { ...talos, proxmoxEndpoint, proxmoxToken, certificate, secrets, imageFactory, linstorUrl };
+  const adoption = await adopt({ ...access, project, report: json ? () => undefined : report }).catch(
+    (error: unknown) => {
+      if (error instanceof TalosError || error instanceof ProxmoxError)
+        throw new Blocked(
+          `Expected to read the cluster, found: ${error.message}\nNothing was written. Next: check the talosconfig and the API token`,
+        );
+      const step = error instanceof Error && error.message.includes('x509') && keychainStep(project, certificate);
+      throw step ? new Blocked(step) : error;
+    },
+  );
+  const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
+  const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
+  const { nodes, templates, creates } = adoption;
   process.stdout.write(
     json
-      ? `${JSON.stringify({ nodes, templates, creates, differences: findings.differences }, null, 2)}\n`
-      : adoptionText(project, adoption, options),
+      ? `${JSON.stringify({ nodes, templates, creates, differences: allDifferences(adoption) }, null, 2)}\n`
+      : adoptionText(project, adoption, written),
   );
   return ExitCode.ok;
 }
 
-/** As after `init`, the state is in the project, unless the user has named a backend. */
-function makeProject(project: Project, proxmoxToken: string): void {
-  const written = scaffold(project.directory);
-  if (process.env.PULUMI_BACKEND_URL === undefined) {
-    saveAccess(project, proxmoxToken);
-    useSavedAccess(project.directory, project.stackName);
-    written.push(`and the credentials in .prox-ops/stacks/${project.stackName}`);
-  }
-  report(`New project: ${written.join(', ')}.`);
+/** Saves the access as `init` does, unless the user's own settings provide it. @returns what was written. */
+function withAccess(project: Project, token: string, hasBackend: boolean): string[] {
+  const {
+    PULUMI_BACKEND_URL: url,
+    PROXMOX_VE_API_TOKEN,
+    PULUMI_CONFIG_PASSPHRASE,
+    PULUMI_CONFIG_PASSPHRASE_FILE,
+  } = process.env;
+  const isComplete =
+    PROXMOX_VE_API_TOKEN === token && (PULUMI_CONFIG_PASSPHRASE ?? PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
+  // Only the variable wins over the state that is saved here.
+  if (hasBackend && (isComplete || !url)) return [];
+  saveAccess(project, token);
+  useSavedAccess(project.directory, project.stackName);
+  return [`the credentials in .prox-ops/stacks/${project.stackName}`];
 }
 
 function report(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-/** @returns whether the stack's state may be replaced. @throws CommandError if a person wrote the stack file. */
-function checkStackFileIsOurs({ stackFile }: Project, { overwrite, dryRun }: AdoptCommandOptions): boolean {
-  if (!existsSync(stackFile)) return overwrite === true;
-  const text = readFileSync(stackFile, 'utf8');
-  const ours = text.startsWith(`#${UNFINISHED}`) || !/^config:/m.test(text);
-  if (ours || overwrite === true || dryRun === true) return ours || overwrite === true;
-  throw new CommandError(`${stackFile}: already exists. Use --overwrite to replace it and the stack's state.`);
+/** A value of the stack file that is replaced. */
+function earlier({ stackFile }: Project, section: string, key: string): string | undefined {
+  return text(valueAt(valuesIn(stackFile), ['config', `prox-ops:${section}`, key]));
 }
 
-function accessFrom(options: AdoptCommandOptions) {
-  const problems: string[] = [];
-  const endpoint = options.proxmox ?? process.env.PROXMOX_VE_ENDPOINT ?? '';
-  if (endpoint === '')
-    problems.push('--proxmox or PROXMOX_VE_ENDPOINT: expected the URL of the Proxmox API, found neither');
-  const proxmoxToken = process.env.PROXMOX_VE_API_TOKEN ?? '';
-  if (proxmoxToken === '') problems.push('PROXMOX_VE_API_TOKEN: expected an API token in the environment, found none');
+function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnType<typeof askAccess> {
+  const { tokenFile, fingerprint, yes, json } = options;
+  const given = options.proxmox || process.env.PROXMOX_VE_ENDPOINT || earlier(project, 'proxmox', 'endpoint');
+  // As for the Terraform provider, a URL without a port is that of a proxy.
+  const proxmox = given?.replace(/^(https:\/\/[\w.-]+)\/?$/, '$1:443');
+  const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
+  const authority = earlier(project, 'proxmox', 'certificate');
+  const answers = {
+    ...(proxmox && { proxmox }),
+    ...(token && { token }),
+    ...(fingerprint && { fingerprint }),
+    authority,
+  };
+  const interactive = process.stdin.isTTY && !yes && !json;
+  return askAccess(answers, { ask: interactive ? answerTo : () => Promise.resolve(undefined), report, interactive });
+}
+
+function talosAccess(options: AdoptCommandOptions): { talosconfig: string; controlPlane: string } {
   const file = options.talosconfig ?? process.env.TALOSCONFIG ?? join(homedir(), '.talos', 'config');
-  const talosconfig = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  const controlPlane = controlPlaneOf(talosconfig);
-  if (controlPlane === undefined)
-    problems.push(`--talosconfig or TALOSCONFIG: expected a talosconfig with endpoints, found none in ${file}`);
-  if (problems.length > 0) throw new CommandError(`${problems.join('\n')}`);
-  return {
-    proxmoxEndpoint: endpoint.replace(/\/$/, ''),
-    proxmoxToken,
-    talosconfig,
-    controlPlane: controlPlane ?? '',
-    secrets: options.secrets,
-    imageFactory: options.imageFactory,
-    linstorUrl: options.linstorUrl,
-  };
-}
-
-function controlPlaneOf(talosconfig: string): string | undefined {
-  const config = (parse(talosconfig) ?? {}) as {
-    context?: string;
-    contexts?: Record<string, { endpoints?: string[] }>;
-  };
-  return config.contexts?.[config.context ?? '']?.endpoints?.[0];
-}
-
-/**
- * Writes the stack file with a marker, then the state, then removes the marker. After an interruption the marker allows
- * the next run to overwrite both.
- */
-async function write(project: Project, adoption: Adoption, overwriteState: boolean): Promise<void> {
-  const { stackName, stackFile } = project;
-  const marked = `#${UNFINISHED}\n${adoption.stackFile}`;
-  await replaceFile(stackFile, withSecretsProvider(marked, await encryptionSettings(stackFile)));
-  const stack = await openStack(project, true);
-  const empty: Deployment = await stack.exportStack();
-  if ((empty.deployment.resources ?? []).length > 0 && !overwriteState)
-    throw new CommandError(`Stack '${stackName}' already has resources in its state. Use --overwrite to replace them.`);
-  const { resources } = adoption.deployment.deployment;
-  const state = { ...empty, deployment: { ...empty.deployment, resources } };
-  delete (state.deployment as { pending_operations?: unknown }).pending_operations;
-  await importState(stack, state);
-  await replaceFile(stackFile, withSecretsProvider(adoption.stackFile, await encryptionSettings(stackFile)));
-}
-
-/** The Pulumi CLI stores in the stack file how the stack's secrets are encrypted. */
-async function encryptionSettings(stackFile: string): Promise<Record<string, unknown>> {
-  if (!existsSync(stackFile)) return {};
-  const found = Object.entries((parse(await readFile(stackFile, 'utf8')) ?? {}) as Record<string, unknown>);
-  return Object.fromEntries(found.filter(([key]) => key !== 'config'));
-}
-
-function withSecretsProvider(text: string, others: Record<string, unknown>): string {
-  const document = parseDocument(text);
-  for (const [key, value] of Object.entries(others)) document.set(key, value);
-  return document.toString({ lineWidth: 0 });
-}
-
-/** Replaces a file atomically. */
-async function replaceFile(path: string, text: string): Promise<void> {
-  await writeFile(`${path}.new`, text);
-  await rename(`${path}.new`, path);
-}
-
-function adoptionText({ stackFile, stackName }: Project, adoption: Adoption, { dryRun }: AdoptCommandOptions): string {
-  const { findings, nodes, templates, creates } = adoption;
-  const lines = [
-    `${nodes.length} nodes and ${templates.length} templates: the first preview shows no replacement, restart or change.`,
-  ];
-  const count = grouped(findings.differences).length;
-  if (count > 0) lines.push(`${count} difference(s), none of them changed:`, differencesTable(findings.differences));
-  if (creates.length > 0) lines.push(`The first update will create: ${creates.join(', ')}.`);
-  if (dryRun === true) lines.push(`Nothing was written. ${stackFile} would be:`, '', adoption.stackFile);
-  else
-    lines.push(
-      `Written: ${stackFile} and the state of stack ${stackName}. Next: prox-ops up, which changes no machine`,
-    );
-  return `${lines.join('\n')}\n`;
+  const config = valuesIn(file);
+  const controlPlane = text(valueAt(config, ['contexts', String(config['context']), 'endpoints', 0]));
+  if (controlPlane !== undefined) return { talosconfig: readFileSync(file, 'utf8'), controlPlane };
+  const found = existsSync(file) ? `none in ${file}. Next: talosctl config endpoint CONTROL_PLANE` : `no file ${file}`;
+  throw new CommandError(`--talosconfig or TALOSCONFIG: expected a talosconfig with endpoints, found ${found}`);
 }

@@ -22,7 +22,7 @@ function live(): Live {
   const vms = nodes.map((one, index) => vm(one, 100 + index, HOSTS[index % 3] ?? ''));
   Object.assign(vms[4]?.config ?? {}, { hostpci0: 'mapping=thor-gpu,pcie=1' });
   Object.assign(nodes[4] ?? {}, {
-    extensions: ['nonfree-kmod-nvidia-production', 'nvidia-container-toolkit-production', 'qemu-guest-agent'],
+    extensions: ['siderolabs/nonfree-kmod-nvidia-production', 'siderolabs/nvidia-container-toolkit-production'],
   });
   const templates = HOSTS.map((host, index) => template(9000 + index * 2, `talos-${host}`, host));
   const hosts = HOSTS.map((name) => ({
@@ -68,8 +68,11 @@ function node(number: number, role: LiveNode['role']): LiveNode {
     cordoned: false,
     kubernetes: 'v1.34.1',
     talos: 'v1.11.3',
-    schematic: undefined,
-    extensions: ['qemu-guest-agent'],
+    schematic: 'abc',
+    extensions: ['siderolabs/qemu-guest-agent'],
+    kernelArgs: [],
+    gateways: [],
+    nameservers: [],
     configuration: stringify(document),
     documents: [document],
   };
@@ -143,14 +146,43 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(node1['tags'], ['mine']);
   });
 
-  it('adopts suitable templates, reserves ids for another slot, and reports missing templates', () => {
-    const { result, findings } = composed(live());
-    assert.deepEqual([...result.templates.keys()].sort(), ['a-odin-standard', 'a-thor-standard', 'a-tyr-standard']);
-    assert.deepEqual(result.raw['proxmox']?.['templateIds'], { a: 9000, b: 9010 });
-    assert.deepEqual(
-      findings.differences.map(({ what }) => what),
-      ['template a-thor-gpu'],
-    );
+  it('adopts only templates of prox-ops, and chooses free ids for the others', () => {
+    const cluster = live();
+    assert.equal(composed(cluster).result.templates.size, 0);
+    for (const { config } of cluster.proxmox.vms) config['description'] = 'Talos v1.11.3, schematic abc';
+    Object.assign(cluster.proxmox.vms[5] ?? {}, { name: 'talos-v1-11-3-standard-odin' });
+    cluster.proxmox.containers = [9021];
+    const { templates, raw } = composed(cluster).result;
+    assert.deepEqual([...templates.keys()], ['a-odin-standard']);
+    assert.deepEqual(raw['proxmox']?.['templateIds'], { a: 9010, b: 9030 });
+  });
+
+  it('has the VLAN of the first NIC, and the gateway and name servers that DHCP gave', () => {
+    const cluster = live();
+    for (const { config } of cluster.proxmox.vms) config['net0'] += ',tag=20';
+    for (const one of cluster.nodes) {
+      Object.assign(one, { gateways: ['10.0.0.250'], nameservers: ['10.0.0.53'] });
+      Object.assign(one.documents[0] ?? {}, { machine: {} });
+    }
+    const { vlan, dhcp, gateway, nameservers } = composed(cluster).result.raw['cluster'] ?? {};
+    assert.deepEqual([vlan, dhcp, gateway, nameservers], [20, true, '10.0.0.250', ['10.0.0.53']]);
+  });
+
+  it('reads the network documents of Talos 1.12', () => {
+    const cluster = live();
+    for (const { documents, address } of cluster.nodes) {
+      Object.assign(documents[0] ?? {}, { machine: {} });
+      documents.push(
+        {
+          kind: 'LinkConfig',
+          name: 'ens18',
+          addresses: [{ address: `${address}/24` }],
+          routes: [{ gateway: '10.0.0.254' }],
+        },
+        { kind: 'Layer2VIPConfig', name: '10.0.0.20', link: 'ens18' },
+      );
+    }
+    assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
   });
 
   it('puts a second release in slot b, and refuses a third one', () => {
@@ -165,17 +197,18 @@ describe('adopt: the stack file for an existing cluster', () => {
 
   it('reports all problems at once', () => {
     const cluster = live();
-    for (const { documents } of cluster.nodes) delete (documents[0] as Record<string, unknown>)['machine'];
-    Object.assign(cluster.proxmox.vms[4]?.config ?? {}, { hostpci0: '0000:01:00.0' });
+    const interfaces = [{ interface: 'eth0', vlans: [{ vlanId: 5, addresses: ['10.0.0.4/24'] }] }];
+    Object.assign(cluster.nodes[3]?.documents[0] ?? {}, { machine: { network: { interfaces } } });
+    Object.assign(cluster.proxmox.vms[4]?.config ?? {}, { net0: 'virtio=BC:24:11:00:00:99,bridge=vmbr1,tag=7' });
     for (const { storages } of cluster.proxmox.hosts) storages.shift();
     const [, second] = cluster.proxmox.vms;
     if (second) second.uuid = 'another';
     const { problems } = composed(cluster).findings;
     for (const expected of [
       /node node-2: expected one VM with the SMBIOS UUID .*, found none/,
-      /cluster\.vip: expected a virtual IP address of the control planes/,
-      /nodes\.node-5\.pci: expected PCI devices with a resource mapping, found hostpci0/,
-      /proxmox\.imageStorage: expected a storage on every host with the content type `import`/,
+      /cluster\.vlan: expected the same tag on the first NIC of every VM, found none, 7/,
+      /nodes\.node-4\.address: expected 10.0.0.4 on the first NIC/,
+      /proxmox\.imageStorage: expected a storage on odin with the content type `import`/,
     ])
       assert.match(problems.join('\n'), expected);
   });
@@ -183,7 +216,7 @@ describe('adopt: the stack file for an existing cluster', () => {
   it('is written with comments, and short maps on one line', () => {
     const text = stackDocument(composed(live()).result.raw);
     assert.match(text, /^# Created by `prox-ops adopt`/);
-    assert.match(text, /templateIds: \{ a: 9000, b: 9010 \}/);
+    assert.match(text, /templateIds: \{ a: 9010, b: 9020 \}/);
     assert.match(text, /# Template ids depend on the order of this list: add new hosts at the end\.\n\s+hosts:/);
   });
 

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import type { V1ConfigMap, V1NodeList } from '@kubernetes/client-node';
+import { clientOf } from '../../../lab/cli/context';
+import { installTalos } from '../../../lab/handmade/cluster';
+import type { HandmadeNode, HandmadeSpec } from '../../../lab/handmade/spec';
+import { GATEWAY, RELEASES } from '../../../lab/real/site';
+import { labPatches } from '../../../lab/real/stack-patches';
+import { LabNetwork } from '../../../lab/world/network';
+import { hostname } from '../../support/handmade';
+import { surprises, type Machine, type PlanOutput } from '../../support/unnamed-changes';
+import { eventually, MINUTE, RealLab } from '../harness';
+
+const [OLD, NEW] = RELEASES;
+const VIP = '192.168.77.50';
+
+function node(name: string, role: HandmadeNode['role'], last: number, link: object): HandmadeNode {
+  const address = `192.168.77.${last}`;
+  const options = {
+    ...{ cpu: 'host', cores: '2', memory: '4096', scsihw: 'virtio-scsi-single', ostype: 'l26' },
+    scsi0: 'local-lvm:0,cache=writethrough,iothread=1',
+    net0: `virtio=BC:24:11:00:00:${last},bridge=vmbr0`,
+    ide2: 'local-lvm:cloudinit',
+    ipconfig0: `ip=${address}/24,gw=${GATEWAY}`,
+  };
+  const interfaces = [
+    { interface: 'eth0', addresses: [`${address}/24`], routes: [{ network: '0.0.0.0/0', gateway: GATEWAY }], ...link },
+  ];
+  const machine = { network: { interfaces, nameservers: [GATEWAY] }, kubelet: { extraConfig: { maxPods: 77 } } };
+  return {
+    name,
+    role,
+    vmid: 100 + last,
+    host: 'baldar',
+    address,
+    extensions: [],
+    options,
+    patches: [hostname(name), ...labPatches(role), { machine }],
+  };
+}
+
+const SPEC: HandmadeSpec = {
+  ...{ clusterName: 'byhand', endpoint: `https://${VIP}:6443`, ...OLD },
+  nodes: [node('ctrl', 'controlplane', 51, { vip: { ip: VIP } }), node('work', 'worker', 52, {})],
+};
+
+describe('a cluster of real nodes that was made with talosctl', function () {
+  this.timeout(15 * MINUTE);
+  this.bail(true);
+  let lab: RealLab;
+  let talosconfig: string;
+
+  const talosctl = (...args: string[]): Promise<string> => lab.succeeds('run', 'talosctl', ...args);
+
+  async function machine({ vmid, address }: HandmadeNode): Promise<Machine> {
+    const target = ['--talosconfig', talosconfig, '-n', address];
+    return {
+      vm: await clientOf(lab.target).ask('POST', '/vm', { vmid }),
+      configuration: await talosctl('get', 'machineconfig', 'v1alpha1', '-o', 'json', ...target),
+    };
+  }
+
+  before(async function () {
+    // A new machine compiles Talos first.
+    this.timeout(45 * MINUTE);
+    lab = await RealLab.empty('test-adopt');
+    const { kubernetes, kubeconfig } = lab.target.directory;
+    await clientOf(lab.target).ask('POST', '/handmade', { spec: SPEC });
+    talosconfig = await installTalos(talosctl, SPEC, join(kubernetes, 'home'));
+    await talosctl('kubeconfig', kubeconfig, '--force', '--talosconfig', talosconfig, '-n', SPEC.nodes[0].address);
+    await eventually(
+      () => lab.kubectl('wait', '--for=condition=Ready', 'node/ctrl', 'node/work', '--timeout=60s'),
+      100,
+    );
+    await lab.kubectl('create', 'configmap', 'photos', '--from-literal=since=talosctl');
+  });
+  after(() => lab?.close());
+
+  it('is adopted without a change of a VM or a machine configuration', async () => {
+    const before = await Promise.all(SPEC.nodes.map(machine));
+    await lab.proxOps('adopt', '--talosconfig', talosconfig, '--image-factory', new LabNetwork(20).imageFactoryUrl);
+    await lab.proxOps('up', '--yes');
+    // Not deepEqual, which would print the secrets.
+    assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(before));
+  });
+
+  it('is rolled to a new Talos and Kubernetes, and changes only what the plan names', async () => {
+    await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
+    const plan = JSON.parse(await lab.proxOps('plan', '--json')) as PlanOutput;
+    const before = await Promise.all(SPEC.nodes.map(async (one) => [one, await machine(one)] as const));
+    await lab.proxOps('roll', '--yes');
+    const { items } = await lab.get<V1NodeList>('nodes');
+    assert.deepEqual(
+      items.map(({ status }) => [
+        status?.nodeInfo?.osImage,
+        status?.nodeInfo?.kubeletVersion,
+        status?.capacity?.['pods'],
+      ]),
+      SPEC.nodes.map(() => [`Talos (${NEW.talos})`, NEW.kubernetes, '77']),
+    );
+    assert.deepEqual((await lab.get<V1ConfigMap>('configmap', 'photos')).data, { since: 'talosctl' });
+    for (const [one, was] of before) assert.deepEqual(surprises(one.name, was, await machine(one), plan), []);
+  });
+});

@@ -21,8 +21,6 @@ describe('a cluster with one control plane on the real engine', () => {
 
   before(async () => {
     engine = await EngineLab.start({ base: 163, nodes: NODES, rollout: { healthPasses: 1, nodeReadyTimeout: 120 } });
-    // A CI job could lose the snapshot, so there prox-ops refuses to replace the only control plane.
-    engine.environment['CI'] = '';
     // Its VM is shut down before it is deleted, and the Kubernetes API with it.
     editStack(engine, (document, nodes) => document.setIn([...nodes, ONLY, 'hardware', 'dataDisk'], 10));
     await release(engine, 'v1.12.4');
@@ -38,6 +36,16 @@ describe('a cluster with one control plane on the real engine', () => {
     assert.equal(code, 0, output);
     return output;
   }
+
+  it('is not replaced in a CI job, as the plan shows', async () => {
+    setMemory(6144);
+    for (const command of [['plan'], ['roll', '--yes']]) {
+      const { code, output } = await engine.proxOpsWith({ CI: 'true' }, ...command);
+      assert.equal(code, 2, output);
+      assert.match(output, /runs in a CI job/);
+    }
+    editStack(engine, (document, nodes) => document.deleteIn([...nodes, ONLY, 'hardware', 'memory']));
+  }).timeout(600_000);
 
   it('upgrades it in place to a minor release', async () => {
     const built = generations(engine);

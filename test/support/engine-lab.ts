@@ -40,8 +40,8 @@ export interface EngineLabOptions {
 
 /** A lab with a project, and the commands of an operator as real child processes. */
 export class EngineLab {
-  /** Added to the environment of every command. */
-  readonly environment: Record<string, string> = {};
+  /** Added to the environment of every command. In a CI job, the only control plane could not be replaced. */
+  readonly environment: Record<string, string> = { CI: '' };
   private readonly children = new Set<ChildProcess>();
 
   private constructor(

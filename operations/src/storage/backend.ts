@@ -139,10 +139,18 @@ export interface Evacuation {
   left: (node: string, settings: Settings) => string[];
 }
 
+/** Why nodes may not be away at the same time; undefined if they may. `kept`: their copies stay on their data disks. */
+export interface BatchRules {
+  alone: (node: string, kept: boolean, settings: Settings) => string | undefined;
+  conflict: (nodes: string[], kept: string[], settings: Settings) => string | undefined;
+}
+
 /** One storage system as it is now. All answers are about one node. Pure, because a plan asks about many nodes. */
 export interface StorageSystem {
   name: string;
   evacuation?: Evacuation;
+  /** Absent: a node that keeps copies on its data disk leaves alone. */
+  batches?: BatchRules;
   /** Why its other answers cannot be trusted: Kubernetes shows data that it does not list. */
   doubts?: (node: Pick<NodeTarget, 'name' | 'satellite'>, settings: Settings) => Finding[];
   /** What is broken in it, so that no node may leave. */

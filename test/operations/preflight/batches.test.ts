@@ -9,6 +9,7 @@ import {
   type Snapshot,
   type NodeChange,
 } from '../../../operations/src/index';
+import { LinstorSystem } from '../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../operations/src/storage/linstor/rules';
 import type { KubernetesState } from '../../../operations/src/preflight/snapshot';
 import { diskful, POOL } from '../support/fakeLinstor';
@@ -76,9 +77,7 @@ class Cluster {
       controllers: { sets: new Map(), databases: new Map() },
       attachments: [],
       removedKinds: {},
-      storage,
     };
-    const kubernetes = { nodes, pods, budgets, ...none };
     const view = {
       nodes: [...this.free.keys()].map((name) => ({ name, type: 'SATELLITE', connection_status: 'ONLINE' })),
       resources,
@@ -94,6 +93,8 @@ class Cluster {
       props: {},
       restVersion: '1.27.0',
     };
+    const systems = [new LinstorSystem(view, storage.cluster, { volumes: [], satellites: [] })];
+    const kubernetes = { nodes, pods, budgets, ...none, storage: { ...storage, systems } };
     return {
       at: 0,
       kubernetes: { value: { ...kubernetes, ...state } },

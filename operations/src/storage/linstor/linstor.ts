@@ -16,6 +16,7 @@ import {
 import { LINSTOR_DRIVER, missingSection, readEvidence, wrongLinstor, type LinstorEvidence } from './evidence.js';
 import type {
   Absence,
+  BatchRules,
   ClusterObjects,
   Copy,
   Departure,
@@ -34,6 +35,7 @@ import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
 import type { Finding } from '../../preflight/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
+import { batchRulesOf } from './batches.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -76,6 +78,7 @@ export const linstor: StorageBackend = {
 export class LinstorSystem implements StorageSystem {
   readonly name = LINSTOR;
   readonly evacuation: Evacuation;
+  readonly batches: BatchRules;
 
   constructor(
     readonly view: LinstorView,
@@ -83,6 +86,7 @@ export class LinstorSystem implements StorageSystem {
     private readonly evidence: LinstorEvidence,
   ) {
     this.evacuation = evacuationOf(view);
+    this.batches = batchRulesOf(view);
   }
 
   doubts({ name, satellite }: Pick<NodeTarget, 'name' | 'satellite'>, settings: Settings): Finding[] {

@@ -1,0 +1,67 @@
+import type { Settings } from '../../lifecycle/contract.js';
+import { guardedPools } from '../../lifecycle/settings.js';
+import { listed } from '../../runtime/errors.js';
+import type { BatchRules } from '../backend.js';
+import { type LinstorView, placementTogether } from './placement.js';
+import { guardedReplicas, hasFlag, isDiskful, sameName } from './rules.js';
+import type { LinstorResource } from './types.js';
+
+export function batchRulesOf(view: LinstorView): BatchRules {
+  const { nodes, resources } = view;
+  return {
+    alone: (node, kept, settings) => {
+      const satellite = nodes.find(({ name }) => sameName(name, node));
+      if (
+        satellite &&
+        (satellite.connection_status !== 'ONLINE' || hasFlag(satellite, 'EVACUATE', 'EVICTED', 'DELETE'))
+      )
+        return 'its LINSTOR satellite is offline or has a flag such as EVACUATE';
+      const staying = kept ? [] : unguarded(node, resources, settings);
+      return staying.length > 0 ? `it has volumes that LINSTOR does not move: ${listed(staying)}` : undefined;
+    },
+    conflict: (names, kept, settings) => {
+      const shared = sharedResource(names, resources) ?? sharedQuorum(kept, names, resources);
+      if (shared !== undefined) return shared;
+      const evacuated = names.filter((name) => !kept.includes(name));
+      const problems = placementTogether(view, evacuated, guardedPools(settings), kept);
+      return problems.length > 0
+        ? `not enough space for the replicas of all of them: ${listed(problems, 3)}`
+        : undefined;
+    },
+  };
+}
+
+/** These go offline with the machine. LINSTOR would report faults just before the other VMs of the batch are deleted. */
+function unguarded(node: string, resources: LinstorResource[], settings: Settings): string[] {
+  const guarded = guardedReplicas(resources, node, guardedPools(settings));
+  return diskfulOn(node, resources)
+    .filter((replica) => !guarded.includes(replica))
+    .map(({ name }) => name);
+}
+
+function sharedResource(names: readonly string[], resources: LinstorResource[]): string | undefined {
+  const holders = new Map<string, string>();
+  for (const node of names) {
+    for (const { name } of diskfulOn(node, resources)) {
+      const key = name.toLowerCase();
+      const other = holders.get(key);
+      if (other !== undefined) return `${other} and ${node} both hold a replica of ${name}`;
+      holders.set(key, node);
+    }
+  }
+  return undefined;
+}
+
+/** While a replica is away on its data disk, DRBD needs the vote of the tie breaker. A diskless client may become that. */
+function sharedQuorum(kept: string[], names: string[], resources: LinstorResource[]): string | undefined {
+  const voters = resources.filter((one) => !isDiskful(one) && names.some((name) => sameName(name, one.node_name)));
+  for (const replica of kept.flatMap((node) => diskfulOn(node, resources))) {
+    const voter = voters.find(({ name }) => sameName(name, replica.name));
+    if (voter) return `${replica.name} needs ${replica.node_name} or ${voter.node_name} for its quorum`;
+  }
+  return undefined;
+}
+
+function diskfulOn(node: string, resources: LinstorResource[]): LinstorResource[] {
+  return resources.filter((resource) => sameName(resource.node_name, node) && isDiskful(resource));
+}

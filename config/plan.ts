@@ -354,12 +354,17 @@ export function describeMachine({ talos, kubernetes }: Release, schematic: strin
   return [...parts, ...(boot === undefined ? [] : [`boot configuration ${boot}`])].join(', ');
 }
 
-/** The Kubernetes release in a VM's description, if any. */
-export function kubernetesInDescription(description: string): string | undefined {
-  return /, Kubernetes (v[^\s,]+)/.exec(description)?.[1];
+/** The parts of a description. A template has only the first two. */
+export type Described = Record<'talos' | 'schematic' | 'kubernetes' | 'boot', string | undefined>;
+
+/** Reads what `describeMachine` and `describeImage` write. Any other value has no parts. */
+export function readDescription(description: unknown): Described {
+  const form = /^Talos (v[^\s,]+), schematic ([^\s,]+)?(?:, Kubernetes ([^\s,]+))?(?:, boot configuration ([^\s,]+))?/;
+  const [, talos, schematic, kubernetes, boot] = form.exec(typeof description === 'string' ? description : '') ?? [];
+  return { talos, schematic, kubernetes, boot };
 }
 
 /** The Talos release in a VM's description; undefined for VMs of others. */
 export function releaseInDescription(description: string): string | undefined {
-  return /^Talos (v\S+), schematic /.exec(description)?.[1];
+  return readDescription(description).talos;
 }

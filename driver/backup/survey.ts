@@ -1,5 +1,5 @@
 import { optionParts, type ProxmoxClient, tagsIn } from '@prox-ops/operations';
-import { kubernetesInDescription, releaseInDescription } from '../../config/plan';
+import { readDescription } from '../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../engine/deployment';
 import type { ChangedNode, FoundTemplate } from '../engine/repairs/restored';
@@ -84,10 +84,9 @@ function changeOf(node: string, inputs: unknown, config: VmConfig): ChangedNode[
 
 /** Undefined for a VM that prox-ops has not created. */
 function machineInDescription(description: string): { release: ChangedNode['release']; boot: string } | undefined {
-  const [talos, kubernetes] = [releaseInDescription(description), kubernetesInDescription(description)];
+  const { talos, kubernetes, schematic = '', boot = '' } = readDescription(description);
   if (talos === undefined || kubernetes === undefined) return undefined;
-  const part = (name: string): string => new RegExp(`, ${name} (\\w+)`).exec(description)?.[1] ?? '';
-  return { release: { talos, kubernetes, schematic: part('schematic') }, boot: part('boot configuration') };
+  return { release: { talos, kubernetes, schematic }, boot };
 }
 
 async function missingImages(proxmox: Api, resources: StateEntry[], hosts: string[]): Promise<string[]> {

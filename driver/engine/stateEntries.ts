@@ -1,4 +1,5 @@
 import { LIFECYCLE } from '@prox-ops/operations';
+import { currentEntries } from '@prox-ops/operations/clients/kubeconfig';
 import { parse } from 'yaml';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, VM_TYPE } from './state';
 import { entryFor, hasUnknown, secret, type StateEntry, talosOutputs } from './deployment';
@@ -57,13 +58,6 @@ function lifecycleEntry(planned: PlannedResource, inputs: Record<string, unknown
   return entryFor(planned, { id: `${name}/${step}`, outputs: { ...inputs, found: { node: 'adopted' } } });
 }
 
-interface Kubeconfig {
-  'current-context'?: string;
-  contexts?: { name: string; context: { cluster: string; user: string } }[];
-  clusters?: { name: string; cluster: { server: string; 'certificate-authority-data'?: string } }[];
-  users?: { name: string; user: { 'client-certificate-data'?: string; 'client-key-data'?: string } }[];
-}
-
 /** The parts of a kubeconfig that the provider stores next to its text. */
 export interface KubernetesClient {
   host: string;
@@ -75,17 +69,15 @@ export interface KubernetesClient {
 
 /** Cluster name and client credentials of the kubeconfig's current context. */
 export function kubeconfigClient(text: string): { cluster: string; client: KubernetesClient } {
-  const config = parse(text) as Kubeconfig;
-  const context = config.contexts?.find(({ name }) => name === config['current-context'])?.context;
-  const cluster = config.clusters?.find(({ name }) => name === context?.cluster)?.cluster;
-  const user = config.users?.find(({ name }) => name === context?.user)?.user;
+  const { context, cluster, user } = currentEntries(text);
+  const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
   const client = {
-    host: cluster?.server ?? '',
-    caCertificate: cluster?.['certificate-authority-data'] ?? '',
-    clientCertificate: user?.['client-certificate-data'] ?? '',
-    clientKey: user?.['client-key-data'] ?? '',
+    host: textOf(cluster?.['server']),
+    caCertificate: textOf(cluster?.['certificate-authority-data']),
+    clientCertificate: textOf(user?.['client-certificate-data']),
+    clientKey: textOf(user?.['client-key-data']),
   };
-  return { cluster: context?.cluster ?? '', client };
+  return { cluster: textOf(context?.['cluster']), client };
 }
 
 function kubeconfigEntry(planned: PlannedResource, text: string): StateEntry {

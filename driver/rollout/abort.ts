@@ -1,6 +1,6 @@
 import type { NodeTarget } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { kubernetesInDescription, releaseInDescription } from '../../config/plan';
+import { readDescription } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
 import { ChangeSet } from '../engine/changes';
 import { preview, update, type UpdateOptions } from '../engine/engine';
@@ -111,10 +111,8 @@ interface Running {
 function runningOf(resources: StateResource[]): Running | undefined {
   const vm = resources.find((resource) => resource.type === VM_TYPE);
   if (vm === undefined) return undefined;
-  const { description } = vm.inputs;
-  const text = typeof description === 'string' ? description : '';
-  const talos = releaseInDescription(text);
-  if (talos !== undefined) return { talos, kubernetes: kubernetesInDescription(text) };
+  const { talos, kubernetes } = readDescription(vm.inputs.description);
+  if (talos !== undefined) return { talos, kubernetes };
   return resources.find(({ type }) => type === NODE_READY_TYPE)?.inputs.release as Running | undefined;
 }
 

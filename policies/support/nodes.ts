@@ -2,7 +2,7 @@ import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
 import { duplicates } from '../../config/conditions';
-import { releaseInDescription } from '../../config/plan';
+import { readDescription } from '../../config/plan';
 import { NODE, VM } from './types';
 
 /** The inputs of a VM that policies read. In a preview any of them may be unknown, and reading it then throws. */
@@ -66,8 +66,7 @@ export function isControlPlane({ props }: Vm): boolean {
 
 /** Talos release and schematic id in a VM's description. */
 export function imageOf(description: string | undefined): { talos: string; schematic: string } | undefined {
-  const talos = releaseInDescription(description ?? '');
-  const schematic = /, schematic ([^\s,]+)/.exec(description ?? '')?.[1];
+  const { talos, schematic } = readDescription(description);
   return talos === undefined || schematic === undefined ? undefined : { talos, schematic };
 }
 

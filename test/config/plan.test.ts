@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { describeImage, planCluster, releaseInDescription, stableMac, stableUuid } from '../../config/plan';
+import {
+  describeImage,
+  describeMachine,
+  planCluster,
+  readDescription,
+  releaseInDescription,
+  stableMac,
+  stableUuid,
+} from '../../config/plan';
 import { validate } from '../../config/validate';
 import { production } from '../support/stack-files';
 
@@ -160,6 +168,13 @@ describe('config/plan', () => {
 
   it("reads the release from a VM's description, and none from those of others", () => {
     assert.equal(releaseInDescription(describeImage('v1.12.4', 'abc')), 'v1.12.4');
+    const release = { talos: 'v1.13.0-rc.1', kubernetes: 'v1.35.0' };
+    for (const boot of ['0f3a', undefined])
+      assert.deepEqual(readDescription(`${describeMachine(release, 'abc', boot)}\n`), {
+        ...release,
+        schematic: 'abc',
+        boot,
+      });
     assert.equal(releaseInDescription('my old VM'), undefined);
   });
 });

@@ -29,12 +29,9 @@ const KNOWN = /^(server|insecure-skip-tls-verify|token|(certificate-authority|cl
  * @param text YAML. @throws Error if it has no current cluster.
  */
 export function readKubeconfig(text: string): Kubeconfig {
-  const document = (parse(text) ?? {}) as Document;
-  const context = document.contexts?.find(({ name }) => name === document['current-context'])?.context;
-  const cluster = document.clusters?.find(({ name }) => name === context?.['cluster'])?.cluster;
+  const { cluster, user: entry } = currentEntries(text);
   if (!cluster) throw new Error('kubeconfig: expected a current context with a cluster, found none');
-  const { 'auth-provider': provider, ...user } =
-    document.users?.find(({ name }) => name === context?.['user'])?.user ?? {};
+  const { 'auth-provider': provider, ...user } = entry ?? {};
   const { name, config } = (provider ?? {}) as { name?: string; config?: { tokenFile?: string } };
   const tokenFile = name === 'tokenFile' ? config?.tokenFile : undefined;
   const isKnown = Object.keys({ ...cluster, ...user }).every((key) => KNOWN.test(key));
@@ -42,6 +39,15 @@ export function readKubeconfig(text: string): Kubeconfig {
   const isSafe = cluster['insecure-skip-tls-verify'] === true || String(cluster['server']).startsWith('https:');
   if (!isKnown || !isSafe || (provider !== undefined && tokenFile === undefined)) return officialKubeconfig(text);
   return plainKubeconfig(cluster, user, tokenFile);
+}
+
+/** The current context of a kubeconfig, with its cluster and user. */
+export function currentEntries(text: string): Record<'context' | 'cluster' | 'user', Fields | undefined> {
+  const document = (parse(text) ?? {}) as Document;
+  const context = document.contexts?.find(({ name }) => name === document['current-context'])?.context;
+  const cluster = document.clusters?.find(({ name }) => name === context?.['cluster'])?.cluster;
+  const user = document.users?.find(({ name }) => name === context?.['user'])?.user;
+  return { context, cluster, user };
 }
 
 function officialKubeconfig(text: string): Kubeconfig {

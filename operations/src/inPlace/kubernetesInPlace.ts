@@ -6,10 +6,9 @@ import { messageOf } from '../runtime/errors.js';
 import { InPlace } from './inPlace.js';
 import type { InPlaceOptions } from './nodeSteps.js';
 import type { Step } from '../lifecycle/step.js';
+import type { KubernetesPart } from './kubernetesParts.js';
 
-/** Kubernetes is upgraded in two parts, as `talosctl upgrade-k8s` does it: all API servers first, then the kubelets. */
-export const KUBERNETES_PARTS = ['control plane', 'kubelet'] as const;
-export type KubernetesPart = (typeof KUBERNETES_PARTS)[number];
+export type { KubernetesPart };
 
 export interface KubernetesChange {
   part: KubernetesPart;

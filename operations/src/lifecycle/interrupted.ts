@@ -3,7 +3,7 @@ import { readLeaseRecord, type NodeInProgress } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
 import type { LifecycleInputs } from './contract.js';
 import type { InPlaceOptions } from '../inPlace/nodeSteps.js';
-import { LIFECYCLE } from './table.js';
+import { stepsOf } from './table.js';
 import { isOfARun } from './planRefusal.js';
 import type { Environment } from './runContext.js';
 import { realClock } from '../runtime/clock.js';
@@ -91,7 +91,6 @@ async function readInterrupted({ access, settings }: Owner, open: Open): Promise
  * @throws StepError; then its VM must not be touched.
  */
 export async function repeatLeave(inputs: StepInputs, { ctx, deps }: InPlaceOptions): Promise<void> {
-  for (const { step } of LIFECYCLE)
-    if (step !== 'etcd' || inputs.node.role === 'controlplane')
-      await leave(step, inputs, { successor: null, ...ctx }, { ...OWN_RUN, ...deps });
+  for (const step of stepsOf(inputs.node.role))
+    await leave(step, inputs, { successor: null, ...ctx }, { ...OWN_RUN, ...deps });
 }

@@ -43,7 +43,7 @@ import {
 import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from './batch.js';
 import { type LifecycleInputs, type LifecycleStep, type StepContext, StepError } from './contract.js';
-import { entryOf, LIFECYCLE } from './table.js';
+import { entryOf, stepsOf } from './table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
   openStep,
@@ -147,13 +147,12 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
  * node was restored after the first step ran. Then all earlier steps run again before this one.
  */
 async function stepsUpTo(step: Step, stepName: LifecycleStep): Promise<StepActions[]> {
-  const names = LIFECYCLE.map(({ step: name }) => name);
+  const names = stepsOf(step.node.role);
   const due = names.slice(0, names.indexOf(stepName) + 1);
-  const { role } = step.node;
   const registered = (await readNode(step)) !== undefined;
-  return due
-    .filter((name) => name !== 'etcd' || role === 'controlplane')
-    .map((name) => (name === 'turn' && !registered ? { ...STEPS.turn, leave: () => Promise.resolve() } : STEPS[name]));
+  return due.map((name) =>
+    name === 'turn' && !registered ? { ...STEPS.turn, leave: () => Promise.resolve() } : STEPS[name],
+  );
 }
 
 async function undoAll(steps: StepActions[], step: Step, lease: HeldLease): Promise<string> {

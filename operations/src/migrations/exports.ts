@@ -30,7 +30,7 @@ export {
 } from '../addOns/fluxSuspension.js';
 export { drainMember as takeOut } from './inPlace.js';
 export type { InPlacePhase } from '../procedure/recovery.js';
-export { KUBERNETES_PARTS } from '../inPlace/kubernetesInPlace.js';
+export { KUBERNETES_PARTS } from '../inPlace/kubernetesParts.js';
 export { findProblems as assess } from '../preflight/findProblems.js';
 export type { NodeChange as TurnRequest } from '../preflight/request.js';
 export {

@@ -348,7 +348,7 @@ describe('the resources of the production cluster', () => {
     it("does not replace a node's identity with its VM", () => {
       const { inputs, dependsOn, secrets } = recording.get('k8s-work-1-identity');
       assert.equal(inputs.macs.length, 3);
-      assert.ok(Array.isArray(inputs.pci));
+      assert.deepEqual(Object.keys(inputs.devices as object), ['net0', 'net1', 'net2', 'serial0']);
       assert.deepEqual(dependsOn, []);
       assert.ok(secrets.includes('access'));
     });

@@ -41,6 +41,23 @@ describe('backups of one control plane and one worker on real Talos', function (
     symlinkSync(REPOSITORY, join(modules, 'prox-ops'));
   }
 
+  /** Kills a restore as soon as it has written this path. */
+  async function killRestoreAt(path: string): Promise<void> {
+    const script = '"$@" & for _ in $(seq 1200); do [ -e "$0" ] && break; sleep 0.05; done; kill -KILL $!';
+    await lab.succeeds(
+      'run',
+      'sh',
+      '-c',
+      script,
+      path,
+      ...onLaptop,
+      'restore',
+      safe('old.age'),
+      '--identity',
+      safe('key.txt'),
+    );
+  }
+
   it('saves an archive of a cluster with an application', async () => {
     const identity = await generateX25519Identity();
     mkdirSync(safe('archives'), { recursive: true });
@@ -78,6 +95,8 @@ describe('backups of one control plane and one worker on real Talos', function (
     await lab.proxOps('roll', '--yes', '--nodes', 'lab-ctrl-1', '--strategy', 'replace');
     const before = await lab.machines();
     loseLaptop();
+    await killRestoreAt('Pulumi.lab.yaml');
+    await killRestoreAt('.prox-ops/snapshots');
 
     assert.match(await restore('old.age'), /lab-ctrl-1 has changed after the backup/);
     assert.match(await restore('old.age'), /has a state of this cluster, which is kept/);

@@ -2,10 +2,12 @@ import { overwrittenSettings } from './patches/overwritten';
 import { Problem } from './problem';
 import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
+import { duplicates, hasGpuDrivers, hasNvidia } from './conditions';
+import { extensionsOf, hasNvidiaGpu } from './variants';
 
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
-  return [...controlPlaneSpread(config), ...overwrittenSettings(config)];
+  return [...controlPlaneSpread(config), ...mixedGpus(config), ...overwrittenSettings(config)];
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */
@@ -17,5 +19,15 @@ function controlPlaneSpread(config: StackConfig): Problem[] {
     if (before.length < share) return [];
     const others = before.map(([other]) => other).join(', ');
     return [new Problem(['nodes', name, 'host'], 'a host with fewer control planes', `${host}, which has ${others}`)];
+  });
+}
+
+/** The name of a mapping does not show the maker of its card. */
+function mixedGpus(config: StackConfig): Problem[] {
+  const nodes = nodesOf(config).filter(([, node]) => hasNvidiaGpu(config, node));
+  return [...duplicates(nodes, ([, { variant }]) => variant)].flatMap(([variant, sharing]) => {
+    if (!hasGpuDrivers(extensionsOf(config, variant).filter((name) => !hasNvidia([name])))) return [];
+    const found = `drivers of several, so ${sharing.map(([name]) => name).join(', ')} all load NVIDIA's modules`;
+    return [new Problem(['talos', 'extensions', variant], 'a separate variant for each maker of GPUs', found)];
   });
 }

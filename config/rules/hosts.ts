@@ -69,15 +69,10 @@ function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind
   return placed(config).flatMap(([name, node, host]) =>
     node[kind].flatMap((mapping, index) => {
       const at = ['nodes', name, kind, index];
-      const devices = host[kind].filter((one) => one === mapping).length;
+      // A host need not list its USB mappings: the preflight asks Proxmox.
+      const devices = kind === 'usb' && host.usb.length === 0 ? 1 : host[kind].filter((one) => one === mapping).length;
       if (devices === 0)
-        return [
-          new Problem(
-            at,
-            `a ${what} of ${host.name} (${host[kind].join(', ') || `it has none in proxmox.hosts[].${kind}`})`,
-            mapping,
-          ),
-        ];
+        return [new Problem(at, `a ${what} of ${host.name} (${host[kind].join(', ') || 'it has none'})`, mapping)];
       if (kind === 'pci' && vmArgumentsOf(config, node).hostpcis?.[`hostpci${index}`]?.mdev !== undefined) return [];
       const earlier = users.get(`${host.name} ${mapping}`) ?? [];
       users.set(`${host.name} ${mapping}`, [...earlier, name]);

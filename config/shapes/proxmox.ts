@@ -21,7 +21,7 @@ const host = z.strictObject({
   bridges: z.array(bridge).min(1).describe('Linux bridges of the host.'),
   storages: z.array(storage).min(1).describe('Storages that the host has, shared ones included.'),
   pci: z.array(mappingId('PCI')).default([]).describe('PCI mappings, by name: once for each device on this host.'),
-  usb: z.array(mappingId('USB')).default([]).describe('USB mappings that have a device on this host, by name.'),
+  usb: z.array(mappingId('USB')).default([]).describe('USB mappings, like `pci`. Absent: only `plan` checks them.'),
   ...places,
   imageStorage: storage.optional().describe('Instead of proxmox.imageStorage.'),
 });

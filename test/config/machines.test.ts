@@ -6,6 +6,7 @@ import type { StackConfig } from '../../config/schema';
 import { inspect, validate } from '../../config/validate';
 import { vmHardware } from '../../config/vmHardware';
 import { twoHosts, type Edits } from '../support/two-hosts';
+import { adviceFor } from '../../config/advice';
 
 const NVIDIA = ['siderolabs/nonfree-kmod-nvidia-production', 'siderolabs/nvidia-container-toolkit-production'];
 const THREE = {
@@ -109,6 +110,20 @@ describe('config: the machines that people have', () => {
     assert.equal(addons.nvidiaRuntimeClass, true);
   });
 
+  it('warns of a variant that would load NVIDIA modules for an Intel GPU', () => {
+    const warned = (gpu: string[]): boolean => {
+      const config = stack({
+        'talos.extensions.gpu': gpu,
+        'nodes.work-1.variant': 'gpu',
+        'nodes.work-1.pci': ['igpu'],
+        'nodes.ctrl-1.variant': 'gpu',
+        'nodes.ctrl-1.pci': ['igpu'],
+      });
+      return adviceFor(config).some(({ path }) => path === 'talos.extensions.gpu');
+    };
+    assert.deepEqual([warned(NVIDIA), warned([...NVIDIA, 'siderolabs/i915'])], [false, true]);
+  });
+
   it('makes the only control plane the endpoint of a cluster without a VIP', () => {
     const config = stack({ 'cluster.vip': undefined });
     assert.equal(planCluster(config).endpoint, 'https://10.0.0.1:6443');
@@ -191,7 +206,8 @@ describe('config: the machines that people have', () => {
       /did you mean 'storage'/,
     ],
     ['a misspelt option of a data disk', { 'proxmox.vm.disks.scsi1.cach': 'none' }, /did you mean 'cache'/],
-    ['a USB device of another host', { 'nodes.ctrl-1.usb': ['zigbee'] }, /a USB mapping of odin/],
+    ['a USB device that the host does not list', { 'nodes.work-1.usb': ['sdr'] }, /a USB mapping of thor/],
+    ['a USB device twice', { 'nodes.ctrl-1.usb': ['sdr', 'sdr'] }, /already used by ctrl-1/],
     ['an unknown variant', { 'nodes.work-1.variant': 'intel' }, /a variant of talos.extensions \(standard, gpu\)/],
     [
       'a variant without ids',

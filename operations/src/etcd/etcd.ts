@@ -136,6 +136,13 @@ export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<R
   return joined;
 }
 
+/** Talos promotes a learner only during the boot that added it. After a reboot it would never vote. */
+export async function isLearner(step: Step): Promise<boolean> {
+  if (step.node.role !== 'controlplane') return false;
+  const view = await tryReadEtcd(step);
+  return !('waiting' in view) && memberOf(view, step.node)?.learner === true;
+}
+
 /** It must also have caught up with the others. */
 async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   let target: number | undefined;

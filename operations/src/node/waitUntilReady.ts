@@ -9,6 +9,7 @@ import { schematicOf } from './runningRelease.js';
 import { waitFor, watching, type Step } from '../lifecycle/step.js';
 import { readNode } from '../drain/cordon.js';
 import { withdraw } from '../drain/outOfService.js';
+import { isLearner } from '../etcd/etcd.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 
 /**
@@ -42,6 +43,7 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
   // The watched Node object does not show the state of Talos.
   const node = watching(step, '/api/v1/nodes', { fieldSelector: `metadata.name=${step.node.name}` });
   const options = { every: LOOK_EVERY, watch: [node], watchCoversAll: false };
+  let rebooted = 0;
   for (let slice = 0; ; slice++) {
     try {
       // Each attempt, and the reboot after it, gets an equal share of the timeout.
@@ -49,8 +51,10 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
       return await waitFor(step, { ...options, timeout, look: () => machine.look() });
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
-      if (slice === reboots) throw stalled(step, error.waiting, slice);
-      await remediate(step, machine, error.waiting, slice + 1);
+      if (slice === reboots) throw stalled(step, error.waiting, rebooted);
+      if (await isLearner(step))
+        step.report(`stalled (${error.waiting}); no reboot while its etcd member is a learner`);
+      else await remediate(step, machine, error.waiting, ++rebooted);
     }
   }
 }

@@ -169,6 +169,18 @@ describe('etcd membership (I2)', () => {
       assert.match(world.log, /its etcd member has left/);
     });
 
+    it('does not reboot a slow learner, which Talos would never promote afterwards', async () => {
+      const learner = { ...member('c1'), learner: true };
+      await world.clock.run(leave('drain', world.inputs('c1'), run.ctx, run.deps));
+      await leaveEtcd();
+      await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
+      Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
+      const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
+      await expectStepError(joining, /after 0 reboots/);
+      assert.match(world.log, /no reboot while its etcd member is a learner/);
+      assert.doesNotMatch(world.talos.writes.join(), /reboot/);
+    });
+
     it('fails if the member never becomes a voter', async () => {
       member('c1').learner = true;
       await expectStepError(rejoin(), /healthy voter within 600 s \(rollout\.etcdTimeout\)/, /still a learner/);

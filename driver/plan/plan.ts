@@ -63,6 +63,8 @@ export interface RollPlan {
   removed?: string[];
   /** Updates of kube-proxy, flannel and CoreDNS. Known only when no node is left to change. */
   components?: string[];
+  /** Every resource of the preview, for the change policies. */
+  changes?: Change[];
 }
 
 /**
@@ -90,13 +92,13 @@ export async function planRoll(
       },
     });
   } catch (error) {
-    if (policies.blocks) throw refusal(stack.name, policies.findings(changes));
+    if (policies.blocks) throw policyRefusal(stack.name, policies.findings(changes));
     throw error;
   }
-  return planFrom(changes, forced);
+  return { ...planFrom(changes, forced), changes: changes.all() };
 }
 
-function refusal(stack: string, findings: Finding[]): CommandError {
+export function policyRefusal(stack: string, findings: Finding[]): CommandError {
   const lines = findings
     .filter(({ level }) => level === 'mandatory')
     .map(({ policy, message }) => `  ${policy}: ${message}`);

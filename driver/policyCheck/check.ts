@@ -80,7 +80,7 @@ function settingsOf(config: ChangePolicyConfig | string | undefined): ChangePoli
   return typeof config === 'string' ? { enforcementLevel: config } : (config ?? {});
 }
 
-async function changeConfigs(files: string[]): Promise<Record<string, ChangePolicyConfig | string>> {
+export async function changeConfigs(files: string[]): Promise<Record<string, ChangePolicyConfig | string>> {
   const merged: Record<string, ChangePolicyConfig | string> = {};
   for (const file of files.filter((name) => name !== '')) {
     try {

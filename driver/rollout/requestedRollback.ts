@@ -5,6 +5,7 @@ import type { Slot } from '../../config/schema';
 import { proxmoxToken } from '../engine/access';
 import { readState, VM_TYPE } from '../engine/state';
 import { planRoll } from '../plan/plan';
+import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { refuseUncreatable } from './blockers';
@@ -65,6 +66,7 @@ async function methodFor(
   const node = plan.nodes.find((one) => one.name === name);
   if (node) {
     const back = { ...node, action: 'roll back' as const };
+    await enforceChangePolicies(options, plan, [back]);
     await refuseUncreatable(await proxmoxToken(stack), await stackConfig(stack), node);
     return { method: new Replacement(options, back), from: node.from ?? '' };
   }

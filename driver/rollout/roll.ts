@@ -15,6 +15,7 @@ import type { ExpectedDuration } from '../plan/history';
 import { changeBatch } from './changeBatch';
 import { namesInProgress, resume } from './nodesInProgress';
 import { exitCodeOf } from './outcome';
+import { enforceChangePolicies } from '../policyCheck/enforce';
 import { isDrained, ownNodeLast } from './ownNode';
 import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import { planDigest } from '../plan/planDigest';
@@ -83,6 +84,7 @@ async function run(options: RollOptions): Promise<Result> {
   const urgent = urgentConfigurations(plan, context, options);
   if (blocked !== undefined)
     return finishOnly(options, nodes, context, await configureBlocked(options, urgent, blocked));
+  await enforceChangePolicies(options, plan, nodes);
   if (!(await options.confirm({ ...plan, nodes, components }))) return stopped(ExitCode.interrupted, 'not confirmed');
   logStart(options, nodes, expected);
   await configureFirst(options, urgent);

@@ -11,6 +11,7 @@ import { type PlannedNode, planRoll, type RollPlan } from '../../plan/plan';
 import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
+import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../rebuild/record';
 import { inSession, reconcileFirst } from '../inSession';
 import type { Session } from '../../run/session';
@@ -37,6 +38,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
     if ((await readState(stack)).isBootstrapped()) refuseReplacements(plan);
     await refuseUsedAddresses(plan, config);
+    await enforceChangePolicies({ stack, log: session.log, policyPacks }, plan);
     let withoutNetwork = false;
     let installsGitOps = false;
     await update(

@@ -1,0 +1,39 @@
+import { dirname } from 'node:path';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { OWN_PACK, packConfigs } from '../engine/policyPacks';
+import { policyRefusal, type PlannedNode, type RollPlan } from '../plan/plan';
+import type { RunLog } from '../run/runLog';
+import { stackConfig } from '../stack/stackFile';
+import { controlPlanesByOne, noDowngrade } from './changePolicies';
+import { changeConfigs, checkChanges } from './check';
+
+/**
+ * Levels of policies that the user has not configured. A rollout of the previous release is the way back from a broken
+ * one. The number of control planes is odd, so it always changes by two, and they join and leave one at a time.
+ */
+const DEFAULTS = { [noDowngrade.name]: 'advisory', [controlPlanesByOne.name]: 'disabled' };
+
+/**
+ * Runs the change policies before a command changes anything, and logs advice.
+ * @param nodes those of the plan that it changes. @throws Blocked if a mandatory policy is violated.
+ */
+export async function enforceChangePolicies(
+  { stack, log, policyPacks = [] }: { stack: Stack; log: Pick<RunLog, 'emit'>; policyPacks?: string[] },
+  plan: RollPlan,
+  nodes: PlannedNode[] = plan.nodes,
+): Promise<void> {
+  if (!policyPacks.includes(OWN_PACK)) return;
+  const files = packConfigs(policyPacks, stack.workspace.workDir, stack.name);
+  const shipped = await changeConfigs(files);
+  const configs = { ...shipped, ...DEFAULTS, ...(await changeConfigs(files.filter((file) => dirname(file) !== OWN_PACK))) };
+  const { nodes: known } = await stackConfig(stack);
+  const { findings } = checkChanges({ changes: plan.changes ?? [], open: [], oneByOne: true }, configs);
+  const due = findings.filter(({ policy, node: name }) => {
+    const node = nodes.find((one) => one.name === name);
+    if (!node) return !plan.nodes.some((one) => one.name === name);
+    const isRollback = node.action === 'roll back' || known[node.name]?.release !== undefined;
+    return !(isRollback && policy === noDowngrade.name);
+  });
+  if (due.some(({ level }) => level === 'mandatory')) throw policyRefusal(stack.name, due);
+  for (const { policy, message } of due) log.emit({ type: 'notice', subject: `policy ${policy}`, message });
+}

@@ -2,6 +2,7 @@ import type { RebootMode } from '@prox-ops/operations/clients/talos';
 import { Reboot } from '@prox-ops/operations/inPlace/inPlace';
 import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import type { ExitCode } from '../run/exit';
+import { cleanUpAfterCrash } from './endRollout';
 import { exitCodeOf } from './outcome';
 import { procedureRun, stepOptions } from './procedureRun';
 import type { RunningNode } from './runningNode';
@@ -16,7 +17,7 @@ export interface RebootOptions {
 /** Drains a node, reboots it through Talos and returns it to service. */
 export async function rebootNode(
   run: ReplacementOptions,
-  { planned, inputs }: RunningNode,
+  { config, planned, inputs }: RunningNode,
   { mode, timeout }: RebootOptions,
 ): Promise<ExitCode> {
   const { log, runId, holder, stack, signal } = run;
@@ -26,5 +27,8 @@ export async function rebootNode(
   log.emit({ type: 'run.started', runId, command: 'reboot', stack: stack.name, holder, nodes });
   const settings = { ...inputs.settings, ...(timeout !== undefined && { nodeReadyTimeout: timeout }) };
   const reboot = new Reboot({ ...inputs, settings }, stepOptions(run, name), mode);
-  return exitCodeOf(await changeNodes([reboot], procedureRun(run, nodes, 'rebooted')), signal);
+  const ending = await changeNodes([reboot], procedureRun(run, nodes, 'rebooted'));
+  // A rollout that has found the lease held leaves Flux to its holder.
+  await cleanUpAfterCrash(run, config);
+  return exitCodeOf(ending, signal);
 }

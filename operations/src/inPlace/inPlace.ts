@@ -1,12 +1,15 @@
 import { onlyWithoutApi } from '../apiServer/withoutApi.js';
 import type { RebootMode } from '../clients/talos.js';
+import { readNode } from '../drain/cordon.js';
 import { etcdCanSpare } from '../etcd/etcd.js';
 import { assertOlderEtcdStarts } from '../etcd/olderEtcd.js';
+import { assertDrained } from '../lifecycle/checkBeforeDelete.js';
 import type { LifecycleInputs, ReleaseTarget } from '../lifecycle/contract.js';
 import type { Step, StepInputs } from '../lifecycle/step.js';
 import { schematicOf } from '../node/runningRelease.js';
 import type { Method } from '../procedure/changeNodes.js';
 import type { Progress } from '../procedure/recovery.js';
+import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
 import { NodeSteps, type InPlaceOptions } from './nodeSteps.js';
 import { rebootMachine, upgradeMachine } from './reboots.js';
 
@@ -51,8 +54,16 @@ export abstract class InPlace implements Method {
   protected async drain(): Promise<void> {
     const { steps } = this;
     await steps.leave(['drain', 'evacuation'], { keepsVm: true });
-    if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', etcdCanSpare));
+    if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', checkBeforeStop));
   }
+}
+
+/** The drain and the evacuation may have taken long. @throws PreconditionFailed if the cluster needs the node by now. */
+async function checkBeforeStop(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (node) await assertDrained(step, node);
+  if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
+  await etcdCanSpare(step);
 }
 
 export class Reboot extends InPlace {

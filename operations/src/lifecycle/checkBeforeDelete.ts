@@ -59,11 +59,15 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
  * The node may have been uncordoned since the drain, for example while this machine was suspended. Pods that tolerate a
  * cordon may also have returned: they are evicted again.
  */
-async function assertDrained(step: Step, node: Node): Promise<void> {
+export async function assertDrained(step: Step, node: Node): Promise<void> {
   const { name } = step.node;
   if (node.spec?.unschedulable !== true) {
     const next = `npx prox-ops abort ${name}, then npx prox-ops roll, which drains it first`;
-    throw new PreconditionFailed(`node ${name} cordoned before its VM is deleted`, 'a node that accepts pods', next);
+    throw new PreconditionFailed(
+      `node ${name} cordoned before its ${step.name === 'last check' ? 'VM is deleted' : 'machine stops'}`,
+      'a node that accepts pods',
+      next,
+    );
   }
   const { evict, refused } = sortPods(await podsOf(step), step.settings);
   if (evict.length + refused.length > 0) await drainNode(step);

@@ -212,6 +212,7 @@ export async function continueStep<T>(
   ...run: Run
 ): Promise<T> {
   return withStepError(name, inputs, run, next, async (step) => {
+    await assertNotRestored(step);
     await acquireLease(step);
     return { act: () => act(step), undo: () => Promise.resolve('the rollout lease is still held for this node') };
   });

@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs';
 import {
-  connect,
-  realClock,
   snapshotForNextVm,
   stepSettings,
   type ClusterAccess,
   type Kubernetes,
+  type Session,
   type Settings,
 } from '@prox-ops/operations';
 import { resolve } from 'node:path';
@@ -18,6 +17,8 @@ import { warnOfExpiry } from './expiry';
 import { decryptedConfig, decryptedOutputs } from './stackSecrets';
 import type { ReadableStack } from './directRead';
 import { secrets } from '../run/secretFilter';
+import { portsOr } from '../stack/ports';
+import { clusterPorts } from './ports';
 
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. */
 export async function proxmoxToken(stack: ReadableStack): Promise<string> {
@@ -64,8 +65,15 @@ export function savedEtcd(stack: ReadableStack, config: StackConfig): string | u
   return existsSync(file) ? file : undefined;
 }
 
+const accessPorts = portsOr({ readAccess });
+export type AccessPorts = ReturnType<typeof accessPorts>;
+
 /** Addresses and credentials of the cluster, from the stack's outputs. Never print them. */
-export async function clusterAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
+export function clusterAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
+  return accessPorts(stack).readAccess(stack, config);
+}
+
+async function readAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
     throw new CommandError(
@@ -87,6 +95,11 @@ export async function clusterAccess(stack: ReadableStack, config: StackConfig): 
   };
 }
 
+export async function connectCluster(stack: ReadableStack, config: StackConfig): Promise<Session> {
+  const { deps, clock } = clusterPorts(stack);
+  return deps.connect(await clusterAccess(stack, config), clock);
+}
+
 export async function connectKubernetes(stack: ReadableStack, config: StackConfig): Promise<Kubernetes> {
-  return (await connect(await clusterAccess(stack, config), realClock)).kubernetes;
+  return (await connectCluster(stack, config)).kubernetes;
 }

@@ -1,16 +1,15 @@
-import { realClock, runContext, runEnvironment, TEARDOWN, type RunContext } from '@prox-ops/operations';
+import { runContext, runEnvironment, TEARDOWN, type RunContext } from '@prox-ops/operations';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';
 import { plainFailure } from './engineFailure';
 import { packConfigs } from './policyPacks';
 import { withNeededPlugins } from './pluginDownloads';
-import { installPlugins } from './programs';
 import { CommandError, ExitCode } from '../run/exit';
 import { waitForFreeLock } from './locks/wait';
-import { lockStore } from './locks/store';
 import { stackConfig } from '../stack/stackFile';
 import { linstorAccess } from '../../config/linstorAccess';
+import { backendPorts, clusterPorts } from './ports';
 
 export interface UpdateOptions {
   /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
@@ -112,7 +111,7 @@ function common(stack: Stack, options: UpdateOptions) {
 type Act = (signal: AbortSignal, onEvent: (event: EngineEvent) => void) => Promise<unknown>;
 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
-  await installPlugins(stack.workspace.workDir);
+  await backendPorts(stack).installPlugins(stack.workspace.workDir);
   await withNeededPlugins((more) => runOnce(stack, options, act, { ...variables, ...more }));
 }
 
@@ -217,9 +216,17 @@ export async function waitForStackLock(
   report: (what: string) => void,
   signal?: AbortSignal,
 ): Promise<void> {
-  const store = await lockStore(stack);
+  const ports = backendPorts(stack);
+  const store = await ports.lockStore(stack);
   const { lockTimeout } = (await stackConfig(stack)).rollout;
-  await waitForFreeLock({ store, clock: realClock, signal: signal ?? NEVER, timeout: lockTimeout * 1000, report });
+  await waitForFreeLock({
+    store,
+    clock: clusterPorts(stack).clock,
+    ownership: ports.ownership,
+    signal: signal ?? NEVER,
+    timeout: lockTimeout * 1000,
+    report,
+  });
 }
 
 const NEVER = new AbortController().signal;

@@ -1,19 +1,20 @@
 import {
-  connect,
   isBegun,
   isUnconfigured,
   LOST_STATE,
   provedInUse,
-  realClock,
   type Finding,
   type HalfMadeSuspect,
+  type ProxmoxAccess,
+  type ProxmoxClient,
 } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { clusterAccess, proxmoxToken, savedEtcd } from './access';
+import { connectCluster, proxmoxToken, savedEtcd } from './access';
 import { nodeOf } from '../run/urn';
 import { Blocked, messageOf } from '../run/exit';
 import { VM_TYPE, type StackState, type StateResource } from './state';
 import { stackConfig } from '../stack/stackFile';
+import { clusterPorts } from './ports';
 
 /** A half-made VM: a run was killed between its clone and the end of its configuration. */
 export interface HalfMade {
@@ -34,7 +35,7 @@ export async function halfMadeVms(stack: Stack, state: StackState, { destroys = 
   for (const resource of [...begun(state), ...(await unconfigured(stack, state))]) {
     const vm = await suspect(stack, resource);
     // Usually the clone had not begun. When the id belongs to another machine, creating the VM fails with that message.
-    if (!(await isBegun(vm, realClock))) continue;
+    if (!(await isBegun(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm)))) continue;
     const inUse = destroys ? undefined : await whyInUse(stack, state, vm);
     found.push({ urn: resource.urn, vm, ...(inUse !== undefined && { inUse }) });
   }
@@ -88,7 +89,8 @@ async function unconfigured(stack: Stack, state: StackState): Promise<Vm[]> {
   for (const resource of state.failedVms()) {
     const { uuid } = (resource.inputs.smbios ?? {}) as { uuid?: unknown };
     if (typeof uuid !== 'string') continue;
-    if (await isUnconfigured({ ...(await suspect(stack, resource)), uuid })) found.push(resource);
+    const vm = await suspect(stack, resource);
+    if (await isUnconfigured({ ...vm, uuid }, proxmoxOf(stack, vm))) found.push(resource);
   }
   return found;
 }
@@ -99,9 +101,11 @@ async function whyInUse(stack: Stack, state: StackState, vm: HalfMadeSuspect): P
     // Nothing can use the VM before a build has finished. After a destroy the state still has old credentials.
     // While the only control plane is replaced, there is no cluster to ask.
     const isBuilt = state.isBootstrapped() && state.hasCredentials() && savedEtcd(stack, config) === undefined;
-    const session = isBuilt && (await connect(await clusterAccess(stack, config), realClock));
+    const session = isBuilt && (await connectCluster(stack, config));
     const { leaseNamespace } = config.rollout;
-    return await provedInUse(vm, session ? { session, leaseNamespace } : undefined, realClock);
+    const { clock, talos } = clusterPorts(stack);
+    const machines = { proxmox: proxmoxOf(stack, vm), talos: talos('') };
+    return await provedInUse(vm, session ? { session, leaseNamespace } : undefined, clock, machines);
   } catch (error) {
     return `cannot check whether the VM is in use: ${messageOf(error)}`;
   }
@@ -123,6 +127,10 @@ export function vmAddress(inputs: Record<string, unknown>): string | undefined {
   const { ipv4, ipv6 } = ipConfigs[0] ?? {};
   const [address] = (ipv4 ?? ipv6)?.address?.split('/') ?? [];
   return address === 'dhcp' ? undefined : address;
+}
+
+export function proxmoxOf(stack: Stack, { endpoint, token }: ProxmoxAccess): ProxmoxClient {
+  return clusterPorts(stack).proxmox(endpoint, token);
 }
 
 /** What is needed to ask Proxmox about a VM in the state. */

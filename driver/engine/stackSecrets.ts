@@ -1,18 +1,23 @@
 import type { ConfigMap, Stack } from '@pulumi/pulumi/automation';
 import { ExitCode } from '../run/exit';
 import { secrets } from '../run/secretFilter';
-import { configWithoutCli, type ReadableStack } from './directRead';
+import { type ReadableStack } from './directRead';
 import { runPulumi } from './pulumiCli';
 import { keepingLayout } from '../stack/keepLayout';
 import { stackConfig, stackFileOf } from '../stack/stackFile';
 import { CREDENTIALS, lastOutputs, readState } from './state';
+import { backendPorts } from './ports';
 
 /** Cached, because a read may start the CLI. This process changes the stack file, but never its secrets. */
 const configs = new WeakMap<ReadableStack, Promise<ConfigMap>>();
 
 /** The stack's decrypted configuration. Never print it. */
 export function decryptedConfig(stack: ReadableStack): Promise<ConfigMap> {
-  const config = configs.get(stack) ?? configWithoutCli(stack).then((found) => found ?? configFromCli(stack));
+  const config =
+    configs.get(stack) ??
+    backendPorts(stack)
+      .configWithoutCli(stack)
+      .then((found) => found ?? configFromCli(stack));
   configs.set(stack, config);
   return config;
 }

@@ -1,11 +1,12 @@
 import { FIRST_CNI, lifecycleType, type NodeTarget } from '@prox-ops/operations';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
-import { stateWithoutCli, type ReadableStack } from './directRead';
+import { type ReadableStack } from './directRead';
 import { nodeOf } from '../run/urn';
 import { ExitCode } from '../run/exit';
 import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
 import { unreadableState } from './unreadableState';
+import { backendPorts } from './ports';
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
 export const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
@@ -240,7 +241,8 @@ const reading = new WeakMap<ReadableStack, Promise<Deployment>>();
 function exported(stack: ReadableStack): Promise<Deployment> {
   const known = reading.get(stack);
   if (known) return known;
-  const read = stateWithoutCli(stack)
+  const read = backendPorts(stack)
+    .stateWithoutCli(stack)
     .then((found) => found ?? stack.exportStack())
     .finally(() => reading.delete(stack));
   reading.set(stack, read);
@@ -253,11 +255,10 @@ export const CREDENTIALS = ['kubeconfig', 'talosconfig'];
 /** The program's outputs when the state was last read, if the cluster's credentials were among them. */
 export const lastOutputs = new WeakMap<ReadableStack, Record<string, unknown>>();
 
-/** @param exitCode of the CommandError when the state cannot be read. */
+/** Only to read: callers may share it. @param exitCode of the CommandError when the state cannot be read. */
 export async function readState(stack: ReadableStack, exitCode: ExitCode = ExitCode.error): Promise<StackState> {
   try {
-    // A copy, because callers change the state that they get.
-    const state = new StackState(structuredClone(await exported(stack)));
+    const state = new StackState(await exported(stack));
     if (state.hasCredentials()) lastOutputs.set(stack, state.outputs());
     return state;
   } catch (error) {

@@ -2,9 +2,9 @@ import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { stateWithoutCli } from './directRead';
 import { waitForStackLock } from './engine';
 import { CommandError, ExitCode } from '../run/exit';
-import { lockStore, type StackLock, type StackLocks } from './locks/store';
-import { requireCurrentLayout, writeState } from './stateFile';
+import type { StackLock, StackLocks } from './locks/store';
 import { unreadableState } from './unreadableState';
+import { backendPorts } from './ports';
 
 export interface ChangeOptions {
   /** Gets a message when it waits, and when it clears a lock. */
@@ -23,13 +23,14 @@ export async function changeState(
   change: (state: Deployment) => Promise<Deployment | undefined> | Deployment | undefined,
 ): Promise<void> {
   await waitForStackLock(stack, report, signal);
-  const store = await lockStore(stack);
-  await requireCurrentLayout(store.files);
+  const ports = backendPorts(stack);
+  const store = await ports.lockStore(stack);
+  await ports.requireCurrentLayout(store.files);
   const release = await takeLock(store);
   try {
     // What is written back comes from the CLI: a mistake in directRead.ts must never reach the state.
     const changed = await change(await exportWithCli(stack));
-    if (changed) await writeState(store.files, stack, changed);
+    if (changed) await ports.writeState(store.files, stack, changed);
   } finally {
     await release();
   }

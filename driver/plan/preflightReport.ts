@@ -2,8 +2,6 @@ import {
   admissionFindings,
   findProblems,
   dataDiskFindings,
-  ProxmoxWriter,
-  realClock,
   type Finding,
   type NodeStorage,
   type Preflight,
@@ -15,7 +13,7 @@ import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
-import { expectedDuration, readHistory, type ExpectedDuration, type MeasuredOutcome } from './history';
+import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
@@ -23,6 +21,8 @@ import { membershipNeeds, missingPrivileges, neededPrivileges } from './privileg
 import type { RolloutContext } from './rolloutContext';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
+import { clusterPorts } from '../engine/ports';
+import { planPorts } from './ports';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -55,7 +55,7 @@ export async function preflightReport(
   context: RolloutContext,
 ): Promise<PreflightReport> {
   const request = preflightRequest(plan, context.config);
-  const { findings, replicas, storage } = assessPlan(request, context);
+  const { findings, replicas, storage } = assessPlan(stack, request, context);
   // A half-made VM has its own finding. Another one, that its id or address is in use, would only confuse.
   const halfMade = context.halfMade.map(({ vm }) => vm.vmId);
   const machines = await machineReport(stack, plan, context);
@@ -74,7 +74,7 @@ export async function preflightReport(
       context.config,
     )),
   ];
-  const history = await readHistory(stack.workspace.workDir, stack.name);
+  const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action }) => {
     return [name, expectedDuration(role, replicas[name], history, MEASURED_AS[action])] as const;
   });
@@ -102,9 +102,9 @@ function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: Roll
   return 'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [];
 }
 
-function assessPlan(request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {
+function assessPlan(stack: Stack, request: PreflightRequest, { snapshot, controlPlanes }: RolloutContext): Preflight {
   if ('unbuilt' in snapshot) return { findings: [], replicas: {}, storage: {} };
-  return findProblems(snapshot, request, controlPlanes);
+  return findProblems(snapshot, request, controlPlanes, (holder) => clusterPorts(stack).deps.processes.gone(holder));
 }
 
 async function admission(
@@ -119,6 +119,6 @@ async function admission(
 async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: RolloutContext): Promise<Finding[]> {
   const { cluster, proxmox } = context.config;
   if (!context.token) return [];
-  const api = new ProxmoxWriter(proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const api = clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack)).writer;
   return dataDiskFindings(api, cluster.name, changes);
 }

@@ -4,12 +4,14 @@ import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
-import { describeLock, ownership } from '../engine/locks/owner';
-import { lockStore, type StackLock } from '../engine/locks/store';
+import { describeLock } from '../engine/locks/owner';
+import { type StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state';
 import { CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { readTokenAccess, type TokenAccess } from './privileges';
+import { type TokenAccess } from './privileges';
+import { backendPorts, clusterPorts } from '../engine/ports';
+import { planPorts } from './ports';
 
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
@@ -47,7 +49,7 @@ export function isKubernetesUp({ snapshot }: Pick<RolloutContext, 'snapshot'>): 
 async function readToken(stack: Stack, config: StackConfig): Promise<TokenAccess | undefined> {
   const vmIds = planCluster(config).nodes.map(({ vmId }) => vmId);
   try {
-    return await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds);
+    return await planPorts(stack).readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds);
   } catch (error) {
     if (error instanceof ProxmoxError || error instanceof CommandError) return undefined;
     throw error;
@@ -66,7 +68,11 @@ export async function readSnapshot(
 ): Promise<RolloutContext['snapshot']> {
   try {
     const access = await clusterAccess(stack, config);
-    const snapshot = await readCluster({ ...access, controlPlanes }, settingsOfSteps(stack, config));
+    const snapshot = await readCluster(
+      { ...access, controlPlanes },
+      settingsOfSteps(stack, config),
+      clusterPorts(stack),
+    );
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes) return snapshot;
     return { unbuilt: `the only control plane is being replaced, and its etcd is in ${saved}` };
@@ -79,7 +85,7 @@ export async function readSnapshot(
 /** A lock whose owner is gone is only a warning: the rollout clears it. */
 async function stackLocks(stack: Stack): Promise<Finding[]> {
   return (await readLocks(stack)).map((lock): Finding => {
-    const state = ownership(lock);
+    const state = backendPorts(stack).ownership(lock);
     const ends = state === 'gone' || state === 'orphaned';
     return {
       topic: 'lock',
@@ -97,7 +103,7 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
 /** None for a backend whose locks cannot be read: the engine reports a held lock when the rollout begins. */
 async function readLocks(stack: Stack): Promise<StackLock[]> {
   try {
-    return await (await lockStore(stack)).list();
+    return await (await backendPorts(stack).lockStore(stack)).list();
   } catch (error) {
     if (error instanceof CommandError) return [];
     throw error;

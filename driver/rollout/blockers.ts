@@ -1,4 +1,4 @@
-import { creationProblems, ProxmoxClient, ProxmoxError, type Finding } from '@prox-ops/operations';
+import { creationProblems, ProxmoxError, type Finding } from '@prox-ops/operations';
 import type { StackConfig } from '../../config/schema';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
@@ -9,6 +9,8 @@ import { usedAddresses } from '../plan/usedAddresses';
 import { Blocked, type CommandError } from '../run/exit';
 import type { ReplacementOptions } from './update';
 import { findingLines } from '../show/plan';
+import { clusterPorts } from '../engine/ports';
+import { proxmoxToken } from '../engine/access';
 
 /**
  * Checks and logs what the plan will meet, before anything is changed.
@@ -45,11 +47,13 @@ export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): 
 
 /** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
 export async function refuseUncreatable(
-  token: string,
+  stack: ReplacementOptions['stack'],
   { proxmox }: StackConfig,
   { name, vmId }: PlannedNode,
 ): Promise<void> {
-  const site = await new ProxmoxClient(proxmox.endpoint, token).site();
+  const site = await clusterPorts(stack)
+    .proxmox(proxmox.endpoint, await proxmoxToken(stack))
+    .site();
   refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
 }
 

@@ -52,17 +52,14 @@ async function upgrade(options: ReplacementOptions, node: PlannedNode): Promise<
   const running = await runningNode(options.stack, node.name);
   const release = await wantedRelease(options, running);
   const method = new TalosUpgrade(options, node, running, release);
-  const from = running.joined?.talos ?? node.from;
-  return withRollback(method, options, { ...node, from }, (run, { withoutApi }) =>
-    talosRollback(run, running, release, withoutApi),
-  );
+  return withRollback(method, options, node, (run, { withoutApi }) => talosRollback(run, running, release, withoutApi));
 }
 
 async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
   options.log.progress(node.why.join('; '), node.name);
   const running = await runningNode(options.stack, node.name);
   return withRollback(new KubernetesPartUpdate(options, node, running), options, node, (run, { slot, withoutApi }) =>
-    withoutApi && node.part === 'control plane' && running.config.releases[slot]?.kubernetes === node.kubernetes?.from
+    withoutApi && node.part === 'control plane'
       ? new KubernetesPartUpdate(run, node, running, slot)
       : 'Kubernetes does not support a downgrade in place',
   );

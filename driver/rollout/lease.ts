@@ -1,8 +1,9 @@
-import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations';
+import { isHeld, readLeaseRecord, type RolloutLease } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes } from '../engine/access';
 import type { RolloutContext } from '../plan/rolloutContext';
 import { stackConfig } from '../stack/stackFile';
+import { clusterPorts } from '../engine/ports';
 
 /** The cluster's rollout lease. Undefined before the first rollout. @throws when the cluster does not answer. */
 async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
@@ -21,6 +22,12 @@ export function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
 export function leaseIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
   if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return undefined;
   return snapshot.kubernetes.value.lease;
+}
+
+/** Whether its holder is at work, as far as this machine can know. */
+export function isActive(stack: Stack, lease: RolloutLease | undefined): boolean {
+  const { clock, deps } = clusterPorts(stack);
+  return isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
 }
 
 /** False also when the cluster does not answer. */

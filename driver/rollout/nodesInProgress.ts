@@ -1,4 +1,4 @@
-import { isHeld, ORPHAN_STEP, realClock, realProcesses, type RolloutLease } from '@prox-ops/operations';
+import { ORPHAN_STEP, type RolloutLease } from '@prox-ops/operations';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { readState } from '../engine/state';
@@ -8,7 +8,7 @@ import { stackConfig } from '../stack/stackFile';
 import { isConfigurationPending, refuseRemoved } from './abort';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from './endRollout';
-import { tryReadLease } from './lease';
+import { isActive, tryReadLease } from './lease';
 import { Leftover } from './methods/replace';
 import { exitCodeOf } from './outcome';
 import { runningNode } from './runningNode';
@@ -136,8 +136,8 @@ function inBatchOf(lease: RolloutLease | undefined, name: string, options: Repla
 }
 
 /** Whether another run is at work. */
-function isInUse({ runId }: ReplacementOptions, lease: RolloutLease | undefined): boolean {
-  return lease?.run !== runId && isHeld(lease, realClock.now(), (holder) => realProcesses.gone(holder));
+function isInUse({ stack, runId }: ReplacementOptions, lease: RolloutLease | undefined): boolean {
+  return lease?.run !== runId && isActive(stack, lease);
 }
 
 function failure(

@@ -1,10 +1,9 @@
 import {
   machines,
   type NodeTarget,
-  ProxmoxClient,
+  type ProxmoxClient,
   ProxmoxError,
   type ProxmoxRow,
-  TalosCli,
   TalosError,
 } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -12,6 +11,7 @@ import { proxmoxToken, talosAccess } from '../engine/access';
 import { type StackState, VM_TYPE } from '../engine/state';
 import { Blocked } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
+import { clusterPorts } from '../engine/ports';
 
 export interface ProxmoxVms {
   proxmox: ProxmoxClient;
@@ -22,7 +22,7 @@ export interface ProxmoxVms {
 export async function readVms(stack: Stack, state: StackState): Promise<ProxmoxVms | undefined> {
   if (!state.resources().some(({ type }) => type === VM_TYPE)) return undefined;
   const { endpoint } = (await stackConfig(stack)).proxmox;
-  const proxmox = new ProxmoxClient(endpoint, await proxmoxToken(stack));
+  const proxmox = clusterPorts(stack).proxmox(endpoint, await proxmoxToken(stack));
   try {
     return { proxmox, vms: await machines(proxmox.writer) };
   } catch (error) {
@@ -38,7 +38,10 @@ export async function readVms(stack: Stack, state: StackState): Promise<ProxmoxV
  */
 export async function refuseOtherProxmox(stack: Stack, state: StackState, found: ProxmoxVms): Promise<void> {
   if (!state.hasCredentials()) return;
-  const ask = async (address: string) => new TalosCli(await talosAccess(stack)).version(address);
+  const ask = async (address: string) =>
+    clusterPorts(stack)
+      .talos(await talosAccess(stack))
+      .version(address);
   const running = await runningElsewhere(state.joinedNodes(), found.vms, ask);
   if (running.length === 0) return;
   const missing = running.map(

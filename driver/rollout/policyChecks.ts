@@ -1,7 +1,7 @@
 import { OWN_PACK } from '../engine/policyPacks';
 import { planRoll, type PlannedNode } from '../plan/plan';
-import { planDigest } from '../plan/planDigest';
 import { contextOf, type ReplacementOptions } from './update';
+import { planPorts } from '../plan/ports';
 
 /** From this many nodes on, another preview is faster than running the policies in the update of each node. */
 const WORTH_A_PREVIEW = 3;
@@ -35,5 +35,5 @@ export async function checkUnknownNodes(
 }
 
 function hasChanged({ stack, planDigest: planned }: ReplacementOptions): boolean {
-  return planned !== planDigest(stack);
+  return planned !== planPorts(stack).planDigest(stack);
 }

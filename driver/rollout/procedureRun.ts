@@ -5,6 +5,7 @@ import { CommandError, ExitCode } from '../run/exit';
 import { isLeaseHeldByAnotherRun } from './lease';
 import { PhaseTracker } from './phaseTracker';
 import type { ReplacementOptions } from './update';
+import { clusterPorts } from '../engine/ports';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
 export type Place = [index: number, of: number];
@@ -43,14 +44,16 @@ export function procedureRun(
 
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { runId, signal, batch, log }: ReplacementOptions,
+  { stack, runId, signal, batch, log }: ReplacementOptions,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
   // Steps print their node in front of each line, `[k8s-work-1] drain: cordoned`. The event has it in a field.
   const report = (line: string): void => log.progress(line.replace(/^\[[^\]]+\] /, ''), node);
+  const { clock, deps } = clusterPorts(stack);
   return {
-    ctx: { runId, signal, report, ...(batch && { batch }) },
+    deps,
+    ctx: { runId, clock, signal, report, ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -1,18 +1,12 @@
-import {
-  ForeignVmError,
-  ProxmoxError,
-  realClock,
-  removeHalfMadeVm,
-  vmExists,
-  type HalfMadeVm,
-} from '@prox-ops/operations';
+import { ForeignVmError, ProxmoxError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked, CommandError, messageOf } from '../run/exit';
 import type { RunLog } from '../run/runLog';
-import { halfMadeVms, refuseInUse, type HalfMade, vmAccess } from '../engine/halfMade';
+import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../engine/halfMade';
 import { StackState, VM_TYPE, type StateResource } from '../engine/state';
 import { changeState } from '../engine/stateChange';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
+import { clusterPorts } from '../engine/ports';
 
 interface ReconcileOptions {
   stack: Stack;
@@ -48,7 +42,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
       // The CLI writes no pending operations, and without them these VMs would no longer be known as half made.
       return undefined;
     }
-    for (const { urn, vm } of halfMade) await remove(state, urn, vm, report);
+    for (const { urn, vm } of halfMade) await remove(stack, state, urn, vm, report);
     const spared = state.spareUnreferencedDisks();
     if (spared > 0) report(`${spared} VM(s) corrected in the state: deleting them keeps disks that they do not use`);
     if (state.hadEarlierTypes) report('lifecycle resources got their current names in the state');
@@ -64,9 +58,9 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
   return kept;
 }
 
-async function remove(state: StackState, urn: string, vm: HalfMadeVm, report: Report): Promise<void> {
+async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMadeVm, report: Report): Promise<void> {
   try {
-    report(await removeHalfMadeVm(vm, realClock));
+    report(await removeHalfMadeVm(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm).writer));
   } catch (error) {
     if (error instanceof ForeignVmError) throw new Blocked(error.message);
     throw error;
@@ -126,7 +120,7 @@ async function noteIfDeleted(
   report: Report,
 ): Promise<boolean> {
   const vm = await vmAccess(stack, inputs);
-  const exists = await vmExists(vm).catch((error: unknown) => {
+  const exists = await vmExists(vm, proxmoxOf(stack, vm)).catch((error: unknown) => {
     const question = `VM ${vm.vmId} (${vm.name}): cannot find out from Proxmox whether it still exists`;
     const why = messageOf(error);
     throw new Blocked(`${question}: ${why}. Nothing was changed.`);

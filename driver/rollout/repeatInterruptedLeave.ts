@@ -25,6 +25,7 @@ import { stackConfig } from '../stack/stackFile';
 import type { PlannedNode } from '../plan/plan';
 import { nodeInputs } from './runningNode';
 import type { ReplacementOptions } from './update';
+import { clusterPorts } from '../engine/ports';
 
 /**
  * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
@@ -45,7 +46,7 @@ export async function repeatSkippedSteps(
   const successor = { ...targetOf(planned), ...(keepsDataDisk && { keepsDataDisk }) };
   const node = ownerOfVm(state, name) ?? inputs.node;
   const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
-  const env = { ...process.env, ...runEnvironment({ steps: { settings: inputs.settings } }) };
+  const env = { ...options.deps?.env, ...runEnvironment({ steps: { settings: inputs.settings } }) };
   await new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } }).leave(skipped, {
     successor,
     wantsDataDisk,
@@ -106,10 +107,11 @@ async function repeatSteps(
   const config = await stackConfig(stack);
   const access = { ...(await clusterAccess(stack, config)), controlPlanes: state.controlPlanes() };
   const report = (message: string) => log.progress(message, name);
+  const { clock, deps } = clusterPorts(stack);
   try {
     await repeatLeave(
       { node: identityOf(state, name) as NodeTarget, access, settings: settingsOfSteps(stack, config) },
-      { ctx: { runId, signal, report, successor } },
+      { ctx: { runId, clock, signal, report, successor }, deps },
     );
   } catch (error) {
     if (error instanceof StepError) throw new CommandError(error.message, ExitCode.outOfService);

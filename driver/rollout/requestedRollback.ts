@@ -2,7 +2,6 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Slot } from '../../config/schema';
-import { proxmoxToken } from '../engine/access';
 import { readState, VM_TYPE } from '../engine/state';
 import { planRoll } from '../plan/plan';
 import { enforceChangePolicies } from '../policyCheck/enforce';
@@ -67,7 +66,7 @@ async function methodFor(
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
-    await refuseUncreatable(await proxmoxToken(stack), await stackConfig(stack), node);
+    await refuseUncreatable(stack, await stackConfig(stack), node);
     return { method: new Replacement(options, back), from: node.from ?? '' };
   }
   // The state gets a change in place only when the node is healthy.

@@ -18,7 +18,6 @@ import { exitCodeOf } from './outcome';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { isDrained, ownNodeLast } from './ownNode';
 import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
-import { planDigest } from '../plan/planDigest';
 import { checkUnknownNodes } from './policyChecks';
 import { findBlockers } from './blockers';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
@@ -32,6 +31,7 @@ import { stackConfig } from '../stack/stackFile';
 import { withStrategy } from './strategy';
 import { plannedComponents, updateComponents } from './talosManifests';
 import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
+import { planPorts } from '../plan/ports';
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
@@ -55,7 +55,7 @@ interface Result {
 async function run(options: RollOptions): Promise<Result> {
   await refuseUnknownNodes(options.stack, options.nodes, options.replace && '--replace');
   const halfMade = await reconcile({ ...options, keepHalfMade: true });
-  const digest = planDigest(options.stack);
+  const digest = planPorts(options.stack).planDigest(options.stack);
   const [plan, context] = await Promise.all([
     planRoll(
       options.stack,

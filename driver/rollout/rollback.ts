@@ -5,7 +5,7 @@ import { planCluster } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
 import type { PlannedNode } from '../plan/plan';
 import type { Phase } from '../run/phases';
-import { setNodeSlot, stackConfig, stackFileOf } from '../stack/stackFile';
+import { filePorts, stackConfig, stackFileOf } from '../stack/stackFile';
 import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
 import { procedureRun, stepOptions } from './procedureRun';
@@ -40,9 +40,11 @@ async function planRollback(
   reverse: Reverse,
 ): Promise<Rollback> {
   const { stack } = options;
-  const { name, from, to, action } = node;
+  const { name, to, action } = node;
   const lease = await tryReadLease(stack);
-  const { config, inputs } = await nodeInputs(stack, name);
+  const { config, inputs, joined } = await nodeInputs(stack, name);
+  // In the plan of a resumed run, its VM has the new release already.
+  const from = joined?.talos ?? node.from;
   const steps = new NodeSteps(inputs, stepOptions(options, name));
   const withoutApi =
     !lease && failed === 'join' && (await steps.withoutLease('roll back', isWithoutApi).catch(() => false));
@@ -52,7 +54,8 @@ async function planRollback(
   };
   const impossible = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
   const other = otherSlot(config, name);
-  const slot = from !== undefined && config.releases[other]?.talos === from ? other : undefined;
+  const { talos, kubernetes } = config.releases[other] ?? {};
+  const slot = talos === from && (from !== to || kubernetes === joined?.kubernetes) ? other : undefined;
   // An installer needs no template.
   if (from === undefined || (slot === undefined && action !== 'upgrade'))
     return impossible('no release slot has the release that it ran before');
@@ -76,15 +79,17 @@ export async function rollBack(
 ): Promise<Ending> {
   const { stack, log } = options;
   const { name } = method;
+  const setSlot = (kept: Slot | undefined): Promise<void> =>
+    filePorts(stack).setNodeSlot(stackFileOf(stack), name, kept);
   const before = (await stackConfig(stack)).nodes[name]?.release;
   // The engine takes the release from the stack file. After a change in place, the state still has the previous one:
   // an early entry would hide from the next plan that the machine differs.
   const needsEntry = method instanceof Replacement;
-  if (needsEntry) await setNodeSlot(stackFileOf(stack), name, slot);
+  if (needsEntry) await setSlot(slot);
   log.emit({ type: 'rollback.started', node: name, from, to, why });
   const ending = await changeNodes([method], procedureRun(options, [{ name, from, to }], 'rolled back'));
   if (ending === 'changed') {
-    if (!needsEntry && slot !== undefined) await setNodeSlot(stackFileOf(stack), name, slot);
+    if (!needsEntry && slot !== undefined) await setSlot(slot);
   } else if (ending === 'unfinished') {
     const next = needsEntry ? 'finishes the rollback' : `tries ${from} again`;
     log.progress(
@@ -92,7 +97,7 @@ export async function rollBack(
         `Find the cause with: prox-ops status. Fix it, then: prox-ops roll --nodes ${name}, which ${next}`,
       name,
     );
-  } else if (needsEntry) await setNodeSlot(stackFileOf(stack), name, before);
+  } else if (needsEntry) await setSlot(before);
   if (ending === 'restored') log.progress(`not rolled back: it is healthy, and stays on ${from}`, name);
   return ending;
 }

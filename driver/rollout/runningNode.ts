@@ -12,15 +12,16 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
-import { NODE_READY_TYPE, readState } from '../engine/state';
+import { HEALTH_GATE_TYPE, readState } from '../engine/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
+import { clusterPorts } from '../engine/ports';
 
 interface KnownNode {
   config: StackConfig;
   planned: NodePlan;
   inputs: StepInputs;
-  /** Its release in the state. */
+  /** The release with which it last passed the health checks. */
   joined: ReleaseTarget | undefined;
 }
 
@@ -32,7 +33,7 @@ export interface RunningNode extends KnownNode {
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
   const { inputs, ...known } = await nodeInputs(stack, name);
-  return { ...known, inputs: { ...inputs, release: await releaseOf(inputs.access, inputs.node), vm: '' } };
+  return { ...known, inputs: { ...inputs, release: await releaseOf(stack, inputs.access, inputs.node), vm: '' } };
 }
 
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
@@ -47,13 +48,14 @@ export async function nodeInputs(stack: Stack, name: string): Promise<KnownNode>
   const access = await clusterAccess(stack, config);
   const node = { ...targetOf(planned), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
   const settings = settingsOfSteps(stack, config);
-  const joined = state.ofNode(name).find(({ type }) => type === NODE_READY_TYPE)?.inputs.release as KnownNode['joined'];
+  const joined = state.ofNode(name).find(({ type }) => type === HEALTH_GATE_TYPE)?.inputs
+    .release as KnownNode['joined'];
   return { config, planned, joined, inputs: { node, access, settings } };
 }
 
-async function releaseOf(access: ClusterAccess, node: NodeTarget): Promise<ReleaseTarget> {
+async function releaseOf(stack: Stack, access: ClusterAccess, node: NodeTarget): Promise<ReleaseTarget> {
   try {
-    return await runningRelease(access, node);
+    return await runningRelease(access, node, clusterPorts(stack));
   } catch (error) {
     if (!(error instanceof PreconditionFailed || error instanceof TalosError)) throw error;
     throw new Blocked(`${node.name}: cannot be changed in place. ${error.message}`);

@@ -1,4 +1,4 @@
-import { connect, PreconditionFailed, realClock } from '@prox-ops/operations';
+import { PreconditionFailed } from '@prox-ops/operations';
 import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { clusterAccess } from '../engine/access';
@@ -9,13 +9,15 @@ import { stackConfig } from '../stack/stackFile';
 import { bestEffort } from './bestEffort';
 import { tryReadLease } from './lease';
 import type { ReplacementOptions } from './update';
+import { clusterPorts } from '../engine/ports';
 
 type Options = Pick<ReplacementOptions, 'stack' | 'log' | 'signal'>;
 
 /** None while a node is in progress. */
 async function outdatedComponents(stack: Options['stack']): Promise<Component[]> {
   const access = await clusterAccess(stack, await stackConfig(stack));
-  const components = await compareManifests(await connect(access, realClock), access.controlPlanes);
+  const { deps, clock } = clusterPorts(stack);
+  const components = await compareManifests(await deps.connect(access, clock), access.controlPlanes);
   const outdated = components.filter(({ state }) => state === 'outdated');
   return outdated.length > 0 && (await tryReadLease(stack))?.inProgress.length ? [] : outdated;
 }
@@ -43,9 +45,10 @@ export async function updateComponents(options: Options): Promise<string | undef
   for (const component of outdated) {
     const config = await stackConfig(stack);
     const access = await clusterAccess(stack, config);
-    const { kubernetes } = await connect(access, realClock);
+    const { deps, clock } = clusterPorts(stack);
+    const { kubernetes } = await deps.connect(access, clock);
     const report = (line: string): void => log.progress(line);
-    const waiting = { clock: realClock, signal, report, timeout: config.rollout.healthTimeout };
+    const waiting = { clock, signal, report, timeout: config.rollout.healthTimeout };
     try {
       signal.throwIfAborted();
       report(`updating ${changeOf(component)}`);

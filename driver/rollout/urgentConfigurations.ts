@@ -1,10 +1,10 @@
-import { holds, isHeld, realClock, realProcesses, sameName, type Snapshot } from '@prox-ops/operations';
+import { holds, sameName, type Snapshot } from '@prox-ops/operations';
 import type { Change } from '../engine/changes';
 import { UpdateError } from '../engine/engine';
 import { CONFIGURATION_TYPE } from '../engine/state';
 import type { RollPlan } from '../plan/plan';
 import type { RolloutContext } from '../plan/rolloutContext';
-import { leaseIn } from './lease';
+import { isActive, leaseIn } from './lease';
 import { applyUpdate, type RollOptions } from './update';
 
 /**
@@ -14,11 +14,11 @@ import { applyUpdate, type RollOptions } from './update';
 export function urgentConfigurations(
   { inPlace }: Pick<RollPlan, 'inPlace'>,
   context: Pick<RolloutContext, 'snapshot'>,
-  { nodes, log }: Pick<RollOptions, 'nodes' | 'log'>,
+  { stack, nodes, log }: Pick<RollOptions, 'stack' | 'nodes' | 'log'>,
 ): Change[] {
   const { snapshot } = context;
   const lease = leaseIn(context);
-  if ('unbuilt' in snapshot || isHeld(lease, realClock.now(), (holder) => realProcesses.gone(holder))) return [];
+  if ('unbuilt' in snapshot || isActive(stack, lease)) return [];
   const needy = [...(lease?.inProgress ?? []).map(({ node }) => node), ...unhealthyNodes(snapshot)];
   const isUrgent = (name: string): boolean =>
     (nodes?.includes(name) ?? true) && needy.some((other) => sameName(other, name));

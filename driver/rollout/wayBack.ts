@@ -1,9 +1,10 @@
-import { isOlderEtcd, PreconditionFailed, readEtcd, TalosCli } from '@prox-ops/operations';
+import { isOlderEtcd, PreconditionFailed, readEtcd } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { etcdOf } from '../../config/etcd';
 import { clusterAccess } from '../engine/access';
 import { etcdPathFindings } from '../plan/etcdPath';
 import { stackConfig } from '../stack/stackFile';
+import { clusterPorts } from '../engine/ports';
 
 /**
  * Why etcd keeps a node from going back to a Talos release; undefined if it does not. Asks the cluster only if a release
@@ -22,7 +23,7 @@ export async function noWayBack(
   if (![a, b].some((release) => release && isOlderEtcd(own, etcdOf(config, name, release.talos)))) return undefined;
   const { talosconfig, controlPlanes } = await clusterAccess(stack, config);
   try {
-    const view = await readEtcd(new TalosCli(talosconfig), controlPlanes);
+    const view = await readEtcd(clusterPorts(stack).talos(talosconfig), controlPlanes);
     const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
       ({ severity }) => severity === 'blocker',
     );

@@ -13,6 +13,7 @@ import { CommandError } from '../run/exit';
 import { settingsOf, type StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
 import { withValue } from './yamlEdit';
+import { portsOr } from './ports';
 
 /** In MiB. Pulumi passes the configuration on in a variable, and no system allows a larger one. */
 const LARGEST = 1;
@@ -63,9 +64,12 @@ function textOf(path: string): string {
   }
 }
 
+export const filePorts = portsOr({ readStackFile, setNodeSlot, forgetAdopted });
+export type FilePorts = ReturnType<typeof filePorts>;
+
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
 export async function stackConfig(stack: StackPlace): Promise<StackConfig> {
-  const config = await readStackFile(stackFileOf(stack));
+  const config = await filePorts(stack).readStackFile(stackFileOf(stack));
   try {
     return withSettings(config, settingsOf(stack));
   } catch (error) {

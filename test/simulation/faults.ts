@@ -1,5 +1,6 @@
 import { NO_TROUBLE, type Call, type System, type Trouble } from './process';
 import type { SimulatedSite } from './site';
+import type { Defect } from './world/vm';
 
 const MINUTE = 60_000;
 const CEPH = '/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/ceph';
@@ -10,6 +11,7 @@ export type Fault =
   | { kind: 'kill'; who: 'driver' | 'engine' | 'both' }
   /** The machine that runs prox-ops is suspended. */
   | { kind: 'sleep'; seconds: number }
+  | { kind: 'Ctrl-C' }
   /** Its clock jumps. */
   | { kind: 'clock'; seconds: number }
   /** This request reaches its system late. */
@@ -18,14 +20,16 @@ export type Fault =
   | { kind: 'lost answer' }
   /** This request is refused with an error. */
   | { kind: 'refused write' }
+  /** The same for any request, except those for Flux, whose failure is only a notice. */
+  | { kind: 'refused request' }
   /** A webhook refuses all writes of this kind: a key of WRITES. */
   | { kind: 'broken webhook'; step: string; seconds: number }
   /** A system answers nobody. */
   | { kind: 'silent'; system: System; seconds: number }
   /** Another machine of the cluster loses its power. */
   | { kind: 'power cut'; node: string; seconds: number }
-  /** The next new machine has a fault. */
-  | { kind: 'bad machine'; how: 'kubelet' | 'boot' | 'API server' }
+  /** The next machine that gets a release has a defect with it. */
+  | { kind: 'bad machine'; how: Defect }
   /** A disk is full: of a node, or all storage pools. */
   | { kind: 'full disk'; node?: string; seconds: number }
   /** DRBD makes no progress. */
@@ -49,7 +53,7 @@ export type Fault =
     };
 
 export interface Event {
-  /** What a process does then: `deleting w1-drain`, or what it writes: `writing nodes`. */
+  /** What a process does then: `deleting w1-drain`; the phase of its run: `drain w1`; or what it writes: `writing nodes`. */
   step: string;
   /** The number of requests that were sent in this step, in all runs. */
   request: number;
@@ -76,7 +80,6 @@ export class Faults {
   private readonly silent = new Map<System, number>();
   /** Until when writes of a kind are refused. */
   private readonly refused = new Map<string, number>();
-  private badMachine: 'kubelet' | 'boot' | 'API server' | undefined;
   private left: Event[];
   private over = false;
 
@@ -88,20 +91,31 @@ export class Faults {
     site.world.trouble = (call) => this.trouble(call);
   }
 
+  add(event: Event): void {
+    this.left.push(event);
+  }
+
   /** All faults end, and what people broke is repaired. */
   end(): void {
     this.over = true;
     this.left = [];
     this.silent.clear();
     this.refused.clear();
-    this.badMachine = undefined;
+    const { machines } = this.site.world;
+    machines.nextDefect = undefined;
+    for (const vm of machines.vms.values()) {
+      if (vm.broken === undefined) continue;
+      vm.broken = undefined;
+      if (vm.running) machines.reboot(vm);
+    }
     // The last change first: a later one may have saved what an earlier one had left.
     for (const repair of this.repairs.splice(0).reverse()) repair();
   }
 
   private trouble(call: Call): Trouble {
     const { process, system, request, writes } = call;
-    const isQuiet = this.left.length + this.silent.size + this.refused.size === 0 && this.badMachine === undefined;
+    const { machines } = this.site.world;
+    const isQuiet = this.left.length + this.silent.size + this.refused.size === 0 && machines.nextDefect === undefined;
     if (this.over || isQuiet) return NO_TROUBLE;
     const steps = stepsOf(call);
     for (const step of steps) this.counts.set(step, (this.counts.get(step) ?? 0) + 1);
@@ -111,28 +125,17 @@ export class Faults {
     let trouble = NO_TROUBLE;
     for (const event of due) {
       if (WRITES_ONLY.includes(event.fault.kind) && !writes) continue;
+      if (event.fault.kind === 'refused request' && request.includes('/kustomizations')) continue;
       this.left = this.left.filter((other) => other !== event);
       this.site.world.tell(`*** ${describe(event.fault)}, at ${process.name}'s request: ${request}`);
       trouble = { ...trouble, ...this.begin(event.fault, process) };
     }
-    if (this.badMachine !== undefined && request.startsWith('start VM')) this.spoil(Number(request.slice(9)));
+    const started = request.startsWith('start VM') && machines.vms.get(Number(request.slice(9)));
+    if (started) machines.spoil(started);
     const now = this.site.world.clock.now();
     if ((this.silent.get(system) ?? 0) > now) return { ...trouble, answer: 'no' };
     if (steps.some((step) => (this.refused.get(step) ?? 0) > now)) return { ...trouble, answer: 'refused' };
     return trouble;
-  }
-
-  private spoil(vmId: number): void {
-    const vm = this.site.world.machines.vms.get(vmId);
-    if (!vm) return;
-    vm.broken = this.badMachine;
-    vm.wasBroken = true;
-    this.badMachine = undefined;
-    this.repairs.push(() => {
-      if (vm.broken === undefined) return;
-      vm.broken = undefined;
-      if (vm.running) this.site.world.machines.reboot(vm);
-    });
   }
 
   private begin(fault: Fault, process: Call['process']): Trouble {
@@ -140,6 +143,9 @@ export class Faults {
     switch (fault.kind) {
       case 'kill':
         this.site.kill(process, fault.who);
+        return {};
+      case 'Ctrl-C':
+        process.driver.interrupt.abort();
         return {};
       case 'sleep':
         for (const one of world.processes.values()) if (one.host === process.host) one.suspend(1000 * fault.seconds);
@@ -151,6 +157,7 @@ export class Faults {
         return { late: 1000 * fault.seconds };
       case 'lost answer':
         return { answer: 'lost' };
+      case 'refused request':
       case 'refused write':
         return { answer: 'refused' };
       case 'silent':
@@ -160,7 +167,7 @@ export class Faults {
         this.refused.set(fault.step, world.clock.now() + 1000 * fault.seconds);
         return {};
       case 'bad machine':
-        this.badMachine = fault.how;
+        world.machines.nextDefect = fault.how;
         return {};
       case 'colleague':
         if (fault.command === 'reboot') this.site.colleague('reboot', fault.node);
@@ -254,8 +261,8 @@ export class Faults {
 }
 
 function stepsOf({ process, request, writes }: Call): string[] {
-  if (!writes) return [process.step];
-  return [process.step, ...Object.keys(WRITES).filter((step) => WRITES[step]?.test(request))];
+  if (!writes) return [process.step, process.driver.phase];
+  return [process.step, process.driver.phase, ...Object.keys(WRITES).filter((step) => WRITES[step]?.test(request))];
 }
 
 type Lasting = Extract<Fault, { kind: 'power cut' | 'full disk' | 'stuck sync' | 'Ceph recovers' }>;

@@ -142,11 +142,11 @@ async function replay(seed: number): Promise<Report> {
   return { failed, text: lines.join('\n') };
 }
 
-function textOf({ nodes, parallel, keepsDisks, longhorn, rook, events }: Schedule): string {
+function textOf({ nodes, method, parallel, keepsDisks, longhorn, rook, events }: Schedule): string {
   const how = parallel === undefined ? '' : ` at the same time`;
   const storage = ['LINSTOR', ...(longhorn ? ['Longhorn'] : []), ...(rook ? ['Rook-Ceph'] : [])].join(', ');
   const kept = keepsDisks ? ', and keeps the data disks' : '';
-  return `replaces ${nodes.join(' and ')}${how}, with ${events.length} event(s)${kept}. Storage: ${storage}`;
+  return `${method ?? 'replacement'} of ${nodes.join(' and ')}${how}, with ${events.length} event(s)${kept}. Storage: ${storage}`;
 }
 
 /** For test/simulation/named.ts. */

@@ -221,6 +221,18 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
       at('deleting w4-gate', 1, { kind: 'kill', who: 'driver' }),
     ],
   },
+  'a node that someone has uncordoned is not rebooted with its pods': {
+    nodes: ['w3'],
+    method: 'upgrade',
+    events: [at('evacuate w3', 1, { kind: 'by hand', what: 'uncordon', node: 'w3' })],
+  },
+  'Flux does not stay suspended after a rollout that a reboot has kept out': {
+    nodes: ['w2'],
+    method: 'reboot',
+    longhorn: true,
+    rook: true,
+    events: [at('uncordon w2', 1, { kind: 'colleague', command: 'roll' })],
+  },
   'Flux stays suspended while another run has the lease, although LINSTOR is silent': {
     nodes: ['w4'],
     keepsDisks: true,

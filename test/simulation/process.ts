@@ -1,4 +1,3 @@
-import { promiseHooks } from 'node:v8';
 import { KubernetesError, LinstorUnreachable, ProxmoxError, TalosError } from '@prox-ops/operations';
 import type { VirtualClock } from './clock';
 
@@ -44,6 +43,10 @@ export class Process {
   readonly pid: number;
   /** What it does now: `leave drain w1`. */
   step: string;
+  /** Of a driver: the phase that it has logged last, as `drain w1`. */
+  phase = '';
+  /** Of a driver: Ctrl-C. */
+  readonly interrupt = new AbortController();
   /** Milliseconds that its machine's clock is ahead. */
   ahead = 0;
   env: Record<string, string | undefined> = {};
@@ -69,12 +72,12 @@ export class Process {
     this.ended = new Promise((resolve) => (this.end = resolve));
   }
 
-  get name(): string {
-    return `${this.host}:${this.pid}`;
+  get driver(): Process {
+    return this.engine?.driver ?? this;
   }
 
-  run<T>(act: () => T): T {
-    return runAs(this, act);
+  get name(): string {
+    return `${this.host}:${this.pid}`;
   }
 
   kill(): void {
@@ -142,41 +145,9 @@ function refusalBy(system: System, request: string): (why: string) => Error {
 }
 
 function answerOf<T>(act: () => T | Promise<T>): Promise<T> {
-  return new Promise((resolve) => resolve(act()));
-}
-
-/** Where a promise keeps its process. */
-const OWNER = Symbol('process');
-type Owned = Promise<unknown> & { [OWNER]?: Process | undefined };
-
-let current: Process | undefined;
-
-/**
- * Code that continues after an `await` runs in the process that awaited. AsyncLocalStorage does the same for timers and
- * sockets, too, which the simulation does not have, and takes a tenth of its time.
- */
-promiseHooks.createHook({
-  init: (promise: Owned) => void (promise[OWNER] = current),
-  before: (promise: Owned) => void (current = promise[OWNER]),
-  after: () => void (current = undefined),
-});
-
-function runAs<T>(process: Process, act: () => T): T {
-  const before = current;
-  current = process;
   try {
-    return act();
-  } finally {
-    current = before;
+    return Promise.resolve(act());
+  } catch (error) {
+    return Promise.reject(error instanceof Error ? error : new Error(String(error)));
   }
-}
-
-/** The process that runs now. */
-export function currentProcess(): Process {
-  if (!current) throw new Error('expected code that runs in a simulated process');
-  return current;
-}
-
-export function hasProcess(): boolean {
-  return current !== undefined;
 }

@@ -1,20 +1,11 @@
 import { WRITES, type Event, type Fault } from './faults';
 import type { System } from './process';
 import { Random } from './random';
+import type { RollRequest } from './request';
 
 /** What happens in one simulated rollout. */
-export interface Schedule {
+export interface Schedule extends RollRequest {
   seed: number;
-  /** The nodes to replace. */
-  nodes: string[];
-  /** Workers at the same time. */
-  parallel?: number;
-  /** Data disks outlive the VMs of their nodes. */
-  keepsDisks?: true;
-  /** The cluster has volumes in Longhorn, too: with its default policy for drains, or with this one. */
-  longhorn?: true | 'always-allow';
-  /** Ceph runs in the cluster, too. */
-  rook?: true;
   events: Event[];
 }
 
@@ -28,6 +19,28 @@ const SLEEPS = [20, 100, 2400];
 const HANDS = ['uncordon', 'cordon', 'delete node', 'move VM', 'unlock stack', 'restart VM'] as const;
 const SETTINGS = ['storage pool', 'no LINSTOR section', 'teardown variable'] as const;
 const STEPS = ['turn', 'drain', 'evacuation', 'etcd', 'gate'];
+const METHODS = [
+  'replace',
+  'replace',
+  'replace',
+  'batch',
+  'batch',
+  'upgrade',
+  'upgrade',
+  'upgrade',
+  'reboot',
+  'kubernetes',
+] as const;
+const DRAINED = ['preflight', 'drain', 'evacuate', 'restore', 'uncordon', 'health'];
+const REBOOTED = [...DRAINED, 'etcd quorum', 'change', 'join', 'etcd join'];
+/** The phases that the driver runs itself. */
+const PHASES = {
+  replace: [],
+  batch: DRAINED,
+  reboot: REBOOTED,
+  upgrade: [...REBOOTED, 'pull', 'roll back'],
+  kubernetes: ['preflight', 'change', 'join', 'health'],
+};
 /** Requests of a step in which a fault may begin. */
 const REQUESTS = 25;
 /** Many steps have only some. */
@@ -36,19 +49,23 @@ const FIRST_REQUESTS = 5;
 /** The same seed always gives the same schedule. */
 export function scheduleOf(seed: number): Schedule {
   const random = new Random(seed);
-  const nodes = random.chance(0.3) ? [random.pick(CONTROL_PLANES)] : [random.pick(WORKERS)];
-  if (random.chance(0.25)) nodes.push(random.pick(WORKERS.filter((name) => !nodes.includes(name))));
-  const parallel = nodes.length > 1 && nodes.every((name) => name.startsWith('w')) && random.chance(0.5);
-  const count = 1 + random.below(4);
-  const events = Array.from({ length: count }, () => eventOf(random, nodes));
-  // Last, so that the same seed has the same events in both cases.
+  const method = random.pick(METHODS);
+  const isInPlace = method !== 'replace' && method !== 'batch';
+  const oneControlPlane = isInPlace && random.chance(0.15);
+  const planes = oneControlPlane ? ['c1'] : CONTROL_PLANES;
+  const nodes = [random.pick(method !== 'batch' && random.chance(0.4) ? planes : WORKERS)];
+  if (method === 'batch' || (method !== 'reboot' && random.chance(0.15)))
+    nodes.push(random.pick(WORKERS.filter((name) => !nodes.includes(name))));
+  const events = Array.from({ length: 1 + random.below(4) }, () => eventOf(random, nodes, method));
   const keepsDisks = random.chance(0.5);
   const longhorn = random.chance(0.3);
   const rook = random.chance(0.2);
   if (random.chance(0.5)) events.push(failedWrite(random));
   const policy: Schedule['longhorn'] = random.chance(0.5) ? true : 'always-allow';
   const cluster = { ...(keepsDisks && { keepsDisks }), ...(longhorn && { longhorn: policy }), ...(rook && { rook }) };
-  return { seed, nodes, ...(parallel && { parallel: 2 }), ...cluster, events };
+  const manual = random.chance(0.1);
+  const how = { ...(isInPlace && { method }), ...(method === 'batch' && { parallel: 2 }), ...(manual && { manual }) };
+  return { seed, nodes, ...how, ...(oneControlPlane && { oneControlPlane }), ...cluster, events };
 }
 
 function failedWrite(random: Random): Event {
@@ -61,10 +78,18 @@ function failedWrite(random: Random): Event {
   return { step, request: 1 + random.below(6), fault: random.pick(faults) };
 }
 
-function eventOf(random: Random, nodes: string[]): Event {
-  const step = stepOf(random, random.pick(nodes));
+function eventOf(random: Random, nodes: string[], method: keyof typeof PHASES): Event {
+  const node = random.pick(nodes);
+  const isOfEngine = method === 'replace' || (method === 'batch' && random.chance(0.6));
+  const step = isOfEngine
+    ? stepOf(random, node)
+    : random.chance(0.1)
+      ? 'roll'
+      : `${random.pick(PHASES[method])} ${node}`;
   const request = 1 + random.below(step.includes('vm') ? 3 : random.chance(0.5) ? FIRST_REQUESTS : REQUESTS);
-  const fault = faultOf(random, nodes);
+  let fault = faultOf(random, nodes);
+  // No change in place leaves a state in which a VM is deleted.
+  while (fault.kind === 'old state' && !isOfEngine) fault = faultOf(random, nodes);
   // Proxmox deletes the VM whenever the request arrives: between the last look and the delete, only a kill is survivable.
   const isDelete = step.startsWith('deleting') && step.endsWith('vm');
   return { step, request, fault: isDelete ? { kind: 'kill', who: random.pick(['driver', 'engine', 'both']) } : fault };
@@ -93,7 +118,9 @@ function faultOf(random: Random, nodes: string[]): Fault {
     () => ({ kind: 'refused write' }),
     () => ({ kind: 'silent', system: random.pick(SYSTEMS), seconds }),
     () => ({ kind: 'power cut', node: random.pick(others), seconds }),
-    () => ({ kind: 'bad machine', how: random.pick(['kubelet', 'boot', 'API server'] as const) }),
+    () => ({ kind: 'bad machine', how: random.pick(['kubelet', 'boot', 'API server', 'memory'] as const) }),
+    () => ({ kind: 'Ctrl-C' }),
+    () => ({ kind: 'refused request' }),
     () => ({ kind: 'full disk', ...(random.chance(0.5) && { node: random.pick(others) }), seconds }),
     () => ({ kind: 'stuck sync', seconds: random.pick(TIMES.slice(0, 4)) }),
     () => ({ kind: 'Ceph recovers', seconds }),

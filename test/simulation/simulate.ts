@@ -29,8 +29,8 @@ export async function simulate({ events, ...request }: Schedule, withStory = fal
   try {
     do await world.clock.run(world.clock.delay(PODS_START), HOUR);
     while (world.machines.storage.some((storage) => storage.incomplete().length > 0));
-    let result = await ended(site.roll());
-    if (result !== DONE) result = await ended(site.roll());
+    let result = await ended(site.change());
+    if (result !== DONE) result = await ended(site.change());
     faults.end();
     for (const other of site.others) await ended(other);
     if (result !== DONE || truth.unhealthy(site.backend).length > 0) await converge(site, ended);
@@ -46,7 +46,7 @@ async function converge(site: SimulatedSite, ended: (run: Run) => Promise<string
   world.tell('--- the faults have ended');
   for (let attempt = 1; ; attempt++) {
     await world.clock.run(world.clock.delay(HOUR / 4), HOUR);
-    const result = await ended(site.roll());
+    const result = await ended(site.change());
     const wrong = [...(result === DONE ? [] : [result]), ...world.truth.unhealthy(site.backend)];
     if (wrong.length === 0) return;
     if (site.wasReady && result !== DONE)

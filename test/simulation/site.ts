@@ -1,22 +1,21 @@
 import { KubernetesUnreachable, ProxmoxError, StepError, TalosError } from '@prox-ops/operations';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Recorded } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import type { Entry } from './engine/model';
 import { describeNodes } from './engine/program';
-import { Backend, SimulatedStack } from './engine/stack';
+import { Backend } from './engine/backend';
+import { SimulatedStack } from './engine/stack';
 import { frozen } from './frozen';
+import type { Site } from './ports';
 import { Process } from './process';
-import { product, ROOT } from './product';
-import type { Schedule } from './schedule';
-import { enter, PROJECT, type Site } from './substitutes';
+import { product } from './product';
+import type { RollRequest } from './request';
+import { StackFile } from './stackFile';
+import { schematicOf } from './world/machines';
 import type { Workload } from './world/workloads';
-import { schematicOf, World, type VolumeSpec } from './world/world';
+import { World, type VolumeSpec } from './world/world';
 
-const { planCluster } = product('build/config/plan');
-const { checkStackText } = product('build/driver/stack/stackDocument');
-const { requireValid } = product('build/driver/stack/stackFile');
+const { rollBackOnRequest } = product('build/driver/rollout/requestedRollback');
 const { roll } = product('build/driver/rollout/roll');
 const { reconcile } = product('build/driver/rollout/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
@@ -24,10 +23,6 @@ const { runningNode } = product('build/driver/rollout/runningNode');
 const { abortRollout } = product('build/driver/rollout/nodesInProgress');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
-
-const FILE = readFileSync(join(ROOT, 'test/simulation/stack.yaml'), 'utf8');
-const BEFORE = requireValid(checkStackText(FILE), 'stack.yaml');
-const PLAN = planCluster(BEFORE);
 
 const DNS = { 'k8s-app': 'kube-dns' };
 const workloads = ({ parallel }: RollRequest): Workload[] => [
@@ -48,17 +43,6 @@ const longhornVolumes = ({ nodes, parallel }: RollRequest): VolumeSpec[] => [
   { name: 'films', nodes: parallel === undefined ? ['w2', 'w4'] : nodes },
 ];
 
-export interface RollRequest {
-  nodes: string[];
-  parallel?: number | undefined;
-  /** Data disks outlive the VMs of their nodes. */
-  keepsDisks?: true | undefined;
-  /** The cluster has volumes in Longhorn, too. */
-  longhorn?: Schedule['longhorn'];
-  /** Ceph runs in the cluster, too. */
-  rook?: true | undefined;
-}
-
 /** A running command. `result` never settles when the process is killed. */
 export interface Run {
   process: Process;
@@ -69,7 +53,9 @@ export interface Run {
 export class SimulatedSite implements Site {
   readonly world: World;
   readonly backend = new Backend();
-  file = FILE;
+  readonly file: StackFile;
+  /** Of all commands. */
+  readonly events: Recorded[] = [];
   /** Why the last roll ended, and what to do next. */
   message = '';
   /** Whether the last roll began with no blocker. */
@@ -80,8 +66,8 @@ export class SimulatedSite implements Site {
   readonly others: Run[] = [];
 
   constructor(private readonly request: RollRequest) {
-    this.world = new World(PLAN, request.keepsDisks);
-    enter(this);
+    this.file = new StackFile(request);
+    this.world = new World(this.file.read().plan, request.keepsDisks);
     this.world.build(
       (node) => ({ ...node.release, schematic: schematicOf(node.variant) }),
       workloads(request),
@@ -89,9 +75,26 @@ export class SimulatedSite implements Site {
     );
     if (request.longhorn) this.world.addLonghorn(longhornVolumes(request), request.longhorn);
     if (request.rook) this.world.addRook();
-    this.backend.entries = entriesOf(this.world, request.nodes);
-    this.file = FILE.replace('active: a', 'active: b');
+    this.backend.entries = entriesOf(this.world, this.file, request);
+    if (request.method === 'kubernetes') this.world.showApiServerVersions();
+    if (request.method !== 'reboot') this.file.edit('active: a', 'active: b');
+    if (request.manual) this.world.truth.rollback = 'manual';
     if (request.parallel !== undefined) this.world.truth.batch = request.nodes;
+  }
+
+  /** Runs the command of the request's method. */
+  change(): Run {
+    const { method, nodes } = this.request;
+    return method === 'reboot' ? this.reboot('laptop', nodes[0]!) : this.roll();
+  }
+
+  /** Runs `prox-ops rollback NODE --yes`. */
+  rollback(node: string): Run {
+    this.world.truth.rollback = 'requested';
+    return this.run('laptop', 'rollback', async (options) => {
+      await reconcile(options);
+      return `exit code ${await rollBackOnRequest(options, node, () => Promise.resolve(true))}`;
+    });
   }
 
   /** Runs `prox-ops roll --yes`. */
@@ -115,7 +118,7 @@ export class SimulatedSite implements Site {
 
   /** Runs `prox-ops rollback NODE --clear`: workers cannot have a newer kubelet than a control plane that was rolled back. */
   clearRollbacks(): void {
-    this.file = this.file.replace(/, release: [ab]/g, '');
+    this.file.edit(/, release: [ab]/g, '');
   }
 
   /** Runs `prox-ops unlock`. No other run can find out whether one on another machine has ended. */
@@ -139,16 +142,15 @@ export class SimulatedSite implements Site {
   /** @returns a function that corrects the setting. */
   misconfigure(what: 'storage pool' | 'no LINSTOR section' | 'teardown variable'): () => void {
     const { file, variables } = this;
-    const [section = ''] = /^ {2}prox-ops:linstor:\n( {4}.*\n)+/m.exec(file) ?? [];
+    const [section = ''] = /^ {2}prox-ops:linstor:\n( {4}.*\n)+/m.exec(file.text) ?? [];
     if (what === 'teardown variable') this.variables = { PROX_OPS_TEARDOWN: 'simulated' };
-    else if (what === 'storage pool') this.file = file.replace('storagePool: lvm-thick', 'storagePool: lvm-thin');
-    else this.file = file.replace(section, '');
+    else if (what === 'storage pool') this.file.edit('storagePool: lvm-thick', 'storagePool: lvm-thin');
+    else this.file.edit(section, '');
     // A rollback may have written to the file meanwhile.
     return () => {
       this.variables = variables;
-      if (what === 'storage pool') this.file = this.file.replace('storagePool: lvm-thin', 'storagePool: lvm-thick');
-      else if (!this.file.includes('prox-ops:linstor:'))
-        this.file = this.file.replace('config:\n', `config:\n${section}`);
+      if (what === 'storage pool') this.file.edit('storagePool: lvm-thin', 'storagePool: lvm-thick');
+      else if (!file.text.includes('prox-ops:linstor:')) this.file.edit('config:\n', `config:\n${section}`);
     };
   }
 
@@ -166,12 +168,11 @@ export class SimulatedSite implements Site {
 
   /** Kills a driver, its engine or both. */
   kill(process: Process, who: 'driver' | 'engine' | 'both'): void {
-    const family = [process, process.engine, process.engine?.engine].filter((one) => one !== undefined);
-    const driver = family.find(({ engine }) => engine === undefined);
+    const { driver } = process;
     const engine = [...this.world.processes.values()].find(
       (one) => one.engine === driver && one.alive && one.step === 'engine',
     );
-    if (who !== 'engine') driver?.kill();
+    if (who !== 'engine') driver.kill();
     if (who !== 'driver') engine?.kill();
     if (who === 'both')
       for (const one of this.world.processes.values()) if (one.engine === engine && engine) one.kill();
@@ -182,13 +183,12 @@ export class SimulatedSite implements Site {
     this.message = '';
     this.wasReady = false;
     process.env = this.variables;
-    const stack = new SimulatedStack(this.world, this.backend, PROJECT, this.request.nodes).asStack();
+    const stack = new SimulatedStack(this, process, this.request.nodes).asStack();
     const notices: string[] = [];
     const log = this.log(process, notices);
-    const signal = new AbortController().signal;
+    const { signal } = process.interrupt;
     this.world.tell(`${process.name}: prox-ops ${command}`);
-    const result = process
-      .run(() => act({ stack, log, runId: `run-${process.pid}`, holder: process.name, signal }))
+    const result = act({ stack, log, runId: `run-${process.pid}`, holder: process.name, signal })
       .catch((error: unknown) => {
         if (!EXPECTED.some((kind) => error instanceof kind)) throw error;
         return (error as Error).message;
@@ -209,6 +209,12 @@ export class SimulatedSite implements Site {
     let plans = 0;
     const emit = (event: Recorded): void => {
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
+      this.events.push(event);
+      if (event.type === 'phase.started') process.phase = `${event.phase} ${event.node}`;
+      if (event.type === 'node.finished') process.phase = '';
+      // The procedure treats every error as a failure of its node.
+      if ('message' in event && DEFECT.test(event.message ?? ''))
+        this.world.truth.violate(`a defect: ${event.message}`);
       if (event.type === 'notice') notices.push(event.message);
       if (event.type === 'run.finished') this.message = event.message ?? '';
       const text = this.world.story && process.alive ? eventText(event) : undefined;
@@ -222,6 +228,8 @@ export class SimulatedSite implements Site {
 /** What a command prints as a message. Any other error is a defect. */
 const EXPECTED = [CommandError, StepError, ProxmoxError, KubernetesUnreachable, TalosError];
 
+const DEFECT = /Cannot (read|assign|delete|destructure)|is not (a function|iterable)/;
+
 interface Options {
   stack: ReturnType<SimulatedStack['asStack']>;
   log: RunLog;
@@ -233,17 +241,20 @@ interface Options {
 const built = new Map<string, Entry[]>();
 
 /** The state after a build. Of nodes that no run touches, it only has their addresses. */
-function entriesOf(world: World, nodes: string[]): Entry[] {
-  const key = `${nodes.join()} ${world.keepsDisks}`;
-  const entries = built.get(key) ?? frozen(buildEntries(world, nodes));
+function entriesOf(world: World, file: StackFile, { nodes, oneControlPlane }: RollRequest): Entry[] {
+  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane}`;
+  const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;
 }
 
-function buildEntries(world: World, nodes: string[]): Entry[] {
-  const vmIdOf = (urn: string): string => String(PLAN.nodes.find(({ name }) => urn.endsWith(`::${name}-vm`))?.vmId);
-  const goals = [...describeNodes(world, BEFORE, {})].flatMap(([name, own]) =>
-    nodes.includes(name) ? own : own.filter(({ type }) => type.endsWith('NodeIdentity')),
+function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
+  const vmIdOf = (urn: string): string =>
+    String(world.plan.nodes.find(({ name }) => urn.endsWith(`::${name}-vm`))?.vmId);
+  // It sends no request, and is no process of this world.
+  const process = new Process({ ...world, processes: new Map() }, 'laptop', 'up');
+  const goals = [...describeNodes({ world, process, env: {}, replace: [] }, file.read().config, {})].flatMap(
+    ([name, own]) => (nodes.includes(name) ? own : own.filter(({ type }) => type.endsWith('NodeIdentity'))),
   );
   return goals.map(({ urn, type, parent, inputs, ids = {} }) => {
     const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };

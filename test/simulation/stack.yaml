@@ -3,14 +3,14 @@ config:
   prox-ops:cluster:
     {
       name: simulated,
-      vip: 10.0.0.9,
-      subnet: 10.0.0.0/24,
-      gateway: 10.0.0.254,
-      nameservers: [10.0.0.254],
-      timeServers: [10.0.0.254],
+      vip: 127.251.0.9,
+      subnet: 127.251.0.0/24,
+      gateway: 127.251.0.254,
+      nameservers: [127.251.0.254],
+      timeServers: [127.251.0.254],
     }
   prox-ops:proxmox:
-    endpoint: https://10.0.0.250:8006
+    endpoint: https://127.251.0.250:8006
     hosts:
       - { name: odin, memory: 262144, cores: 64, bridges: [vmbr0], storages: [ceph, local] }
       - { name: thor, memory: 262144, cores: 64, bridges: [vmbr0], storages: [ceph, local] }
@@ -45,10 +45,10 @@ config:
       expendableVolumes: ['rook-ceph/osd.*'],
     }
   prox-ops:nodes:
-    c1: { role: controlplane, vmId: 101, host: odin, address: 10.0.0.1 }
-    c2: { role: controlplane, vmId: 102, host: thor, address: 10.0.0.2 }
-    c3: { role: controlplane, vmId: 103, host: odin, address: 10.0.0.3 }
-    w1: { role: worker, vmId: 111, host: odin, address: 10.0.0.11 }
-    w2: { role: worker, vmId: 112, host: thor, address: 10.0.0.12 }
-    w3: { role: worker, vmId: 113, host: odin, address: 10.0.0.13 }
-    w4: { role: worker, vmId: 114, host: thor, address: 10.0.0.14 }
+    c1: { role: controlplane, vmId: 101, host: odin, address: 127.251.0.1 }
+    c2: { role: controlplane, vmId: 102, host: thor, address: 127.251.0.2 }
+    c3: { role: controlplane, vmId: 103, host: odin, address: 127.251.0.3 }
+    w1: { role: worker, vmId: 111, host: odin, address: 127.251.0.11 }
+    w2: { role: worker, vmId: 112, host: thor, address: 127.251.0.12 }
+    w3: { role: worker, vmId: 113, host: odin, address: 127.251.0.13 }
+    w4: { role: worker, vmId: 114, host: thor, address: 127.251.0.14 }

@@ -1,16 +1,33 @@
 import { watchCopies } from './copies';
-import { currentProcess, type Call, type Process } from './process';
-import type { Backend } from './engine/stack';
-import type { Vm } from './world/machines';
-import { KUSTOMIZATION, type World } from './world/world';
+import type { ClusterPlan } from '../../config/plan';
+import type { Call, Process, Surroundings } from './process';
+import type { Backend } from './engine/backend';
+import type { ApiServer } from './world/apiServer';
+import type { LinstorWorld } from './world/linstor';
+import type { Machines } from './world/machines';
+import type { Release, Vm } from './world/vm';
+import type { Workloads } from './world/workloads';
 
+/** What the rules look at. */
+interface World extends Surroundings {
+  plan: ClusterPlan;
+  api: ApiServer;
+  machines: Machines;
+  workloads: Workloads;
+  linstor: LinstorWorld;
+  isApiUp(): boolean;
+  tell(what: string): void;
+}
+
+/** Rollouts suspend it. */
+export const KUSTOMIZATION = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps';
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
 /** Milliseconds between the last look at the lease and the end of a write. */
 const GRACE = 1_000;
 /** Not those that only report or clean up. */
-const NEEDS_LEASE = /eviction$|^linstor |^talosctl (etcd|reboot|restart|service)|^delete VM/;
+const NEEDS_LEASE = /eviction$|^linstor |^talosctl (etcd|reboot|upgrade|restart|service)|^delete VM/;
 /** What a lifecycle step changes under the lease. */
-const FENCED = /eviction$|^linstor |^talosctl (etcd|reboot|restart|service)/;
+const FENCED = /eviction$|^linstor |^talosctl (etcd|reboot|upgrade|restart|service)/;
 const CORDONED_BY = 'prox-ops.io/cordoned-by';
 
 /** The rules that no run may break, whatever else goes wrong. It looks at the world itself, not at what a client shows. */
@@ -24,8 +41,13 @@ export class Truth {
   /** Nodes whose VM a run has deleted, until they serve again. */
   private readonly deleted = new Set<string>();
 
-  /** By step: who runs the last checks before a VM is deleted, and how many pods had been created before. */
-  private readonly lastChecks = new Map<string, { process: Process; pods: number }>();
+  /** By node: how many pods had been created when its last checks began. */
+  private readonly lastChecks = new Map<string, number>();
+  /** Nodes for which the lease was released after their last checks had begun. */
+  private readonly released = new Set<string>();
+  private readonly steps = new Map<Process, string>();
+  /** Which releases a run may take back. */
+  rollback: 'automatic' | 'manual' | 'requested' = 'automatic';
   /** How often a process has read the lease at that moment, without the writes that followed. */
   private readonly looks = new WeakMap<Process, { at: number; count: number }>();
   private readonly written = new WeakMap<Process, Set<string>>();
@@ -37,9 +59,6 @@ export class Truth {
 
   constructor(private readonly world: World) {
     this.noteDeletion = watchCopies(world.api, (what) => this.violate(what));
-    world.api.follow('/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations', (_, { spec }) => {
-      if (spec.suspend !== true) this.checkResumed();
-    });
   }
 
   violate(what: string): void {
@@ -49,13 +68,24 @@ export class Truth {
 
   noteCall({ process, request, writes }: Call): void {
     // All pods that exist when the last checks of a node begin must be noticed.
-    if (this.lastChecks.get(process.step)?.process !== process && process.step.endsWith('-gate'))
-      this.lastChecks.set(process.step, { process, pods: this.world.workloads.count });
+    const step = process.engine ? process.step : process.phase;
+    if (step !== this.steps.get(process)) {
+      this.steps.set(process, step);
+      const node = /^(?:deleting (?=.*-gate)|last check |etcd quorum )(\w+)/.exec(step)?.[1];
+      if (node !== undefined) this.lastChecks.set(node, this.world.workloads.count);
+      this.released.delete(node ?? '');
+    }
     if (!writes) return;
-    if (FENCED.test(request)) this.checkLook(process, request);
+    // Without an API there is no lease to read, and no other run can take it.
+    if (FENCED.test(request) && this.world.isApiUp()) this.checkLook(process, request);
+    if (/^talosctl (reboot|upgrade)/.test(request)) this.checkStillOut(process, request);
     if (request.endsWith('/eviction')) this.checkFlux(process);
     if (NEEDS_LEASE.test(request)) this.checkFence(process, request);
     if (request.startsWith('PATCH /api/v1/nodes/')) queueMicrotask(() => this.checkOut());
+  }
+
+  notePatch(process: Process, path: string): void {
+    if (path === KUSTOMIZATION && this.world.api.at(path).spec.suspend !== true) this.checkResumed(process);
   }
 
   /** Call when a process gets an object. */
@@ -94,19 +124,25 @@ export class Truth {
       this.violate(`${process.name} (${own}) changes the cluster while ${run ?? 'no run'} has the lease: ${request}`);
   }
 
+  /** A run that finds the lease free in the middle of a change must not take it again: its node was restored. */
+  private checkStillOut({ name, phase }: Process, request: string): void {
+    const annotations = this.world.api.at(LEASE)?.metadata.annotations ?? {};
+    if (phase.startsWith('change ') && this.released.has(phase.slice(7)) && annotations['prox-ops.io/node'])
+      this.violate(`${name} continues with a node that was restored: ${request}`);
+  }
+
   /** Flux stays suspended while another run changes nodes. */
-  private checkResumed(): void {
+  private checkResumed(process: Process): void {
     const { spec, metadata } = this.world.api.at(LEASE) ?? {};
     this.resumedAt = this.world.clock.now();
     if (!spec?.holderIdentity || this.isResumedWhileTaken()) return;
     const run = metadata.annotations['prox-ops.io/run'] as string;
-    const process = currentProcess();
     if (run !== runOf(process)) this.violate(`${process.name} resumes Flux while ${run} has the lease`);
   }
 
   /** Only rollouts suspend it, because they take long. */
-  private checkFlux({ name, step }: Process): void {
-    if (step === 'reboot' || this.world.api.at(KUSTOMIZATION).spec.suspend === true) return;
+  private checkFlux({ name, driver }: Process): void {
+    if (['reboot', 'rollback'].includes(driver.step) || this.world.api.at(KUSTOMIZATION).spec.suspend === true) return;
     if (!this.isResumedWhileTaken()) this.violate(`${name} evicts pods while Flux is not suspended`);
   }
 
@@ -171,10 +207,7 @@ export class Truth {
       this.violate(`VM ${vmId} was deleted for ${meant.name}, but it is ${vm.name} with the UUID ${vm.uuid}`);
     if (vm.disks?.unused0 !== undefined) this.violate(`VM ${vmId} was deleted with the data disk that it holds`);
     if (vm.node && vm.stage !== 'maintenance') this.checkLoss(vm, vm.node.name);
-    const mayRollBack = vm.wasBroken === true || (vm.unclear === true && vm.returned !== true);
-    const old = this.world.plan.nodes.find(({ name }) => name === vm.name)?.release.talos;
-    if (vm.release.talos !== old && !mayRollBack && vm.node && this.world.machines.serves(vm.node.name))
-      this.violate(`VM ${vmId} (${vm.node.name}) was replaced already, and deleted again although it is healthy`);
+    this.checkRollback(vm);
     const { etcd } = this.world.machines;
     const before = etcd.hasQuorum();
     this.world.machines.destroy(vm);
@@ -183,10 +216,33 @@ export class Truth {
     this.checkOut();
   }
 
+  /** Call when a process reboots the machine. @param talos the release that it has installed before. */
+  reboot(process: Process, vm: Vm, talos?: string): void {
+    const { machines } = this.world;
+    this.world.tell(`${process.name} reboots ${vm.name}${talos === undefined ? '' : ` into ${talos}`}`);
+    // Other reboots are of a machine that has stalled, or has left etcd.
+    const isChange = /^(change|roll back) /.test(process.phase);
+    if (isChange) this.checkPods(vm, 'rebooted');
+    if (talos !== undefined && talos !== vm.release.talos) this.checkRollback(vm);
+    if (talos === undefined) machines.reboot(vm);
+    else machines.upgrade(vm, talos);
+  }
+
+  /** Call before a machine loses its release. */
+  private checkRollback(vm: Vm): void {
+    const old = this.world.plan.nodes.find(({ name }) => name === vm.name)?.release.talos;
+    if (vm.release.talos === old || !vm.node || this.rollback === 'requested') return;
+    const mayRollBack = vm.wasBroken === true || (vm.unclear === true && vm.returned !== true);
+    if (this.rollback === 'manual') this.violate(`${vm.name} lost its new release, although rollbacks are manual`);
+    else if (!mayRollBack && this.world.machines.serves(vm.name))
+      this.violate(`${vm.name} had its new release already, and lost it although it is healthy`);
+  }
+
   /** Call when a command has ended. A free lease means that all changes of the nodes were undone. */
   checkRestored(): void {
     const { api, plan, linstor, machines } = this.world;
     if (api.at(LEASE)?.spec.holderIdentity) return;
+    for (const node of this.lastChecks.keys()) this.released.add(node);
     for (const vm of machines.vms.values()) if (vm.node && machines.serves(vm.node.name)) vm.returned = true;
     for (const { name } of plan.nodes)
       if (this.isCordoned(name)) this.violate(`the rollout lease is free, but ${name} is still cordoned`);
@@ -217,6 +273,12 @@ export class Truth {
       ...[...linstor.shortOfCopies(), ...machines.storage.flatMap((one) => one.incomplete())].map(
         (name) => `${name} has lost a copy`,
       ),
+      ...entries.flatMap(({ urn, inputs }) => {
+        const vm = urn.endsWith('-gate') ? machines.of((inputs['node'] as { name: string }).name) : undefined;
+        const { talos, kubernetes } = (inputs['release'] ?? {}) as Partial<Release>;
+        const differs = vm && (vm.release.talos !== talos || vm.release.kubernetes !== kubernetes);
+        return differs ? [`${vm.name} does not run the release that the state has`] : [];
+      }),
       ...(holder ? [`the rollout lease is held by ${holder}`] : []),
       ...(locks.length > 0 ? ["the stack's lock is held"] : []),
       ...(pending.length > 0 ? ['the state has pending operations'] : []),
@@ -227,7 +289,7 @@ export class Truth {
   /** No data and no running pod may go with the VM. */
   private checkLoss(vm: Vm, node: string): void {
     const { vmId } = vm;
-    const { linstor, workloads, api, machines } = this.world;
+    const { linstor, api, machines } = this.world;
     const isKept = machines.holderOf(vm) !== undefined;
     if (isKept && vm.running) this.violate(`VM ${vmId} (${node}) was deleted before it had written its data disk`);
     this.noteDeletion(node, isKept);
@@ -237,13 +299,18 @@ export class Truth {
     // Data that appears after the last look cannot be protected.
     if (local && Date.parse(local.metadata.creationTimestamp as string) + GRACE < this.world.clock.now())
       this.violate(`VM ${vmId} (${node}) was deleted with the only copy of default/cache`);
+    this.checkPods(vm, 'deleted');
+  }
+
+  private checkPods({ vmId, name: node }: Vm, how: 'deleted' | 'rebooted'): void {
+    const { workloads, api } = this.world;
     if (!api.at(`/api/v1/nodes/${node}`)) return;
-    const noticed = this.lastChecks.get(`deleting ${node}-gate`)?.pods ?? Infinity;
+    const noticed = this.lastChecks.get(node) ?? Infinity;
     const pods = workloads
       .evictable(node)
       .filter(({ metadata: { uid, deletionTimestamp } }) => deletionTimestamp === undefined && numberOf(uid) < noticed);
     const names = pods.map(({ metadata }) => metadata.name as string);
-    if (names.length > 0) this.violate(`VM ${vmId} (${node}) was deleted with running pods: ${names.join(', ')}`);
+    if (names.length > 0) this.violate(`VM ${vmId} (${node}) was ${how} with running pods: ${names.join(', ')}`);
   }
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { SimulatedSite, type RollRequest } from './site';
+import type { RollRequest } from './request';
+import { SimulatedSite } from './site';
 import { UNTIDY } from './untidy';
 
 const HOUR = 3_600_000;

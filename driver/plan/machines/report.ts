@@ -1,9 +1,10 @@
-import { holds, ProxmoxClient, stepSettings, TalosCli, type Finding } from '@prox-ops/operations';
+import { holds, stepSettings, type Finding } from '@prox-ops/operations';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
+import { clusterPorts } from '../../engine/ports';
 import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
@@ -93,7 +94,7 @@ async function sourcesOf(
   { prepare }: ComparedPlan,
   { config, state }: RolloutContext,
 ): Promise<Sources> {
-  const talos = new TalosCli(String(state.outputs()['talosconfig']));
+  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await readPlaintexts(stack, config);
   const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
     ({ role }) => role === 'controlplane',
@@ -111,6 +112,6 @@ async function sourcesOf(
       isNew ? undefined : wantedSchematics(state)[variant],
     );
   };
-  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   return { config, state, proxmox, talos, nextConfiguration, encrypted: [...plaintexts.values()] };
 }

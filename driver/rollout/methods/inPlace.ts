@@ -12,7 +12,7 @@ import type { PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/staleness';
 import { CommandError, messageOf } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
-import { forgetAdopted, stackFileOf } from '../../stack/stackFile';
+import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { policyPacksFor } from '../policyChecks';
 import { stepOptions } from '../procedureRun';
 import type { RunningNode } from '../runningNode';
@@ -42,7 +42,7 @@ export class TalosUpgrade extends Upgrade {
     const { options, node, running } = this;
     await super.join();
     await recordInState(options, running, node, `Talos ${node.to}`, `prox-ops upgrade ${node.name}`);
-    await forgetAdopted(stackFileOf(options.stack), node.name);
+    await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), node.name);
   }
 }
 

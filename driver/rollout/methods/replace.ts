@@ -7,7 +7,7 @@ import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
 import { Blocked } from '../../run/exit';
 import { isReversible, phaseOf, type Phase } from '../../run/phases';
-import { forgetAdopted, stackFileOf } from '../../stack/stackFile';
+import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { abortNode, onlyForwards, refuseRemoved } from '../abort';
 import { PhaseTracker } from '../phaseTracker';
 import { policyPacksFor } from '../policyChecks';
@@ -176,7 +176,7 @@ export class Replacement extends Leftover {
     } finally {
       // An adopted node's entry in the stack file describes its old VM.
       for (const { name } of members.filter((one) => one.hasNoOldVm()))
-        await forgetAdopted(stackFileOf(options.stack), name);
+        await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
     }
   }
 

@@ -20,7 +20,8 @@ const SECTOR = 512;
 export async function takeSnapshot(step: Step, address: string): Promise<string> {
   const { settings, inputs, node, ctx, session } = step;
   const names = { cluster: inputs.access.clusterName, node: node.name, at: ctx.clock.now() };
-  return keepSnapshot(session.talos, address, settings.snapshotDirectory, names);
+  const keep = step.deps.keepSnapshot ?? keepSnapshot;
+  return keep(session.talos, address, settings.snapshotDirectory, names);
 }
 
 /** The same without a lifecycle step. @param names parts of the file name; `at` in milliseconds since the epoch. */

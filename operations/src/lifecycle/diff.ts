@@ -91,7 +91,8 @@ export function diffStep(
   processes.endWithEngine();
   if (olds.vm === news.vm) {
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
-    if (step === 'turn' && olds.release.kubernetes !== news.release.kubernetes) announceReplacement(olds.node.name);
+    if (step === 'turn' && olds.release.kubernetes !== news.release.kubernetes)
+      announceReplacement(olds.node.name, env);
     const changes = differs(olds, news, COMPARED);
     return { changes, replaces: [], deleteBeforeReplace: true };
   }

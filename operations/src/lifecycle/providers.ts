@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
-import { StepError, type LifecycleStep } from './contract.js';
+import { StepError, type LifecycleStep, type StepContext } from './contract.js';
 import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from './teardown.js';
+import type { StepDeps } from './step.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
@@ -19,23 +20,27 @@ interface Provider<T> {
 }
 
 /** Create runs the step's part of joining the cluster, delete that of leaving it. */
-export function lifecycleProvider(step: LifecycleStep): Provider<TaintedInputs> {
+export function lifecycleProvider(
+  step: LifecycleStep,
+  ctx?: Partial<StepContext>,
+  deps?: Partial<StepDeps>,
+): Provider<TaintedInputs> {
   return {
     create: async (inputs) => {
-      const found = await join(step, inputs);
-      if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs);
+      const found = await join(step, inputs, ctx, deps);
+      if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
       return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
     },
-    diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news)),
+    diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news, deps?.processes, deps?.env)),
     // Stores the new inputs, for a later delete.
     update: async (_id, { taints, ...olds }, news) => {
-      if (!isDeepStrictEqual(taints, news.taints)) await withoutTrace(() => taint(news));
+      if (!isDeepStrictEqual(taints, news.taints)) await withoutTrace(() => taint(news, ctx, deps));
       return { outs: { ...olds, ...news } };
     },
     delete: (_id, inputs) =>
       withoutTrace(() => {
-        refuseBareDestroy(inputs.access.clusterName);
-        return leave(step, inputs, successorOf(inputs.node));
+        refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
+        return leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
       }),
   };
 }

@@ -19,6 +19,8 @@ export interface StepDeps {
   proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState'>;
   /** The machine API only: a new control plane has no Kubernetes yet. */
   talos: (access: LifecycleInputs['access']) => Recovery['talos'];
+  /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */
+  keepSnapshot?: (talos: Session['talos'], address: string) => Promise<string>;
   processes: Processes;
   /** Calls `callback` every `ms` milliseconds without keeping the process alive. @returns a function that stops it. */
   every: (ms: number, callback: () => void) => () => void;
@@ -62,6 +64,9 @@ export const realDeps: StepDeps = {
   },
   env: process.env,
 };
+
+/** For what reads the cluster outside of a step. */
+export const realPorts: { clock: Clock; deps: StepDeps } = { clock: realClock, deps: realDeps };
 
 /** For steps that the driver runs itself: there is no engine above this process that could end. */
 export const OWN_RUN: Partial<StepDeps> = {

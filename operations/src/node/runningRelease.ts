@@ -1,9 +1,8 @@
-import { connect } from '../clients/session.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { Extension } from '../clients/talosOutput.js';
 import type { ClusterAccess, NodeTarget, ReleaseTarget } from '../lifecycle/contract.js';
-import { realClock } from '../runtime/clock.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { realPorts } from '../lifecycle/step.js';
 
 /**
  * The release that a machine runs now, as Talos and its kubelet report it. Changes nothing.
@@ -13,8 +12,9 @@ import { PreconditionFailed } from '../runtime/errors.js';
 export async function runningRelease(
   access: ClusterAccess,
   { name, address }: Pick<NodeTarget, 'name' | 'address'>,
+  { clock, deps } = realPorts,
 ): Promise<ReleaseTarget> {
-  const { talos, kubernetes } = await connect(access, realClock);
+  const { talos, kubernetes } = await deps.connect(access, clock);
   const [version, extensions, node] = await Promise.all([
     talos.version(address),
     talos.extensions(address),

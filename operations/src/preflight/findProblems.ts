@@ -1,9 +1,7 @@
 import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
-import { connect } from '../clients/session.js';
 import type { ClusterAccess } from '../lifecycle/contract.js';
-import { realClock } from '../runtime/clock.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding } from './finding.js';
@@ -28,7 +26,7 @@ import {
 } from './nodeStorage.js';
 import { preconditions } from './preconditions.js';
 import { temporaryHost } from '../etcd/spare.js';
-import { realDeps } from '../lifecycle/step.js';
+import { realPorts } from '../lifecycle/step.js';
 import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
 
@@ -44,14 +42,18 @@ export interface Preflight {
 }
 
 /** Reads the cluster once. @throws only if a client cannot be created. */
-export async function readCluster(access: ClusterAccess, settings: PreflightRequest['settings']): Promise<Snapshot> {
-  const session = await connect(access, realClock);
+export async function readCluster(
+  access: ClusterAccess,
+  settings: PreflightRequest['settings'],
+  { clock, deps } = realPorts,
+): Promise<Snapshot> {
+  const session = await deps.connect(access, clock);
   const [own, snapshot, health] = await Promise.all([
-    runChecks({ session, settings, access, clock: realClock }, ownChecks(settings)),
-    takeSnapshot(session, settings, access.controlPlanes, realClock.now()),
-    healthBeforeDrain({ session, settings, access, clock: realClock }),
+    runChecks({ session, settings, access, clock }, ownChecks(settings)),
+    takeSnapshot(session, settings, access.controlPlanes, clock.now()),
+    healthBeforeDrain({ session, settings, access, clock }),
   ]);
-  return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(realDeps.env) };
+  return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(deps.env) };
 }
 
 /** All problems that the replacements would have, from one snapshot of the cluster. Pure. */

@@ -19,8 +19,11 @@ export class ForeignVmError extends Error {}
  * @returns what was done, for the log.
  * @throws ForeignVmError when another machine has the id; it is not touched.
  */
-export async function removeHalfMadeVm(vm: HalfMadeVm, clock: Clock): Promise<string> {
-  const api = new ProxmoxWriter(vm.endpoint, vm.token, clock);
+export async function removeHalfMadeVm(
+  vm: HalfMadeVm,
+  clock: Clock,
+  api = new ProxmoxWriter(vm.endpoint, vm.token, clock),
+): Promise<string> {
   const row = (await machines(api)).find(({ vmid }) => vmid === vm.vmId);
   if (!row) return `VM ${vm.vmId} (${vm.name}) did not exist yet`;
   const path = `/nodes/${row.node}/qemu/${vm.vmId}`;
@@ -38,10 +41,14 @@ export async function removeHalfMadeVm(vm: HalfMadeVm, clock: Clock): Promise<st
 }
 
 /** Whether a VM with this id and name exists. Waits for a running clone, because Proxmox sets the name at its end. */
-export async function isBegun({ endpoint, token, vmId, name }: HalfMadeVm, clock: Clock): Promise<boolean> {
+export async function isBegun(
+  { endpoint, token, vmId, name }: HalfMadeVm,
+  clock: Clock,
+  proxmox?: ProxmoxClient,
+): Promise<boolean> {
   // The listing may still show a VM that was just deleted.
-  if (await new ProxmoxClient(endpoint, token).isIdFree(vmId)) return false;
-  const api = new ProxmoxWriter(endpoint, token, clock);
+  if (await (proxmox ?? new ProxmoxClient(endpoint, token)).isIdFree(vmId)) return false;
+  const api = proxmox?.writer ?? new ProxmoxWriter(endpoint, token, clock);
   const row = (await machines(api)).find(({ vmid }) => vmid === vmId);
   return row !== undefined && (await nameOf(api, `/nodes/${row.node}/qemu/${vmId}`)) === name;
 }
@@ -63,8 +70,11 @@ async function nameOf(api: ProxmoxWriter, path: string): Promise<string | undefi
  * offline host, and the VM would seem to be gone.
  * @throws ProxmoxError when Proxmox or the VM's host does not answer.
  */
-export async function vmExists({ endpoint, token, vmId, name }: HalfMadeVm): Promise<boolean> {
-  const found = await new ProxmoxClient(endpoint, token).vm(vmId);
+export async function vmExists(
+  { endpoint, token, vmId, name }: HalfMadeVm,
+  proxmox = new ProxmoxClient(endpoint, token),
+): Promise<boolean> {
+  const found = await proxmox.vm(vmId);
   return found?.name === name;
 }
 
@@ -73,7 +83,10 @@ export async function vmExists({ endpoint, token, vmId, name }: HalfMadeVm): Pro
  * SMBIOS UUID. Such a machine has never run as the node.
  * @throws ProxmoxError when Proxmox or the VM's host does not answer.
  */
-export async function isUnconfigured(vm: HalfMadeVm & { uuid: string }): Promise<boolean> {
-  const found = await new ProxmoxClient(vm.endpoint, vm.token).vm(vm.vmId);
+export async function isUnconfigured(
+  vm: HalfMadeVm & { uuid: string },
+  proxmox = new ProxmoxClient(vm.endpoint, vm.token),
+): Promise<boolean> {
+  const found = await proxmox.vm(vm.vmId);
   return found?.name === vm.name && found.uuid !== vm.uuid.toLowerCase();
 }

@@ -1,18 +1,14 @@
-import {
-  diffBracket,
-  identityProvider,
-  LIFECYCLE,
-  lifecycleProvider,
-  lifecycleType,
-  removeNode,
-  runContext,
-  stepSettings,
-} from '@prox-ops/operations';
+import { diffBracket, LIFECYCLE, lifecycleProvider, lifecycleType, stepSettings } from '@prox-ops/operations';
 import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
+import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { product } from '../product';
-import { schematicOf, type World } from '../world/world';
+import type { Process } from '../process';
+import { schematicOf } from '../world/machines';
+import { stepPortsOf, type StepPorts } from '../world/stepPorts';
+import type { World } from '../world/world';
+import { PREFIX } from './backend';
 import type { Goal, Provider } from './model';
 import { configurationProvider, vmProvider } from './providers';
 
@@ -25,11 +21,19 @@ export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
 const NODE_TYPE = 'prox-ops:node:TalosNode';
 const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
-export const PREFIX = 'urn:pulumi:simulated::prox-ops';
 
 export const TOKEN = 'root@pam!prox-ops=00000000-0000-4000-8000-000000000000';
 
 type Inputs = Record<string, unknown>;
+
+/** Where the providers of one preview or update run. */
+interface ProviderHost {
+  world: World;
+  process: Process;
+  env: Process['env'];
+  /** URNs to replace even if nothing differs. */
+  replace: string[];
+}
 
 interface Planned {
   config: StackConfig;
@@ -50,14 +54,16 @@ function planFor(file: StackConfig, run: RunContext): Planned {
 }
 
 /** The resources that the program describes for each node, as in components/talosNode.ts. */
-export function describeNodes(world: World, file: StackConfig, run: RunContext): Map<string, Goal[]> {
+export function describeNodes(host: ProviderHost, file: StackConfig, run: RunContext): Map<string, Goal[]> {
   const { config, plan } = planFor(file, run);
   const only = run.onlyNodes ?? [];
   const nodes = plan.nodes.filter(({ name }) => run.onlyNodes === undefined || only.includes(name));
-  return new Map(nodes.map((node) => [node.name, goalsOf(world, config, plan, node)]));
+  const ports = stepPortsOf(host.world, host.process);
+  return new Map(nodes.map((node) => [node.name, goalsOf(host, ports, config, plan, node)]));
 }
 
-function goalsOf(world: World, config: StackConfig, plan: ClusterPlan, node: NodePlan): Goal[] {
+function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan: ClusterPlan, node: NodePlan): Goal[] {
+  const { world, process } = host;
   const { name, role, release } = node;
   const parent = `${PREFIX}::${NODE_TYPE}::${name}`;
   const urn = (type: string, suffix: string): string => `${PREFIX}::${NODE_TYPE}$${type}::${name}-${suffix}`;
@@ -73,14 +79,24 @@ function goalsOf(world: World, config: StackConfig, plan: ClusterPlan, node: Nod
   const steps = [...LIFECYCLE].reverse().filter(({ step }) => step !== 'etcd' || role === 'controlplane');
   return [
     { urn: urn(IDENTITY_TYPE, 'identity'), type: IDENTITY_TYPE, parent, inputs: common, provider: IDENTITY },
-    { urn: vm, type: VM_TYPE, parent, inputs: vmInputs(config, node, made), provider: vmProvider(world, node) },
+    {
+      urn: vm,
+      type: VM_TYPE,
+      parent,
+      inputs: vmInputs(config, node, made),
+      provider: vmProvider(world, process, node, host.replace.includes(vm)),
+    },
     {
       urn: urn(CONFIGURATION_TYPE, 'config'),
       type: CONFIGURATION_TYPE,
       parent,
-      inputs: { kubernetes: release.kubernetes, satellite: node.satellite },
+      inputs: {
+        kubernetes: release.kubernetes,
+        kubelet: node.kubelet ?? release.kubernetes,
+        satellite: node.satellite,
+      },
       ids: { node: vm },
-      provider: configurationProvider(world, node, made),
+      provider: configurationProvider(world, process, node),
     },
     ...steps.map(({ step }) => ({
       urn: urn(lifecycleType(step), step),
@@ -88,7 +104,7 @@ function goalsOf(world: World, config: StackConfig, plan: ClusterPlan, node: Nod
       parent,
       inputs: { ...common, release: made, ...(step === 'turn' && { deletesOnlyItself: true }) },
       ids: { vm },
-      provider: stepProvider(step),
+      provider: stepProvider(step, host, ports),
     })),
   ];
 }
@@ -121,28 +137,28 @@ export function accessOf({ cluster, proxmox, linstor }: StackConfig, { controlPl
   };
 }
 
-const identity = identityProvider();
-
 /** Compared by value, without the text of the access, which never differs. */
 const IDENTITY: Provider = {
   diff: (olds, news) => {
-    // The steps that delete the node learn here which machine follows. Outside of a run, this would also read the lease.
-    if (runContext().runId !== undefined) void identity.diff('', olds as never, news as never);
+    // The steps that delete the node learn here which machine follows.
+    noteSuccessor(news['node'] as LifecycleInputs['node']);
     return JSON.stringify(olds['settings']) === JSON.stringify(news['settings']) ? 'same' : 'update';
   },
   create: (inputs) => Promise.resolve({ id: String((inputs['node'] as { uuid: string }).uuid) }),
-  delete: (outputs) => removeNode(outputs as unknown as LifecycleInputs),
+  delete: () => Promise.reject(new Error('the simulation removes no node')),
 };
 
 /** The real provider of a lifecycle step. */
-function stepProvider(step: LifecycleStep): Provider {
-  const real = lifecycleProvider(step);
+function stepProvider(step: LifecycleStep, { world, env }: ProviderHost, { clock, deps }: StepPorts): Provider {
+  const real = lifecycleProvider(step, { clock, report: (line) => world.tell(line) }, deps);
   return {
     diff: (olds, news) => {
       const { changes, replaces } = diffBracket(
         step,
         olds as unknown as LifecycleInputs,
         news as unknown as LifecycleInputs,
+        deps.processes,
+        env,
       );
       return replaces.length > 0 ? 'replace' : changes ? 'update' : 'same';
     },

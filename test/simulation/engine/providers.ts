@@ -1,7 +1,7 @@
 import { TalosError } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
-import { currentProcess } from '../process';
-import type { Release, Vm } from '../world/machines';
+import type { Process } from '../process';
+import type { Vm } from '../world/vm';
 import { volumeOf, type World } from '../world/world';
 import { HalfMade, type Provider } from './model';
 
@@ -11,7 +11,7 @@ const LOOKS_EVERY = 2_000;
 const CONFIGURED_WITHIN = 600_000;
 
 /** Properties whose change replaces the VM. */
-const REPLACING = ['description', 'smbios', 'initialization'];
+const REPLACING = ['description', 'clone', 'smbios', 'initialization'];
 
 interface VmInputs {
   vmId: number;
@@ -22,15 +22,16 @@ interface VmInputs {
 }
 
 /** The Proxmox provider: clones the template, configures the VM and starts it. It deletes whatever has the id. */
-export function vmProvider(world: World, node: NodePlan): Provider {
+export function vmProvider(world: World, process: Process, node: NodePlan, forced: boolean): Provider {
   const { machines, clock } = world;
   const ask = <T>(request: string, act: () => T): Promise<T> =>
-    currentProcess().ask('proxmox', request, true, act, (why) => new Error(`Proxmox: ${why}`));
+    process.ask('proxmox', request, true, act, (why) => new Error(`Proxmox: ${why}`));
   return {
     diff: (olds, news) => {
       if (news['kept'] !== undefined) return 'same';
       const differs = (key: string): boolean => JSON.stringify(olds[key]) !== JSON.stringify(news[key]);
-      if (REPLACING.some(differs)) return 'replace';
+      if (node.upgraded) return differs('clone') ? 'replace' : 'update';
+      if (forced || REPLACING.some(differs)) return 'replace';
       return ['nodeName', 'tags'].some(differs) ? 'update' : 'same';
     },
     create: async (inputs) => {
@@ -70,7 +71,6 @@ export function vmProvider(world: World, node: NodePlan): Provider {
     },
     delete: async (outputs) => {
       const { vmId, name, smbios } = outputs as unknown as VmInputs;
-      const process = currentProcess();
       await ask(`delete VM ${vmId}`, () => {
         if (!machines.vms.has(vmId)) throw new Error(`VM ${vmId} does not exist`);
         world.truth.destroy(process, vmId, { name, uuid: smbios.uuid });
@@ -82,20 +82,19 @@ export function vmProvider(world: World, node: NodePlan): Provider {
 /** The Talos provider: waits for the machine's maintenance mode, and sends the configuration. */
 export function configurationProvider(
   world: World,
-  { name, role, satellite, address }: NodePlan,
-  release: Release,
+  process: Process,
+  { name, role, satellite, address, release, kubelet = release.kubernetes }: NodePlan,
 ): Provider {
   const { machines, clock } = world;
   const apply = (vm: Vm | undefined): boolean => {
     if (vm?.stage === 'maintenance') machines.configure(vm, { name, role, satellite });
     else if (vm?.stage !== 'running') return false;
     else machines.reconfigure(vm, { name, role, satellite });
-    // A new kubelet version needs no reboot.
-    vm.release = { ...vm.release, kubernetes: release.kubernetes };
+    machines.setKubernetes(vm, release.kubernetes, kubelet);
     return true;
   };
   const ask = (): Promise<boolean> =>
-    currentProcess()
+    process
       .ask(
         'talos',
         `talosctl apply-config ${name}`,
@@ -111,11 +110,11 @@ export function configurationProvider(
   return {
     diff: (olds, news) => {
       if (olds['node'] !== news['node']) return 'replace';
-      const differs = ['kubernetes', 'satellite'].some((key) => olds[key] !== news[key]);
+      const differs = ['kubernetes', 'kubelet', 'satellite'].some((key) => olds[key] !== news[key]);
       return differs ? 'update' : 'same';
     },
     update: async () => {
-      await ask();
+      if (!(await ask())) throw new Error(`${name}: the Talos API does not answer`);
     },
     create: async () => {
       const end = clock.now() + CONFIGURED_WITHIN;

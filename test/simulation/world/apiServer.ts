@@ -71,7 +71,7 @@ export class ApiServer {
     const metadata = {
       name,
       ...(namespace !== undefined && { namespace }),
-      creationTimestamp: new Date(this.now()).toISOString(),
+      creationTimestamp: object.metadata?.creationTimestamp ?? new Date(this.now()).toISOString(),
       ...object.metadata,
       resourceVersion: String(this.version++),
     };

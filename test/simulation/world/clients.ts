@@ -11,7 +11,7 @@ import {
 } from '@prox-ops/operations';
 import type { Process } from '../process';
 import type { Any } from './apiServer';
-import type { Vm } from './machines';
+import type { Vm } from './vm';
 import { ProxmoxTasks } from './proxmoxTasks';
 import type { World } from './world';
 
@@ -91,6 +91,7 @@ class KubernetesClient implements Kubernetes {
   patch(path: string, body: Any): Promise<Any> {
     return this.ask(`PATCH ${path}`, true, () => {
       this.world.api.write('PATCH', path, body);
+      this.world.truth.notePatch(this.process, path);
       // A cordon or a taint of a node changes where pods may run.
       this.world.workloads.react();
     });
@@ -140,7 +141,7 @@ function notServed(request: string): never {
   throw new KubernetesUnreachable(`${request}: connection refused`);
 }
 
-export function talosOf(world: World, process: Process): Talos {
+function talosOf(world: World, process: Process): Talos {
   const { machines } = world;
   const { etcd, controlPlanes } = machines;
   const unreachable = (why: string): Error => new TalosError('unreachable', why);
@@ -190,9 +191,10 @@ export function talosOf(world: World, process: Process): Talos {
         controlPlanes.isDefined(vm.name) ? [{ metadata: { name: 'kube-apiserver' } }] : [],
       ),
     manifests: (address) => on(address, 'get manifests', () => new Map()),
-    reboot: (address) => on(address, 'reboot', (vm) => machines.reboot(vm), write),
+    reboot: (address) => on(address, 'reboot', (vm) => world.truth.reboot(process, vm), write),
     pullImage: (address) => on(address, 'image pull', () => undefined, write),
-    upgrade: (address) => on(address, 'upgrade', (vm) => machines.reboot(vm), write),
+    upgrade: (address, image) =>
+      on(address, 'upgrade', (vm) => world.truth.reboot(process, vm, image.split(':').at(-1)), write),
     kubeconfig: () => Promise.resolve(''),
     volumes: (address) => on(address, 'get volumes', volumesOf),
     dataDiskContents: (address) =>
@@ -224,7 +226,7 @@ function linstorOf(world: World, process: Process): Linstor {
   return Object.fromEntries(asked) as Linstor;
 }
 
-export function proxmoxOf(world: World, process: Process): Proxmox {
+function proxmoxOf(world: World, process: Process): Proxmox {
   const { machines } = world;
   const refused = (why: string): Error => new ProxmoxError(`Proxmox did not answer ${why}`);
   const ask = <T>(request: string, act: () => T, writes = false): Promise<T> =>

@@ -1,7 +1,7 @@
 import { VipElection } from '../../../lab/talos/vip-election';
 import type { VirtualClock } from '../clock';
 import type { ApiServer } from './apiServer';
-import type { Vm } from './machines';
+import type { Vm } from './vm';
 
 /** Milliseconds. */
 const PODS_FOUND = 10_000;
@@ -30,7 +30,9 @@ export class ControlPlanes {
 
   /** Nodes whose API server is ready, as long as etcd has a quorum. */
   serving(): string[] {
-    return [...this.servers].flatMap(([node, { vm, ready }]) => (ready && vm.broken !== 'API server' ? [node] : []));
+    const nodes: string[] = [];
+    for (const { vm, ready } of this.servers.values()) if (ready && vm.broken !== 'API server') nodes.push(vm.name);
+    return nodes;
   }
 
   /** The machine's etcd member is a running voter. @param ready it has been for long. */
@@ -55,13 +57,16 @@ export class ControlPlanes {
 
   /** The pod has no probe, so it is Ready whether it serves or not. */
   mirror(node: string): void {
+    const version = this.servers.get(node)?.vm.apiServer;
+    const containers =
+      version === undefined ? [] : [{ name: 'kube-apiserver', image: `registry.k8s.io/kube-apiserver:${version}` }];
     this.api.put(pathOf(node), {
       metadata: {
         namespace: 'kube-system',
         annotations: { 'kubernetes.io/config.mirror': node },
         ownerReferences: [{ kind: 'Node', name: node, controller: true }],
       },
-      spec: { nodeName: node },
+      spec: { nodeName: node, containers },
       status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
     });
   }

@@ -1,50 +1,11 @@
-import { createHash } from 'node:crypto';
 import type { VirtualClock } from '../clock';
 import type { Any, ApiServer } from './apiServer';
 import { ControlPlanes } from './controlPlanes';
 import { Etcd } from './etcd';
 import type { LinstorWorld } from './linstor';
 import type { DiskStorage } from './diskStorage';
+import type { Defect, Vm } from './vm';
 import type { Workloads } from './workloads';
-
-export interface Release {
-  talos: string;
-  kubernetes: string;
-  schematic: string;
-}
-
-/** A VM of Proxmox with the machine in it. */
-export interface Vm {
-  vmId: number;
-  name: string;
-  host: string;
-  /** SMBIOS UUID; empty until the VM was configured. */
-  uuid: string;
-  /** Its template's image, and what the configuration asks for. */
-  release: Release;
-  address: string;
-  /** Differs for each VM: a new one has new disks. */
-  generation: number;
-  running: boolean;
-  template?: boolean;
-  /** How Proxmox finds the holder of a data disk. */
-  tags?: string;
-  /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
-  disks?: { scsi1?: string; unused0?: string };
-  lock?: string;
-  stage: 'off' | 'booting' | 'maintenance' | 'installing' | 'running';
-  /** The node that it was configured as. */
-  node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
-  bootId: string;
-  /** What goes wrong with it: its kubelet never reports, or its Talos API or API server does not answer. */
-  broken?: 'kubelet' | 'boot' | 'API server' | undefined;
-  /** A rollback may have been decided before it was repaired. */
-  wasBroken?: true;
-  /** The engine got an error while it created the VM or configured it. So a run may roll it back until it has returned. */
-  unclear?: true;
-  /** It was in service while no run held the lease. */
-  returned?: true;
-}
 
 /** Milliseconds. */
 const BOOTS = 3_000;
@@ -60,6 +21,8 @@ export class Machines {
   readonly etcd: Etcd;
   readonly controlPlanes: ControlPlanes;
   readonly storage: DiskStorage[] = [];
+  /** The next machine that gets a release has this defect with it. */
+  nextDefect: Defect | undefined;
   private generation = 1;
 
   constructor(
@@ -148,6 +111,30 @@ export class Machines {
     if (node.satellite && !had) this.startSatellite(vm, 0);
   }
 
+  /** A defect belongs to the release, so the next release cures it. */
+  spoil(vm: Vm): void {
+    vm.broken = this.nextDefect;
+    if (vm.broken) vm.wasBroken = true;
+    this.nextDefect = undefined;
+  }
+
+  upgrade(vm: Vm, talos: string): void {
+    vm.release = { ...vm.release, talos };
+    this.reboot(vm);
+    this.spoil(vm);
+  }
+
+  /** Neither part needs a reboot. */
+  setKubernetes(vm: Vm, apiServer: string, kubelet: string): void {
+    const before = { ...vm };
+    vm.release = { ...vm.release, kubernetes: kubelet };
+    if (vm.apiServer !== undefined) vm.apiServer = apiServer;
+    if (vm.stage !== 'running' || (before.apiServer === vm.apiServer && before.release.kubernetes === kubelet)) return;
+    if (this.nextDefect !== 'boot') this.spoil(vm);
+    if (before.apiServer !== vm.apiServer) this.controlPlanes.restartApiServer(vm);
+    if (vm.broken !== 'kubelet') this.later(vm, KUBELET, () => vm.node && this.register(vm, vm.node));
+  }
+
   stop(vm: Vm): void {
     if (!vm.running) return;
     vm.running = false;
@@ -231,11 +218,14 @@ export class Machines {
 
 const CONTROL_PLANE = { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' };
 
-function nodeStatus({ address, uuid, release, bootId, generation }: Vm): Any {
+function nodeStatus({ address, uuid, release, bootId, generation, broken }: Vm): Any {
   return {
     addresses: [{ type: 'InternalIP', address }],
     allocatable: { cpu: '8', memory: '16Gi', pods: '110' },
-    conditions: [{ type: 'Ready', status: 'True' }],
+    conditions: [
+      { type: 'Ready', status: 'True' },
+      ...(broken === 'memory' ? [{ type: 'MemoryPressure', status: 'True' }] : []),
+    ],
     nodeInfo: {
       systemUUID: uuid,
       kubeletVersion: release.kubernetes,
@@ -246,7 +236,6 @@ function nodeStatus({ address, uuid, release, bootId, generation }: Vm): Any {
   };
 }
 
-/** A short id that depends only on the text. */
-export function digest(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+export function schematicOf(variant: string): string {
+  return Buffer.from(variant).toString('hex');
 }

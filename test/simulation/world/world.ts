@@ -2,17 +2,16 @@ import type { ProxmoxSite } from '@prox-ops/operations';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
-import { Truth } from '../truth';
+import { KUSTOMIZATION, Truth } from '../truth';
 import { ApiServer } from './apiServer';
 import { LinstorWorld } from './linstor';
 import { LonghornWorld } from './longhorn';
 import { RookWorld } from './rook';
-import { digest, Machines, type Release, type Vm } from './machines';
+import { Machines, schematicOf } from './machines';
+import type { Release, Vm } from './vm';
 import { Workloads, type Workload } from './workloads';
 
 const GIB = 2 ** 30;
-/** Rollouts suspend it. */
-export const KUSTOMIZATION = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps';
 const LINSTOR_DRIVER = 'linstor.csi.linbit.com';
 /** A user volume of Talos on the data disk. */
 const LONGHORN_DISK = '/var/mnt/longhorn';
@@ -30,7 +29,7 @@ export class World implements Surroundings {
   readonly workloads = new Workloads(this.api, this.clock);
   readonly linstor = new LinstorWorld(this.clock);
   readonly machines = new Machines(this.clock, this.api, this.workloads, this.linstor);
-  readonly truth = new Truth(this);
+  readonly truth: Truth = new Truth(this);
   readonly hosts: string[];
   readonly processes = new Map<number, Process>();
   /** What happened, for the reader of a failure. Undefined: not recorded. */
@@ -83,6 +82,15 @@ export class World implements Surroundings {
     const longhorn = new LonghornWorld(this.clock, this.api, this.workloads, this.workers(), path, drainPolicy);
     for (const { name, nodes } of volumes) longhorn.add(name, nodes);
     this.machines.storage.push(longhorn);
+  }
+
+  /** For an update of Kubernetes, whose steps wait for these versions. */
+  showApiServerVersions(): void {
+    for (const vm of this.machines.vms.values()) {
+      if (vm.node?.role !== 'controlplane') continue;
+      vm.apiServer = vm.release.kubernetes;
+      this.machines.controlPlanes.mirror(vm.name);
+    }
   }
 
   addRook(): void {
@@ -169,7 +177,3 @@ export function volumeOf(vmId: number): string {
 }
 
 const START = new VirtualClock().now();
-
-export function schematicOf(variant: string): string {
-  return digest(variant);
-}

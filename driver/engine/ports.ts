@@ -1,0 +1,29 @@
+import { ProxmoxClient, realClock, TalosCli } from '@prox-ops/operations';
+import { OWN_RUN, realDeps } from '@prox-ops/operations/lifecycle/step';
+import { portsOr } from '../stack/ports';
+import { configWithoutCli, stateWithoutCli } from './directRead';
+import { ownership } from './locks/owner';
+import { lockStore } from './locks/store';
+import { installPlugins } from './programs';
+import { requireCurrentLayout, writeState } from './stateFile';
+
+/** What Pulumi keeps on this machine and in its backend. */
+export const backendPorts = portsOr({
+  stateWithoutCli,
+  configWithoutCli,
+  requireCurrentLayout,
+  writeState,
+  lockStore,
+  ownership,
+  installPlugins,
+});
+export type BackendPorts = ReturnType<typeof backendPorts>;
+
+export const clusterPorts = portsOr({
+  clock: realClock,
+  /** For lifecycle steps that the driver runs itself. */
+  deps: { ...realDeps, ...OWN_RUN },
+  proxmox: (endpoint: string, token: string): ProxmoxClient => new ProxmoxClient(endpoint, token),
+  talos: (talosconfig: string): TalosCli => new TalosCli(talosconfig),
+});
+export type ClusterPorts = ReturnType<typeof clusterPorts>;

@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import {
+  changeNodes,
+  returnToService,
+  takeOutOfService,
+  type Method,
+  type Run,
+} from '../../../operations/src/procedure/changeNodes';
+import type { Progress } from '../../../operations/src/procedure/recovery';
+
+type Call = 'leave' | 'change' | 'join' | 'restore';
+
+const UNHEALTHY: Progress = { machine: 'changed', failed: 'health' };
+
+describe('the procedure for a batch of nodes', function () {
+  this.timeout(5_000);
+  let calls: string[];
+  let messages: string[];
+  const run: Run = {
+    ended: (node, ending, message = '') => {
+      calls.push(`${node} ${ending}`);
+      messages.push(message);
+    },
+    report: (message) => void messages.push(message),
+  };
+
+  beforeEach(() => {
+    calls = [];
+    messages = [];
+  });
+
+  function method(name: string, progress: Progress = { machine: 'old' }, ...failing: Call[]): Method {
+    const call = (what: Call) => async (): Promise<void> => {
+      calls.push(`${what} ${name}`);
+      if (failing.includes(what)) throw new Error(`${what} failed`);
+    };
+    const back = async (): Promise<'changed'> => {
+      calls.push(`roll back ${name}`);
+      return 'changed';
+    };
+    return {
+      name,
+      leave: call('leave'),
+      change: call('change'),
+      join: call('join'),
+      restore: call('restore'),
+      inspect: async () => progress,
+      planRollback: async () => ({ atFault: true, manual: false, run: back }),
+    };
+  }
+
+  it('can stop with all nodes out of service, and return them with other objects', async () => {
+    assert.equal(await takeOutOfService([method('a'), method('b')], run), undefined);
+    assert.deepEqual(calls.splice(0), ['leave a', 'leave b', 'change a', 'change b']);
+    assert.equal(await returnToService([method('a'), method('b')], run), 'changed');
+    assert.deepEqual(calls, ['join a', 'a changed', 'join b', 'b changed']);
+  });
+
+  it('restores the last node first, and drains no other, if one cannot leave', async () => {
+    const batch = [method('a'), method('b', { machine: 'old', failed: 'drain' }, 'leave'), method('c')];
+    assert.equal(await changeNodes(batch, run), 'restored');
+    assert.deepEqual(calls, ['leave a', 'leave b', 'restore b', 'b restored', 'restore a', 'a restored']);
+  });
+
+  it('reports a refusal as locked if another run is the reason', async () => {
+    const batch = [method('a', { machine: 'untouched', failed: 'preflight' }, 'leave')];
+    assert.equal(await changeNodes(batch, { ...run, isLocked: async () => true }), 'locked');
+  });
+
+  it('returns the healthy nodes before it rolls one back', async () => {
+    assert.equal(await changeNodes([method('a', UNHEALTHY, 'join'), method('b')], run), 'rolled back');
+    assert.deepEqual(calls.slice(4), ['join a', 'join b', 'b changed', 'a unfinished', 'roll back a']);
+  });
+
+  it('rolls no node back while another one stays out of service', async () => {
+    for (const other of [method('b', UNHEALTHY, 'join'), method('b', { machine: 'old' }, 'change', 'restore')])
+      assert.equal(await changeNodes([method('a', UNHEALTHY, 'join'), other], run), 'unfinished');
+    assert.doesNotMatch(calls.join(), /roll back/);
+  });
+
+  it('finishes a node whose VM someone else has deleted', async () => {
+    assert.equal(
+      await changeNodes([method('a', { machine: 'changed', failed: 'delete VM' }, 'change')], run),
+      'changed',
+    );
+  });
+
+  it('holds a node whose state cannot be read', async () => {
+    const unknown = { ...method('a', UNHEALTHY, 'change'), inspect: () => Promise.reject(new Error('no answer')) };
+    assert.equal(await changeNodes([unknown], run), 'unfinished');
+    assert.deepEqual(messages, ['change failed\nno answer']);
+  });
+
+  it('never restores a node that can only go forwards: abort holds it, and resume finishes it', async () => {
+    const batch = [method('a', { machine: 'old', onlyForwards: 'etcd is newer' })];
+    assert.equal(await returnToService(batch, run, 'abort'), 'unfinished');
+    assert.match(messages.join(), /cannot be restored: etcd is newer/);
+    assert.equal(await returnToService(batch, run, 'resume'), 'changed');
+    assert.deepEqual(calls, ['a unfinished', 'join a', 'a changed']);
+  });
+});

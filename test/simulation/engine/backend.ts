@@ -1,0 +1,50 @@
+import type { Deployment } from '@pulumi/pulumi/automation';
+import type { Process } from '../process';
+import { schematicOf } from '../world/machines';
+import type { Entry, Pending } from './model';
+
+export const PREFIX = 'urn:pulumi:simulated::prox-ops';
+
+/** Resources of the whole cluster, which no run changes. The program's outputs are in the entry of the stack. */
+const SHARED = [
+  { type: 'pulumi:pulumi:Stack', name: 'prox-ops', outputs: { kubeconfig: '{}', talosconfig: '{}' } },
+  { type: 'talos:machine/bootstrap:Bootstrap', name: 'bootstrap' },
+  { type: 'talos:imageFactory/schematic:Schematic', name: 'schematic-standard', id: schematicOf('standard') },
+].map(({ name, ...entry }) => ({ urn: `${PREFIX}::${entry.type}::${name}`, inputs: {}, ...entry }));
+
+export interface Lock {
+  id: string;
+  engine: Process;
+  since: Date;
+}
+
+/** What all machines share: the stack's state, and its locks. */
+export class Backend {
+  entries: Entry[] = [];
+  pending: Pending[] = [];
+  locks: Lock[] = [];
+  private count = 0;
+
+  lock(engine: Process, now: number): Lock {
+    const lock = { id: `lock-${this.count++}`, engine, since: new Date(now) };
+    this.locks.push(lock);
+    return lock;
+  }
+
+  unlock({ id }: Pick<Lock, 'id'>): void {
+    this.locks = this.locks.filter((lock) => lock.id !== id);
+  }
+
+  exported(entries = this.entries): Deployment {
+    return { version: 3, deployment: { resources: [...SHARED, ...entries], pending_operations: this.pending } };
+  }
+
+  write({ deployment }: Deployment): void {
+    const { resources, pending_operations: pending = [] } = deployment as {
+      resources: Entry[];
+      pending_operations?: Pending[];
+    };
+    this.entries = resources.slice(SHARED.length);
+    this.pending = pending;
+  }
+}

@@ -1,0 +1,73 @@
+import type { ProxmoxClient, TalosCli } from '@prox-ops/operations';
+import type { AccessPorts } from '../../driver/engine/access';
+import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
+import type { BackendPorts, ClusterPorts } from '../../driver/engine/ports';
+import type { PlanPorts } from '../../driver/plan/ports';
+import type { FilePorts } from '../../driver/stack/stackFile';
+import type { Backend, Lock } from './engine/backend';
+import { accessOf } from './engine/program';
+import type { Process } from './process';
+import { product } from './product';
+import { StackFile } from './stackFile';
+import { ProxmoxTasks } from './world/proxmoxTasks';
+import { stepPortsOf } from './world/stepPorts';
+import type { World } from './world/world';
+
+const { neededPrivileges } = product('build/driver/plan/privileges');
+const NEEDED = neededPrivileges(new StackFile({ nodes: [] }).read().config);
+const GRANTED: Record<string, Record<string, 1>> = {};
+for (const { path, privilege } of NEEDED) (GRANTED[path] ??= {})[privilege] = 1;
+
+/** What all machines that run prox-ops share. */
+export interface Site {
+  world: World;
+  backend: Backend;
+  file: StackFile;
+}
+
+export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts;
+
+/** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
+export function portsOf({ world, backend, file }: Site, process: Process): Ports {
+  const { clock, deps, session } = stepPortsOf(world, process);
+  const proxmox = Object.assign(new ProxmoxTasks(world, process), session.proxmox);
+  const awake = <T>(act: () => T): Promise<T> => process.awake().then(act);
+  const nothing = (): Promise<undefined> => Promise.resolve(undefined);
+  const locks: Omit<StackLocks, 'files'> = {
+    list: () => awake(() => backend.locks.map(viewOf)),
+    remove: (lock) => awake(() => backend.unlock(lock)),
+    add: () => awake(() => viewOf(backend.lock(process, world.clock.now()))),
+  };
+  return {
+    clock,
+    deps,
+    proxmox: () => proxmox as unknown as ProxmoxClient,
+    talos: () => session.talos as TalosCli,
+    readAccess: (_stack, config) => awake(() => accessOf(config, world.plan)),
+
+    readStackFile: () => awake(() => file.read().config),
+    setNodeSlot: (_path, node, slot) => awake(() => file.setSlot(node, slot)),
+    forgetAdopted: nothing,
+
+    lockStore: () => Promise.resolve(locks as StackLocks),
+    ownership: ({ pid, host }) => {
+      if (host !== process.host) return 'elsewhere';
+      const lock = backend.locks.find(({ engine }) => engine.pid === pid);
+      if (lock?.engine.alive !== true) return 'gone';
+      return lock.engine.engine?.alive === false ? 'orphaned' : 'at work';
+    },
+    stateWithoutCli: () => awake(() => backend.exported()),
+    configWithoutCli: nothing,
+    requireCurrentLayout: nothing,
+    writeState: (_files, _stack, state) => awake(() => backend.write(state)),
+    installPlugins: nothing,
+
+    readHistory: () => Promise.resolve([]),
+    planDigest: () => '',
+    readTokenAccess: () => Promise.resolve({ id: 'prox-ops', granted: GRANTED, memberships: new Map() }),
+  };
+}
+
+function viewOf({ id, engine, since }: Lock): StackLock {
+  return { id, since, user: 'admin', host: engine.host, pid: engine.pid };
+}

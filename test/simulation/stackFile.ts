@@ -1,0 +1,47 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterPlan } from '../../config/plan';
+import type { Slot, StackConfig } from '../../config/schema';
+import { frozen } from './frozen';
+import { product, ROOT } from './product';
+import type { RollRequest } from './request';
+
+const { planCluster } = product('build/config/plan');
+const { checkStackText } = product('build/driver/stack/stackDocument');
+const { requireValid } = product('build/driver/stack/stackFile');
+
+const TEXT = readFileSync(join(ROOT, 'test/simulation/stack.yaml'), 'utf8');
+const IN_PLACE = { upgrade: 'talos: v1.12.5, kubernetes: v1.34.1', kubernetes: 'talos: v1.12.4, kubernetes: v1.34.2' };
+
+/** By text. All simulated processes share them. */
+const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
+
+/** The stack file in memory. At first, it describes the cluster as it runs. */
+export class StackFile {
+  text = TEXT;
+
+  constructor({ method, manual, oneControlPlane }: RollRequest) {
+    if (method === 'upgrade' || method === 'kubernetes') {
+      this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
+      this.edit('strategy: replace', 'strategy: in-place');
+    }
+    if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
+    if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
+  }
+
+  read(): { config: StackConfig; plan: ClusterPlan } {
+    const known = parsed.get(this.text);
+    if (known) return known;
+    const config = frozen(requireValid(checkStackText(this.text), 'the stack file'));
+    parsed.set(this.text, { config, plan: planCluster(config) });
+    return this.read();
+  }
+
+  edit(old: string | RegExp, text: string): void {
+    this.text = this.text.replace(old, text);
+  }
+
+  setSlot(node: string, slot: Slot | undefined): void {
+    this.edit(new RegExp(`( ${node}: \\{.*?)(, release: [ab])? \\}`), slot ? `$1, release: ${slot} }` : '$1 }');
+  }
+}

@@ -1,0 +1,42 @@
+/** Its kubelet never reports, its Talos API or API server does not answer, or its node is Ready but short of memory. */
+export type Defect = 'kubelet' | 'boot' | 'API server' | 'memory';
+
+export interface Release {
+  talos: string;
+  kubernetes: string;
+  schematic: string;
+}
+
+/** A VM of Proxmox with the machine in it. */
+export interface Vm {
+  vmId: number;
+  name: string;
+  host: string;
+  /** SMBIOS UUID; empty until the VM was configured. */
+  uuid: string;
+  /** Its template's image, and what the configuration asks for. */
+  release: Release;
+  address: string;
+  /** Differs for each VM: a new one has new disks. */
+  generation: number;
+  running: boolean;
+  template?: boolean;
+  /** How Proxmox finds the holder of a data disk. */
+  tags?: string;
+  /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
+  disks?: { scsi1?: string; unused0?: string };
+  lock?: string;
+  stage: 'off' | 'booting' | 'maintenance' | 'installing' | 'running';
+  /** The node that it was configured as. */
+  node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
+  bootId: string;
+  /** The version of its API server. Undefined: its pod shows none, so workers may get a release before it. */
+  apiServer?: string;
+  broken?: Defect | undefined;
+  /** A rollback may have been decided before it was repaired. */
+  wasBroken?: true;
+  /** The engine got an error while it created the VM or configured it. So a run may roll it back until it has returned. */
+  unclear?: true;
+  /** It was in service while no run held the lease. */
+  returned?: true;
+}

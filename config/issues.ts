@@ -1,7 +1,7 @@
 import { closest, distance } from 'fastest-levenshtein';
-import { z } from 'zod';
+import type { z } from 'zod';
 import { Problem } from './problem';
-import { partOf, unitOf, unwrap } from './reading/shapeParts';
+import { keysOf, partOf, unitOf } from './reading/shapeParts';
 import type { Unit } from './reading/typed';
 import { valueAt } from './reading/values';
 import { stackShape } from './schema';
@@ -44,7 +44,7 @@ function keyProblem(at: PropertyKey[], issue: z.core.$ZodIssue): Problem {
 }
 
 function unknownKey(at: PropertyKey[], key: string): Problem {
-  return new Problem([...at, key], knownKey(key, knownKeys(at)), `'${key}'`);
+  return new Problem([...at, key], knownKey(key, keysOf(at.reduce<unknown>(partOf, stackShape))), `'${key}'`);
 }
 
 /** The expected key, for a message about an unknown one. */
@@ -52,13 +52,6 @@ export function knownKey(key: string, known: string[]): string {
   const best = closest(key, known);
   const near = distance(key, best) <= Math.max(2, key.length / 3);
   return near ? `a known key (did you mean '${best}'?)` : `one of the keys ${known.join(', ')}`;
-}
-
-/** The keys that the schema knows at a path. */
-function knownKeys(at: PropertyKey[]): string[] {
-  const schema = unwrap(at.reduce<unknown>(partOf, stackShape));
-  const choices: readonly unknown[] = schema instanceof z.ZodUnion ? schema.options : [schema];
-  return choices.flatMap((choice) => (choice instanceof z.ZodObject ? Object.keys(choice.shape) : []));
 }
 
 /** A value for a message. */

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { z } from 'zod';
 import { shortForm } from '../ip';
-import { partOf, unitOf, unwrap } from './shapeParts';
+import { keysOf, partOf, unitOf, unwrap } from './shapeParts';
 import { amountIn, withV, wordAmong, type Unit } from './typed';
 import { isMapping, type Mapping } from './values';
 
@@ -27,7 +27,7 @@ function accepts(shape: z.core.$ZodType, value: unknown): boolean {
 }
 
 function cleanMapping(shape: unknown, value: Mapping, unit: Unit | undefined): Mapping {
-  const missing = shape instanceof z.ZodObject ? Object.keys(shape.shape).filter((key) => !(key in value)) : [];
+  const missing = keysOf(shape).filter((key) => !(key in value));
   const entries = Object.entries(value).map(([typed, inner]): [string, unknown] => {
     const meant = wordAmong(typed, missing);
     const key = meant !== undefined && wordAmong(meant, Object.keys(value)) === typed ? meant : typed;

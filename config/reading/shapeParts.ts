@@ -14,8 +14,16 @@ export function partOf(outer: unknown, key: PropertyKey): unknown {
   if (shape instanceof z.ZodObject) return (shape.shape as Record<PropertyKey, unknown>)[key] ?? shape.def.catchall;
   if (shape instanceof z.ZodUnion)
     return shape.options.map((option) => partOf(option, key)).find((part) => part !== undefined);
+  if (shape instanceof z.ZodUnion) return shape.options.map((option) => partOf(option, key)).find(Boolean);
   if (shape instanceof z.ZodRecord) return shape.valueType;
   return shape instanceof z.ZodArray ? shape.element : undefined;
+}
+
+/** The keys that a shape knows. */
+export function keysOf(outer: unknown): string[] {
+  const shape = unwrap(outer);
+  if (shape instanceof z.ZodUnion) return shape.options.flatMap(keysOf);
+  return shape instanceof z.ZodObject ? Object.keys(shape.shape) : [];
 }
 
 /** The unit that the description of a key names. @param outer for a list item, which has no description. */

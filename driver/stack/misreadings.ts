@@ -4,7 +4,7 @@ import { valueAt } from '../../config/reading/values';
 import type { Respelled } from '../../config/reading/yaml';
 
 /** What is wrong at a position in the text. */
-export interface TextProblem {
+interface TextProblem {
   offset: number;
   expected: string;
   found: string;

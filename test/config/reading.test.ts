@@ -54,6 +54,7 @@ const REFUSED: Record<string, [typed: string, message: RegExp]> = {
   'memory that may be GiB': [briefWith('8192', '8'), /at least 2048 \(MiB, or with a unit like 8GiB\), found 8$/],
   'a part of a GiB': [briefWith('disk: 20', 'disk: 20000M'), /\(GiB, .*found "20000M"/],
   'a decimal comma': [worker('hardware: {dataDisk: "1,5T"}'), /found "1,5T"/],
+  'a misspelt key of a disk': [worker('hardware: {dataDisk: [{size: 5, storge: ceph}]}'), /did you mean 'storage'/],
   'a unit for a count': [rollout('{drainAttempts: 3m}'), /at least 1, found "3m"/],
   'the prefix of another network': [briefWith('10.0.0.2}', '10.0.0.2/16}'), /found "10.0.0.2\/16"/],
   'text that may be one value or two': [briefWith('timeServers: [10.0.0.254]', 'timeServers: "a, b"'), /a list/],

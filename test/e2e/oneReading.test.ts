@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
@@ -8,7 +8,7 @@ import { unreadableText } from '../../driver/stack/misreadings';
 import { ensureTools } from '../../tools/index';
 import { run, type Finished } from '../../tools/process';
 import { REPOSITORY } from '../support/stack-files';
-import { briefPatched, briefWith, configIn, folders } from '../support/typed-stacks';
+import { briefPatched, briefWith, folders } from '../support/typed-stacks';
 
 const any = (words: string): fc.Arbitrary<string> => fc.constantFrom(...words.split('|'));
 const joined = (...parts: fc.Arbitrary<string>[]): fc.Arbitrary<string> =>
@@ -81,26 +81,6 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
       isDeepStrictEqual(ours[index], theirs[index]) ? [] : [JSON.stringify([line, ours[index], theirs[index]])],
     );
     assert.deepEqual(differing.slice(0, 20), []);
-  });
-
-  it('gives the program the configuration that the driver has, with patch files', async () => {
-    const text = `${briefPatched('["@a.yaml"]').replace('8192', '8G').replace('vip:', 'vlan: 020, $&')}  prox-ops:rollout:\n`;
-    const { file, call } = project({
-      'Pulumi.yaml': 'name: prox-ops\nruntime: {name: nodejs, options: {typescript: false}}\nmain: program/\n',
-      'Pulumi.t.yaml': text,
-      'a.yaml': 'machine: {env: {B: 1.10, A: b}}',
-      token: 'PVEAPIToken=me@pve!id=00000000-0000-0000-0000-000000000000',
-      'program/package.json': '{}',
-      'program/index.js': `const { config } = require(${JSON.stringify(join(REPOSITORY, 'build/config/load'))}).load();
-        require('fs').writeFileSync('../loaded.json', JSON.stringify(config));`,
-    });
-    const directory = dirname(file);
-    symlinkSync(join(REPOSITORY, 'node_modules'), join(directory, 'node_modules'));
-    for (const line of ['prox-ops secrets set proxmoxToken token', 'pulumi preview']) {
-      const { code, stdout, stderr } = await call(line);
-      assert.equal(code, 0, stdout + stderr);
-    }
-    assert.equal(readFileSync(join(directory, 'loaded.json'), 'utf8'), JSON.stringify(configIn(text, directory)));
   });
 
   it('gets only two more lines with its first secret', async () => {

@@ -1,7 +1,7 @@
 import { markdownTable } from './generated-part';
 
 export interface Schema {
-  type?: string;
+  type?: string | string[];
   description?: string;
   default?: unknown;
   const?: unknown;
@@ -58,7 +58,7 @@ function typeOf(schema: Schema): string {
   if (schema.enum && schema.enum.length <= MOST_CHOICES) return schema.enum.map(code).join(', ');
   if (items) return `list of ${typeOf(items)}`;
   if (minimum !== undefined) return maximum === undefined ? `${minimum} or more` : `${minimum} to ${maximum}`;
-  return type === 'object' ? 'mapping' : type;
+  return [type].flat().join(' or ').replace('object', 'mapping');
 }
 
 function code(value: unknown): string {

@@ -11,6 +11,7 @@ import { runnable } from '../../run/hints';
 import { readIdentities } from '../../secrets/copy';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
+import { printText } from '../../run/hints';
 
 export interface RestoreOptions extends CommonOptions {
   identity?: string;
@@ -23,7 +24,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const json = options.json === true;
   const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
   const finish = (result: object, text: string): void =>
-    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : runnable(text)}\n`);
+    printText(`${json ? JSON.stringify(result, null, 2) : runnable(text)}\n`);
   const { address, sealed } = await fetchArchive(placeAt(file, process.cwd()));
   const key = await keyFor(address, needsPassphrase(sealed, address), options);
   const archive = await unpackArchive(await decrypt(sealed, key, address), address);

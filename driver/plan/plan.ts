@@ -228,7 +228,9 @@ function changedDescription(before: Record<string, unknown>, after: Record<strin
   const [old, now] = [before, after].map(({ description }) => String(description).split(', '));
   return DESCRIPTION_PARTS.filter((what) => {
     const partOf = (parts: string[] = []) => parts.find((part) => part.startsWith(`${what} `));
-    return partOf(old) !== undefined && partOf(old) !== partOf(now);
+    // Only a node with such patches has a boot configuration, so the first one is a change, too.
+    const comparable = partOf(old) !== undefined || (what === 'boot configuration' && talosOf(before) !== undefined);
+    return comparable && partOf(old) !== partOf(now);
   }).map((what) => `another ${what}`);
 }
 

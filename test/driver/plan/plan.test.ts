@@ -97,6 +97,13 @@ describe('driver/plan', () => {
     assert.deepEqual([kept('scsi0', 'scsi1'), kept('scsi0'), kept('virtio0', 'virtio1')], [true, undefined, undefined]);
   });
 
+  it('names the first patch that needs a reboot', () => {
+    const before = { vmId: 8004, tags: ['worker'], description: 'Talos v1.11.3, schematic abc' };
+    const after = { ...before, description: `${before.description}, boot configuration 123` };
+    const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), after, before);
+    assert.deepEqual(planOf(event).nodes[0]?.why, ['another boot configuration']);
+  });
+
   it('names other differences in the description and in the properties of the VM', () => {
     const inputs = (kubernetes: string, memory: number) => ({
       vmId: 8004,

@@ -120,5 +120,5 @@ async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: R
   const { cluster, proxmox } = context.config;
   if (!context.token) return [];
   const api = clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack)).writer;
-  return dataDiskFindings(api, cluster.name, changes);
+  return dataDiskFindings(api, cluster.name, changes, proxmox.backupDataDisks);
 }

@@ -3,8 +3,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { dirname, join } from 'node:path';
 import { projectFiles } from '../../../driver/backup/projectFiles';
 import { followReleases } from '../../../driver/backup/releases';
+import { restore } from '../../../driver/backup/restore';
 import { forgetRollback, withRollbacks } from '../../../driver/backup/rollbacks';
 import { checkFolder, writeProject } from '../../../driver/backup/writeProject';
+import { NODE_READY_TYPE } from '../../../driver/engine/state';
 import { readStackFile, setNodeSlot, setRelease } from '../../../driver/stack/stackFile';
 import { describeCluster, emptyProject, OLD, SAMPLE } from './sample';
 
@@ -55,6 +57,18 @@ describe('the project of a backup', function () {
     await checkFolder(project, shared, { PULUMI_BACKEND_URL: 's3://states' });
     writeFileSync(project.stackFile, 'encryptionsalt: two');
     await assert.rejects(checkFolder(project, SAMPLE, {}), /another cluster.name or encryptionsalt/);
+  });
+
+  it('writes nothing if machines of another cluster have the addresses', async () => {
+    const script = '#!/bin/sh\necho "x509: certificate signed by unknown authority" >&2; exit 1\n';
+    writeFileSync(at('talosctl'), script, { mode: 0o700 });
+    const resources = [{ urn: 'w1', type: NODE_READY_TYPE, custom: true, inputs: { node: { address: '127.0.0.1' } } }];
+    const archive = { ...SAMPLE, state: { version: 3, deployment: { resources } } };
+    const own = process.env;
+    process.env = { PATH: own.PATH, PROX_OPS_TALOSCTL: at('talosctl') };
+    const restoring = restore(project, archive, () => undefined).finally(() => (process.env = own));
+    await assert.rejects(restoring, /machines at 127.0.0.1 do not belong to it/);
+    assert.deepEqual(readdirSync(project.directory), ['talosctl']);
   });
 
   const follow = async (...releases: (typeof OLD)[]) => {

@@ -30,8 +30,10 @@ interface Objects {
   budgets: KubernetesObject[];
 }
 
-/** Emulates Longhorn's managers, as long as their pods run. They know nothing that is not in Kubernetes. */
+/** Emulates Longhorn's managers, as long as their pods run. */
 export class Longhorn {
+  private readonly seenVolumes = new Set<string>();
+
   constructor(
     private readonly world: StorageTime,
     private readonly session: ClusterView,
@@ -49,6 +51,18 @@ export class Longhorn {
     }
     await this.markLastReplicas(objects);
     for (const volume of objects.volumes) await this.volume(volume, objects);
+    await this.deleteWithVolumes(objects);
+  }
+
+  /** The replicas of a deleted volume are deleted, too. Tests may create a replica before its volume. */
+  private async deleteWithVolumes({ replicas, volumes }: Objects): Promise<void> {
+    const names = volumes.map(nameOf);
+    for (const name of names) this.seenVolumes.add(name);
+    for (const replica of replicas) {
+      const { volumeName } = replica.spec;
+      if (this.seenVolumes.has(volumeName) && !names.includes(volumeName))
+        await this.session.connection.delete(`${API}/replicas/${nameOf(replica)}`);
+    }
   }
 
   /** See `lastReplicaPolicy`. An evicted replica is deleted in the pass that completes its successor. */

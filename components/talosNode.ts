@@ -1,6 +1,6 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget, ProxmoxAccess } from '@prox-ops/operations';
-import { LIFECYCLE } from '@prox-ops/operations/lifecycle/table';
+import { stepsOf } from '@prox-ops/operations/lifecycle/table';
 import { stepSettings } from '@prox-ops/operations/lifecycle/settings';
 import { deviceSlots } from '@prox-ops/operations/vm/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
@@ -74,8 +74,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const taints = node.role === 'worker' ? taintsOf(node.taints) : [];
     let last = controlPlane;
     let inner = after(cni ? [cni] : [], [this.configured, controlPlane]);
-    for (const { step } of [...LIFECYCLE].reverse()) {
-      if (step === 'etcd' && node.role !== 'controlplane') continue;
+    for (const step of stepsOf(node.role).reverse()) {
       const more = {
         ...(step === 'gate' && config.cluster.cni === 'none' && { ownCni: true }),
         ...(step === 'gate' && taints.length > 0 && { taints }),

@@ -1,5 +1,6 @@
 import type { KubernetesPart, NodeTarget, RunContext } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { readDescription } from '../../config/plan';
 import { isControlPlane, talosOf, ChangeSet, isTouched, type Change } from '../engine/changes';
 import { FindingCollector, type Finding } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
@@ -222,16 +223,17 @@ function keepsDataDisk(resources: Change[]): boolean {
 }
 
 /** Parts of a VM's description after the Talos release. */
-const DESCRIPTION_PARTS = ['schematic', 'Kubernetes', 'boot configuration'];
+const DESCRIPTION_PARTS = [
+  ['schematic', 'schematic'],
+  ['kubernetes', 'Kubernetes'],
+  ['boot', 'boot configuration'],
+] as const;
 
 function changedDescription(before: Record<string, unknown>, after: Record<string, unknown>): string[] {
-  const [old, now] = [before, after].map(({ description }) => String(description).split(', '));
-  return DESCRIPTION_PARTS.filter((what) => {
-    const partOf = (parts: string[] = []) => parts.find((part) => part.startsWith(`${what} `));
-    // Only a node with such patches has a boot configuration, so the first one is a change, too.
-    const comparable = partOf(old) !== undefined || (what === 'boot configuration' && talosOf(before) !== undefined);
-    return comparable && partOf(old) !== partOf(now);
-  }).map((what) => `another ${what}`);
+  const [old, now] = [readDescription(before.description), readDescription(after.description)];
+  // Only a node with such patches has a boot configuration, so the first one is a change, too.
+  const comparable = DESCRIPTION_PARTS.filter(([part]) => old[part === 'boot' ? 'talos' : part] !== undefined);
+  return comparable.filter(([part]) => old[part] !== now[part]).map(([, what]) => `another ${what}`);
 }
 
 /** Properties of the VM that differ, without the description. */
@@ -300,9 +302,7 @@ function isHalfReplaced({ type, ops }: Change): boolean {
  * Talos reads its boot configuration only when it boots, and an in-place upgrade does not change it before that boot.
  */
 function bootOf(inputs: Record<string, unknown> | undefined): string | undefined {
-  return String(inputs?.description)
-    .split(', ')
-    .find((part) => part.startsWith('boot configuration '));
+  return readDescription(inputs?.description).boot;
 }
 
 /** Compares the release of `NodeReady`: the description of an adopted or early VM has no Kubernetes version. */
@@ -318,7 +318,8 @@ function kubernetesChange(resources: Change[]): PlannedNode['kubernetes'] {
 
 /** Talos release and schematic in the VM's description. */
 function imageOf(inputs: Record<string, unknown> | undefined): string {
-  return String(inputs?.description).split(', ').slice(0, 2).join(', ');
+  const { talos, schematic } = readDescription(inputs?.description);
+  return talos === undefined ? String(inputs?.description) : `${talos} ${schematic}`;
 }
 
 function kubernetesOf(inputs: Record<string, unknown> | undefined): string | undefined {

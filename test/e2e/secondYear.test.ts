@@ -17,7 +17,6 @@ describe('a cluster with Cilium that gets older', function () {
 
   before(async () => {
     engine = await EngineLab.start({ base: 197, nodes: [NODE], rollout: { healthPasses: 1 } });
-    engine.environment['CI'] = '';
     editStack(engine, (document) => {
       document.deleteIn(['config', 'prox-ops:linstor']);
       document.setIn(['config', 'prox-ops:releases', 'a', 'talos'], 'v1.13.9');

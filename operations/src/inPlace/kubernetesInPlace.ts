@@ -8,8 +8,6 @@ import type { InPlaceOptions } from './nodeSteps.js';
 import type { Step } from '../lifecycle/step.js';
 import type { KubernetesPart } from './kubernetesParts.js';
 
-export type { KubernetesPart };
-
 export interface KubernetesChange {
   part: KubernetesPart;
   /** Applies the configuration to the machine. Throws when the machine rejects it. */

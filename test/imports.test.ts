@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+const ROOT = join(__dirname, '..');
+const GENERATED = /^(\..*|node_modules|dist|build|sdks)$/;
+/** Static imports and re-exports, also of types, and `import()`. */
+const IMPORT = /^(?:import |(?:import|export) [^;'=]*from )'([^']+)';|\bimport\('([^']+)'\)/gm;
+
+function sourcesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return GENERATED.test(entry.name) ? [] : sourcesIn(path);
+    return path.endsWith('.ts') ? [path] : [];
+  });
+}
+
+describe('imports', function () {
+  this.timeout(30_000);
+  const imports = new Map<string, string[]>();
+
+  before(() => {
+    for (const file of sourcesIn('')) {
+      const found = [...readFileSync(join(ROOT, file), 'utf8').matchAll(IMPORT)];
+      imports.set(
+        file,
+        found.map(([, from, late]) => from ?? late ?? ''),
+      );
+    }
+    assert.ok(filesOf('operations/src/index.ts').includes('operations/src/lifecycle/steps.ts'));
+  });
+
+  function filesOf(file: string): string[] {
+    return (imports.get(file) ?? [])
+      .filter((name) => name.startsWith('.'))
+      .map((name) => join(dirname(file), name.replace(/\.js$/, '')))
+      .flatMap((path) => [`${path}.ts`, join(path, 'index.ts')].find((one) => imports.has(one)) ?? []);
+  }
+
+  it('form no circle, not even of types', () => {
+    const circles: string[] = [];
+    const seen = new Set<string>();
+    const visit = (file: string, path: string[]): void => {
+      if (path.includes(file)) circles.push([...path.slice(path.indexOf(file)), file].join(' -> '));
+      if (seen.has(file)) return;
+      seen.add(file);
+      for (const next of filesOf(file)) visit(next, [...path, file]);
+    };
+    for (const file of imports.keys()) visit(file, []);
+    assert.deepEqual(circles, []);
+  });
+
+  it("do not reach into this project's compiled code", () => {
+    const isCompiled = (name: string): boolean => /^(\.|@?prox-ops).*\/(dist|build)\//.test(name);
+    assert.deepEqual(
+      [...imports.keys()].filter((file) => imports.get(file)?.some(isCompiled)),
+      [],
+    );
+  });
+});

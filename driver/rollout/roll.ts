@@ -10,7 +10,7 @@ import { FluxSuspension } from './fluxSuspension';
 import { UpdateError } from '../engine/engine';
 import { readState, VM_TYPE } from '../engine/state';
 import type { HalfMade } from '../engine/halfMade';
-import { CommandError, ExitCode } from '../run/exit';
+import { Blocked, CommandError, ExitCode } from '../run/exit';
 import type { ExpectedDuration } from '../plan/history';
 import { changeBatch } from './changeBatch';
 import { namesInProgress, resume } from './nodesInProgress';
@@ -54,7 +54,10 @@ interface Result {
 /** Reconciles, plans, checks and asks. Nothing is changed before the user has confirmed the plan. */
 async function run(options: RollOptions): Promise<Result> {
   await refuseUnknownNodes(options.stack, options.nodes, options.replace && '--replace');
-  const halfMade = await reconcile({ ...options, keepHalfMade: true });
+  const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
+    if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(options.stack));
+    throw error;
+  });
   const digest = planPorts(options.stack).planDigest(options.stack);
   const [plan, context] = await Promise.all([
     planRoll(

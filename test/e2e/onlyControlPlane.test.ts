@@ -47,6 +47,18 @@ describe('a cluster with one control plane on the real engine', () => {
     editStack(engine, (document, nodes) => document.deleteIn([...nodes, ONLY, 'hardware', 'memory']));
   }).timeout(600_000);
 
+  it('rolls it back if the API server of its new VM never starts', async () => {
+    const objects = await objectIds(engine);
+    await release(engine, 'v1.13.0');
+    engine.lab.faults.set('api-server-crashes', ONLY, 1);
+    const options = ['--nodes', ONLY, '--strategy', 'replace', '--set', 'rollout.nodeReadyTimeout=45'];
+    const { code, output } = await engine.proxOps('roll', '--yes', ...options);
+    assert.equal(code, 3, output);
+    assert.equal(talosVersions(engine)[ONLY], 'v1.12.4');
+    assert.deepEqual(await objectIds(engine), objects);
+    await succeeds('rollback', ONLY, '--clear');
+  });
+
   it('upgrades it in place to a minor release', async () => {
     const built = generations(engine);
     await release(engine, 'v1.13.0');

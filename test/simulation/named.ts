@@ -233,6 +233,28 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
     rook: true,
     events: [at('uncordon w2', 1, { kind: 'colleague', command: 'roll' })],
   },
+  'Flux does not stay suspended because the next run finds an old state': {
+    nodes: ['w4'],
+    events: [
+      at('deleting w4-turn', 1, { kind: 'kill', who: 'both' }),
+      at('deleting w4-turn', 1, { kind: 'old state', node: 'w4' }),
+    ],
+  },
+  'a Kubernetes update is resumed, although a wrong configuration has stopped the satellite of its node': {
+    nodes: ['w1'],
+    method: 'kubernetes',
+    events: [
+      at('preflight w1', 1, { kind: 'bad machine', how: 'kubelet' }),
+      at('join w1', 1, { kind: 'wrong setting', what: 'no LINSTOR section' }),
+    ],
+  },
+  'a control plane that has rebooted since it left etcd is not deleted with its new member': {
+    nodes: ['c1'],
+    events: [
+      at('deleting c1-gate', 1, { kind: 'late', seconds: 45 }),
+      at('deleting c1-gate', 1, { kind: 'by hand', what: 'restart VM', node: 'c1' }),
+    ],
+  },
   'Flux stays suspended while another run has the lease, although LINSTOR is silent': {
     nodes: ['w4'],
     keepsDisks: true,

@@ -7,7 +7,9 @@ import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
 import { noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
 import { noteDeletedDisks } from '../storage/longhorn/disks.js';
 import { endMemberships } from '../vm/memberships.js';
-import { saveForNextVm } from '../etcd/onlyControlPlane.js';
+import { memberOf } from '../checks/etcdView.js';
+import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
+import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { sortPods } from '../drain/podFilters.js';
 import { trustedStorage } from '../storage/stepStorage.js';
@@ -45,6 +47,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     const registered = node ? undefined : await readNode(step);
     if (registered) await assertDrained(step, registered);
     await noteShutdown(step);
+    if (await hasRejoinedEtcd(step)) await leaveEtcd(step);
     isOnlyControlPlane = await saveForNextVm(step);
     // Checks the lease, then shuts the VM down if it has a data disk.
     await releaseDataDisk(step);
@@ -53,6 +56,14 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   // off, no API answers, and no other run can take the lease.
   if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
   step.report(vm ? 'VM and Kubernetes node are the planned ones: the VM can be deleted' : 'its VM is already gone');
+}
+
+/** A machine that reboots after it has left joins etcd again. That member would keep its next VM from joining. */
+async function hasRejoinedEtcd(step: Step): Promise<boolean> {
+  const others = otherControlPlanes(step.inputs);
+  if (step.node.role !== 'controlplane' || others.length === 0) return false;
+  const view = await tryReadEtcd(step, others);
+  return !('waiting' in view) && memberOf(view, step.node) !== undefined;
 }
 
 /**

@@ -62,7 +62,9 @@ async function checkCluster(step: Step, { progress, wasInService }: HeldLease, n
     // If the node is already out of service, it may cause these failures itself, and must be finished.
     health: wasInService ? health : undefined,
   };
-  const begun = progress.evacuated === true || (progress.keeps !== undefined && !wasInService);
+  // A resumed update of Kubernetes takes no copy away, and its configuration may be the cure.
+  const staysInPlace = progress.keeps !== undefined || ctx.keepsRunning === true;
+  const begun = progress.evacuated === true || (staysInPlace && !wasInService);
   const keeps = (): boolean => keepsDataDisk(step);
   refuseBlockers(
     preconditions(facts, { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun }),

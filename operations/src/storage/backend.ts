@@ -118,6 +118,8 @@ export interface NextAbsence {
   node: string;
   /** Other nodes that may be offline. */
   excused: readonly string[];
+  /** Those of them that are in its batch: their copies may be offline, too. */
+  away?: readonly string[];
   /** Its copies return with it. */
   kept: boolean;
   /** This rollout has already moved or disconnected its copies. */

@@ -31,10 +31,7 @@ export function wrongController(found: string): Finding {
   });
 }
 
-export function faultFindings(
-  view: LinstorView,
-  { node, excused, away = [], kept, begun }: NextAbsence & { away?: readonly string[] },
-): Finding[] {
+export function faultFindings(view: LinstorView, { node, excused, away = [], kept, begun }: NextAbsence): Finding[] {
   // A dead machine that has its data on a kept disk: its replacement is the cure.
   const isDead = kept && view.nodes.some((one) => sameName(one.name, node) && one.connection_status === 'OFFLINE');
   // Replicas look faulty while they move, and while their node is away. Later steps check them again.

@@ -50,6 +50,13 @@ describe('imports', function () {
     assert.deepEqual(circles, []);
   });
 
+  it('let only the named repairs edit the state', () => {
+    const editors = [...imports.keys()]
+      .filter((file) => file.startsWith('driver/') && filesOf(file).includes('driver/engine/stateChange.ts'))
+      .filter((file) => readFileSync(join(ROOT, file), 'utf8').includes('changeState('));
+    assert.deepEqual(new Set(editors.map(dirname)), new Set(['driver/engine/repairs']));
+  });
+
   it("do not reach into this project's compiled code", () => {
     const isCompiled = (name: string): boolean => /^(\.|@?prox-ops).*\/(dist|build)\//.test(name);
     assert.deepEqual(

@@ -2,7 +2,7 @@ import { teardownLeftBehind } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
-import { reconcile } from '../rollout/reconcile';
+import { reconcile } from '../engine/repairs/reconcile';
 import { actor, holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';

@@ -15,7 +15,7 @@ import { destroy } from '../engine/engine';
 import { recordDeleted } from '../engine/repairs/repairs';
 import { SECRETS_TYPE } from '../engine/stateEntries';
 import { ClusterProgress } from '../rollout/clusterProgress';
-import { reconcile } from '../rollout/reconcile';
+import { reconcile } from '../engine/repairs/reconcile';
 import { Blocked } from '../run/exit';
 import type { RunNode } from '../run/runLog';
 import type { Session } from '../run/session';

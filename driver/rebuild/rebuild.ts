@@ -16,7 +16,7 @@ import { ClusterProgress } from '../rollout/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { update } from '../engine/engine';
 import { contextOf } from '../rollout/update';
-import { reconcile } from '../rollout/reconcile';
+import { reconcile } from '../engine/repairs/reconcile';
 import type { RunNode } from '../run/runLog';
 import { forgetOutputs } from '../engine/stackSecrets';
 import { type Session, stage } from '../run/session';

@@ -22,7 +22,7 @@ import { checkUnknownNodes } from './policyChecks';
 import { findBlockers } from './blockers';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { isLeaseHeldByAnotherRun, leaseIn } from './lease';
-import { reconcile } from './reconcile';
+import { reconcile } from '../engine/repairs/reconcile';
 import { RolloutStatus } from './rolloutStatus';
 import { applyUpdate, contextOf, type RollOptions } from './update';
 import type { RunEvent } from '../run/runLog';

@@ -11,7 +11,7 @@ interface Product {
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
   'build/driver/rollout/nodesInProgress': typeof import('../../driver/rollout/nodesInProgress');
   'build/driver/rollout/reboot': typeof import('../../driver/rollout/reboot');
-  'build/driver/rollout/reconcile': typeof import('../../driver/rollout/reconcile');
+  'build/driver/engine/repairs/reconcile': typeof import('../../driver/engine/repairs/reconcile');
   'build/driver/rollout/requestedRollback': typeof import('../../driver/rollout/requestedRollback');
   'build/driver/rollout/roll': typeof import('../../driver/rollout/roll');
   'build/driver/rollout/runningNode': typeof import('../../driver/rollout/runningNode');

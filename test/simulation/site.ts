@@ -17,7 +17,7 @@ import { World, type VolumeSpec } from './world/world';
 
 const { rollBackOnRequest } = product('build/driver/rollout/requestedRollback');
 const { roll } = product('build/driver/rollout/roll');
-const { reconcile } = product('build/driver/rollout/reconcile');
+const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
 const { runningNode } = product('build/driver/rollout/runningNode');
 const { abortRollout } = product('build/driver/rollout/nodesInProgress');

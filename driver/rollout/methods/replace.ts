@@ -12,7 +12,7 @@ import { abortNode, onlyForwards, refuseRemoved } from '../abort';
 import { PhaseTracker } from '../phaseTracker';
 import { policyPacksFor } from '../policyChecks';
 import { stepOptions } from '../procedureRun';
-import { reconcile } from '../reconcile';
+import { reconcile } from '../../engine/repairs/reconcile';
 import { repeatSkippedSteps } from '../repeatInterruptedLeave';
 import { nodeInputs } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type NodeTarget, TalosError } from '@prox-ops/operations';
-import { runningElsewhere } from '../../../driver/rollout/otherProxmox';
+import { runningElsewhere } from '../../../driver/engine/repairs/otherProxmox';
 
-describe('driver/rollout/otherProxmox', () => {
+describe('driver/engine/repairs/otherProxmox', () => {
   const node = (name: string, vmId: number) => ({ name, vmId, address: name }) as NodeTarget;
   const nodes = [node('c1', 1), node('w1', 2)];
   const names = async (vmIds: number[], ask: (address: string) => Promise<unknown>) =>

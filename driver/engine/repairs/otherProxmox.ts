@@ -7,11 +7,11 @@ import {
   TalosError,
 } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { proxmoxToken, talosAccess } from '../engine/access';
-import { type StackState, VM_TYPE } from '../engine/state';
-import { Blocked } from '../run/exit';
-import { stackConfig } from '../stack/stackFile';
-import { clusterPorts } from '../engine/ports';
+import { proxmoxToken, talosAccess } from '../access';
+import { type StackState, VM_TYPE } from '../state';
+import { Blocked } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { clusterPorts } from '../ports';
 
 export interface ProxmoxVms {
   proxmox: ProxmoxClient;

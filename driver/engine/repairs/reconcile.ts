@@ -1,12 +1,12 @@
 import { ForeignVmError, ProxmoxError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { Blocked, CommandError, messageOf } from '../run/exit';
-import type { RunLog } from '../run/runLog';
-import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../engine/halfMade';
-import { StackState, VM_TYPE, type StateResource } from '../engine/state';
-import { changeState } from '../engine/stateChange';
+import { Blocked, CommandError, messageOf } from '../../run/exit';
+import type { RunLog } from '../../run/runLog';
+import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
+import { StackState, VM_TYPE, type StateResource } from '../state';
+import { changeState } from '../stateChange';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
-import { clusterPorts } from '../engine/ports';
+import { clusterPorts } from '../ports';
 
 interface ReconcileOptions {
   stack: Stack;

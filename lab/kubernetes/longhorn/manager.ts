@@ -54,7 +54,7 @@ export class Longhorn {
     await this.deleteWithVolumes(objects);
   }
 
-  /** The replicas of a deleted volume are deleted, too. Tests may create a replica before its volume. */
+  /** The replicas of a deleted volume are deleted, too. A new replica may be listed before its volume. */
   private async deleteWithVolumes({ replicas, volumes }: Objects): Promise<void> {
     const names = volumes.map(nameOf);
     for (const name of names) this.seenVolumes.add(name);

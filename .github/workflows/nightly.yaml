@@ -48,6 +48,7 @@ jobs:
           - automation
           - backend
           - backend-cluster
+          - backupBucket
           - cancelledRollout
           - config-changes
           - controlPlanes
@@ -64,15 +65,17 @@ jobs:
           - keptStorage
           - killed
           - kubernetes
-          - labHandmade
           - labKubernetes
           - labPodNetwork
           - labProxmoxPlugin
           - localData
           - lostState
+          - machines
           - membership
           - moveState
+          - newcomer
           - newerEtcd
+          - oneReading
           - onlyControlPlane
           - orphans
           - parallel
@@ -91,7 +94,6 @@ jobs:
           - secondYear
           - secretsRotate
           - talosMinors
-          - unreachable
           - verify
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2

@@ -1,14 +1,8 @@
-import type { ChildProcess } from 'node:child_process';
-import { isReversible } from '../../driver/run/phases';
 import { powerCut } from '../support/engine-cluster';
-import { phasesOf, SUBJECTS, RolloutCluster } from '../support/rollout-cluster';
+import { RolloutCluster } from '../support/rollout-cluster';
 
-const DEATHS: Record<string, (driver: ChildProcess) => void> = {
-  'only the driver is killed, its engine continues': (driver) => driver.kill('SIGKILL'),
-  'driver, engine and providers are killed together': powerCut,
-};
-
-describe('I8 a roll that is killed at any phase of a replacement finishes when it is run again', () => {
+/** The simulation kills runs at every request. Here real processes leave their locks and pending operations. */
+describe('I8 a roll that is killed', () => {
   let cluster: RolloutCluster;
 
   before(async () => {
@@ -19,18 +13,12 @@ describe('I8 a roll that is killed at any phase of a replacement finishes when i
     await cluster.engine.close();
   });
 
-  for (const [death, kill] of Object.entries(DEATHS)) {
-    describe(death, () => {
-      for (const node of SUBJECTS) {
-        for (const phase of phasesOf(node)) it(`${node}: ${phase}`, () => cluster.disturbAt(node, phase, kill));
-      }
-    });
-  }
+  it('is aborted after a control plane has left etcd', () => cluster.abortAt('k8s-ctrl-2', 'last check'));
 
-  describe('abort restores the node after a kill', () => {
-    for (const node of SUBJECTS) {
-      for (const phase of phasesOf(node).filter(isReversible))
-        it(`${node}: ${phase}`, () => cluster.abortAt(node, phase));
-    }
-  });
+  it('finishes a control plane that was leaving etcd', () => cluster.disturbAt('k8s-ctrl-2', 'etcd leave', powerCut));
+
+  it('finishes a worker whose VM was being deleted', () => cluster.disturbAt('k8s-work-2', 'delete VM', powerCut));
+
+  it('finishes a worker if its engine has continued without it', () =>
+    cluster.disturbAt('k8s-work-2', 'drain', (driver) => driver.kill('SIGKILL')));
 });

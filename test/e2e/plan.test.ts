@@ -164,7 +164,7 @@ describe('prox-ops plan, health and status', () => {
   });
 
   it('is blocked when LINSTOR or a control plane does not answer', async () => {
-    engine.lab.faults.set('linstor-unreachable');
+    engine.lab.faults.set('linstor-silent');
     engine.lab.faults.set('talos-unreachable', 'k8s-ctrl-2');
     const { code, plan: found } = await plan('--nodes', 'k8s-work-1');
     engine.lab.faults.clear();

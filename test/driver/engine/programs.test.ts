@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import {
@@ -15,6 +16,7 @@ import {
 } from '../../../driver/engine/programs';
 import { unreadableState } from '../../../driver/engine/unreadableState';
 import { CommandError, ExitCode } from '../../../driver/run/exit';
+import { Downloader } from '../../../tools/download';
 import { pinnedTool } from '../../../tools/pins';
 import { restoredEnvironment, script, temporaryFolder } from '../../tools/fakes';
 
@@ -101,7 +103,6 @@ describe('programs that the driver needs', () => {
   describe('talosctl', () => {
     const release = pinnedTool('talosctl');
     const program = `#!/bin/sh\necho "Client:\n\tTag:         ${release}"\n`;
-    const realFetch = globalThis.fetch;
     let server: Server;
     let sum: string;
 
@@ -118,12 +119,16 @@ describe('programs that the driver needs', () => {
       });
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
       const { port } = server.address() as AddressInfo;
-      globalThis.fetch = (url, options) =>
-        realFetch((url as string).replace('https://github.com', `http://127.0.0.1:${port}`), options);
+      const local = (url: string) => url.replace('https://github.com', `http://127.0.0.1:${port}`);
+      const downloader = new Downloader();
+      const download = downloader.fetch.bind(downloader);
+      mock.method(Downloader.prototype, 'fetch', (...[source, ...rest]: Parameters<typeof download>) =>
+        download({ ...source, url: local(source.url), checksumUrl: local(source.checksumUrl) }, ...rest),
+      );
     });
 
     afterEach(() => {
-      globalThis.fetch = realFetch;
+      mock.restoreAll();
       server.close();
     });
 

@@ -46,6 +46,7 @@ describe('lab/inventory: the hypervisors', () => {
       bridges,
       storages: storages.map((storage) => storage.name),
       pci: pci.map(({ mapping }) => mapping),
+      usb: [],
     }));
     assert.deepEqual(described, emulated);
   });

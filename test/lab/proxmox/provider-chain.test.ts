@@ -5,7 +5,10 @@ import { testAddress, testBase } from '../../support/network';
 /** The calls of the real provider plugin, in its order and format. */
 describe('Proxmox: calls of the provider plugin', () => {
   let lab: Lab;
-  before(async () => (lab = await Lab.start({ durations: { clone: 400 } })));
+  before(async () => {
+    lab = await Lab.start({ durations: { clone: 400 } });
+    for (const host of lab.world.inventory.hosts) host.mtus = { vmbr1: 9000 };
+  });
   after(() => lab.close());
 
   const GIB = 2 ** 30;

@@ -4,7 +4,7 @@ import type { Mapping } from '../../config/reading/values';
 import { inspect } from '../../config/validate';
 import { Blocked, type CommandError } from '../run/exit';
 import type { Project } from '../engine/project';
-import type { Plaintexts } from '../plan/machines/render';
+import type { Plaintexts } from '../engine/stackSecrets';
 import { compose, type Composed } from './compose';
 import type { Deployment } from '../engine/deployment';
 import { describeMachines, type Described } from './describe';

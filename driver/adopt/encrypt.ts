@@ -3,7 +3,7 @@ import { valueAt } from '../../config/reading/values';
 import { yamlValue } from '../../config/reading/yaml';
 import type { Project } from '../engine/project';
 import { runPulumi } from '../engine/pulumiCli';
-import type { Plaintexts } from '../plan/machines/render';
+import type { Plaintexts } from '../engine/stackSecrets';
 
 const KEY = 'adoption:secret';
 

@@ -12,7 +12,7 @@ import { withNeededPlugins } from '../engine/pluginDownloads';
 import { installPlugins } from '../engine/programs';
 import { runPulumi } from '../engine/pulumiCli';
 import { trustStackCertificate } from '../engine/savedAccess';
-import type { Plaintexts } from '../plan/machines/render';
+import type { Plaintexts } from '../engine/stackSecrets';
 import { encrypter } from './encrypt';
 
 /** A resource for `pulumi import`, which its provider then reads. */

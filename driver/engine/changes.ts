@@ -1,5 +1,6 @@
 import type { EngineEvent, OpType, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { releaseInDescription } from '../../config/plan';
+import { valueAt } from '../../config/reading/values';
 import { nodeOf, splitUrn } from '../run/urn';
 import { currentUrn } from '@prox-ops/operations/migrations/state';
 import { groupedBy } from '../run/format';
@@ -13,6 +14,8 @@ export interface Change {
   ops: OpType[];
   /** Name of its node. Undefined: it belongs to the cluster. */
   node?: string;
+  /** Of its node. */
+  role?: string | undefined;
   /** Inputs before and after. Secrets are masked, and the preview may not know every value. */
   before?: Record<string, unknown>;
   after?: Record<string, unknown>;
@@ -22,8 +25,9 @@ export interface Change {
   retained?: boolean;
 }
 
-/** Whether the inputs of a VM are those of a control plane. */
-export function isControlPlane(inputs: Change['after']): boolean {
+/** Whether the inputs of a VM are those of a control plane. @param role wins: an adopted VM has other tags. */
+export function isControlPlane(inputs: Change['after'], role?: string): boolean {
+  if (inputs && role !== undefined) return role === 'controlplane';
   return Array.isArray(inputs?.tags) && inputs.tags.includes('controlplane');
 }
 
@@ -39,6 +43,8 @@ export function isTouched({ ops }: Change): boolean {
 /** Collects the changes of a preview by resource. */
 export class ChangeSet {
   private readonly changes = new Map<string, Change>();
+  /** By node. */
+  private readonly roles = new Map<string | undefined, string>();
 
   /** Ignores engine events that are not about a resource. */
   add(event: EngineEvent): void {
@@ -47,7 +53,9 @@ export class ChangeSet {
   }
 
   all(): Change[] {
-    return [...this.changes.values()];
+    return [...this.changes.values()].map((change) =>
+      this.roles.has(change.node) ? { ...change, role: this.roles.get(change.node) } : change,
+    );
   }
 
   /** Resources that would change, in the engine's order. */
@@ -73,6 +81,8 @@ export class ChangeSet {
       change.after = step.new.inputs;
       change.retained = step.new.retainOnDelete === true;
     }
+    const role = valueAt(change.before ?? change.after, ['node', 'role']);
+    if (node !== undefined && typeof role === 'string') this.roles.set(node, role);
     const paths = Object.keys(step.detailedDiff ?? {});
     change.paths = [...new Set([...(change.paths ?? []), ...(paths.length > 0 ? paths : (step.diffs ?? []))])];
     this.changes.set(urn, change);

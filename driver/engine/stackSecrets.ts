@@ -1,4 +1,7 @@
+import { readFile } from 'node:fs/promises';
 import type { ConfigMap, Stack } from '@pulumi/pulumi/automation';
+import { mapping, valueAt } from '../../config/reading/values';
+import { yamlValue } from '../../config/reading/yaml';
 import { ExitCode } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 import { type ReadableStack } from './directRead';
@@ -42,10 +45,33 @@ export function forgetOutputs(stack: ReadableStack): void {
   lastOutputs.delete(stack);
 }
 
+/** Pulumi calls such a section a secret if one value in it is. */
+const WITH_PATCHES = ['prox-ops:talos', 'prox-ops:nodes'];
+
+/** The secrets in the patches of a stack file, by the text of their `secure`. */
+export type Plaintexts = Map<string, string>;
+
+export async function nestedSecrets(stack: ReadableStack): Promise<Plaintexts> {
+  const plaintexts: Plaintexts = new Map();
+  const pair = (written: unknown, plain: unknown): void => {
+    const { secure } = mapping(written);
+    if (typeof secure === 'string') plaintexts.set(secure, String(plain));
+    else if (typeof written === 'object' && written !== null)
+      for (const [key, inner] of Object.entries(written)) pair(inner, valueAt(plain, [key]));
+  };
+  for (const [key, { value, secret }] of Object.entries(await decryptedConfig(stack)))
+    if (secret === true && WITH_PATCHES.includes(key))
+      pair(valueAt(yamlValue(await readFile(stackFileOf(stack), 'utf8')), ['config', key]), JSON.parse(value));
+  return plaintexts;
+}
+
 /** Registers the stack's secrets, so that they are removed from all output. @returns the stack's configuration. */
 export async function learnSecrets(stack: ReadableStack): Promise<ConfigMap> {
   const [config, found] = await Promise.all([decryptedConfig(stack), decryptedOutputs(stack)]);
-  for (const { value, secret } of Object.values(config)) if (secret === true) secrets.addToken(value);
+  for (const [key, { value, secret }] of Object.entries(config))
+    if (secret === true && !WITH_PATCHES.includes(key)) secrets.addToken(value);
+  // A manifest has many ordinary words, which must stay readable in messages.
+  for (const text of (await nestedSecrets(stack)).values()) if (!text.trim().includes('\n')) secrets.add(text);
   for (const name of CREDENTIALS) {
     const document = found[name];
     if (typeof document === 'string') secrets.addDocument(document);

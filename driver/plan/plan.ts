@@ -169,13 +169,13 @@ function isProvider(change: Change): boolean {
 function plannedNode(name: string, resources: Change[]): PlannedNode {
   const vm = resources.find((change) => change.type === VM_TYPE);
   const inputs = vm?.after ?? vm?.before ?? {};
-  const to = talosOf(vm?.after) ?? wantedTalos(resources) ?? '';
-  const from = talosOf(vm?.before);
+  const to = talosOf(vm?.after) ?? talosOfNode(resources, 'after') ?? '';
+  const from = talosOf(vm?.before) ?? (vm?.before && talosOfNode(resources, 'before'));
   const kubernetes = kubernetesChange(resources);
   const action = neverJoined(resources) ? 'add' : isMissing(vm) ? 'finish' : actionFor(vm);
   return {
     name,
-    role: isControlPlane(inputs) ? 'controlplane' : 'worker',
+    role: isControlPlane(inputs, vm?.role) ? 'controlplane' : 'worker',
     vmId: Number(inputs.vmId),
     ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
     ...joinedOn(resources),
@@ -266,9 +266,9 @@ function neverJoined(resources: Change[]): boolean {
   return turn !== undefined && turn.ops.every((op) => op === 'create');
 }
 
-/** For a preview that does not know the VM's description yet, because its schematic is new. */
-function wantedTalos(resources: Change[]): string | undefined {
-  const release = resources.find(({ type }) => type === NODE_READY_TYPE)?.after?.release as
+/** For a preview that does not know the VM's description yet, because its schematic is new, and for an adopted VM. */
+function talosOfNode(resources: Change[], when: 'before' | 'after'): string | undefined {
+  const release = resources.find(({ type }) => type === NODE_READY_TYPE)?.[when]?.release as
     { talos?: unknown } | undefined;
   return typeof release?.talos === 'string' ? release.talos : undefined;
 }

@@ -64,7 +64,9 @@ export const noControlPlaneWhileOnePends: ChangePolicy = {
   name: 'no-control-plane-while-one-pends',
   description: 'etcd can lose its quorum if a control plane is deleted before another one has joined.',
   check: ({ changes, open, oneByOne }) => {
-    const controlPlanes = changes.filter((change) => nodeVm(change) && isControlPlane(change.after ?? change.before));
+    const controlPlanes = changes.filter(
+      (change) => nodeVm(change) && isControlPlane(change.after ?? change.before, change.role),
+    );
     const halfReplaced = controlPlanes.find(({ node }) => open.includes(node ?? ''));
     const joining = controlPlanes.find((change) => isNew(change) && !open.includes(change.node ?? ''));
     const pending = halfReplaced ?? joining;
@@ -174,8 +176,8 @@ export const controlPlanesByOne: ChangePolicy = {
   description: 'etcd can lose its quorum if several members are added or removed at the same time.',
   check: ({ changes }) => {
     const vms = changes.filter(nodeVm);
-    const before = vms.filter((change) => isControlPlane(change.before)).length;
-    const after = vms.filter((change) => !isRemoved(change) && isControlPlane(change.after)).length;
+    const before = vms.filter((change) => isControlPlane(change.before, change.role)).length;
+    const after = vms.filter((change) => !isRemoved(change) && isControlPlane(change.after, change.role)).length;
     // A first build and a teardown have no quorum to protect.
     if (before === 0 || after === 0 || Math.abs(after - before) <= 1) return [];
     return [

@@ -86,14 +86,21 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
     useLab(132, dhcpLab);
     const UNSET = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
 
-    it('trusts the certificate by its fingerprint, and saves the access', async () => {
+    /** Without a terminal, the refusal shows the fingerprint. */
+    async function access(): Promise<string[]> {
       lab.unset = [...UNSET, 'PROXMOX_VE_API_TOKEN'];
-      const files = readdirSync(lab.engine.project);
       const token = ['--token-file', lab.engine.lab.directory.proxmoxToken];
-      const [, fingerprint = ''] = /--fingerprint ([\w:]+)/.exec(await lab.adopt(2, ...token)) ?? [];
-      assert.match(await lab.adopt(0, ...token, '--fingerprint', fingerprint, '--dry-run'), /vlan: 40[^]*dhcp: true/);
+      return [...token, '--fingerprint', /--fingerprint ([\w:]+)/.exec(await lab.adopt(2, ...token))?.[1] ?? ''];
+    }
+
+    it('shows the stack file in a dry run, and writes nothing', async () => {
+      const files = readdirSync(lab.engine.project);
+      assert.match(await lab.adopt(0, ...(await access()), '--dry-run'), /vlan: 40[^]*dhcp: true/);
       assert.deepEqual(readdirSync(lab.engine.project), files);
-      await adoptAndUpdate(...token, '--fingerprint', fingerprint);
+    });
+
+    it('trusts the certificate by its fingerprint, and saves the access', async () => {
+      assert.match(await adoptAndUpdate(...(await access())), /the credentials in \.prox-ops\/stacks\/lab/);
     });
 
     it('changes what the plan names', async () => {

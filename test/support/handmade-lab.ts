@@ -50,6 +50,8 @@ export class HandmadeLab {
     const engine = await EngineLab.start(options);
     const made = new HandmadeLab(engine, shape(network), join(engine.project, '..', 'home'));
     try {
+      const { roles } = engine.lab.parts.proxmox.site.access;
+      roles.set('ProxOps', [...(roles.get('ProxOps') ?? []), 'Pool.Allocate']);
       makeMachines(engine.lab.parts, made.spec);
       const TALOSCONFIG = await installTalos((...args) => made.talosctl(...args), made.spec, made.folder);
       // A CI job may not replace the only control plane.
@@ -120,7 +122,7 @@ export class HandmadeLab {
   writes(): string[] {
     const { lab } = this.engine;
     const events = lab.world.events.all().filter((event) => event.type === 'api.write');
-    const audit = readFileSync(join(lab.directory.kubernetes, 'audit.log'), 'utf8').trim().split('\n');
+    const audit = readFileSync(join(lab.directory.kubernetes, 'audit.log'), 'utf8').split('\n').filter(Boolean);
     const requests = audit
       .map((line) => JSON.parse(line) as { verb: string; requestURI: string; user: { username: string } })
       .filter(({ verb, user }) => user.username === ADMINISTRATOR && !READS.has(verb));

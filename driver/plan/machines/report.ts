@@ -3,6 +3,7 @@ import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
+import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
 import { clusterPorts } from '../../engine/ports';
 import { secrets } from '../../run/secretFilter';
@@ -10,7 +11,7 @@ import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
 import { wantedSchematics } from '../staleness';
 import { appliedConfiguration, compareMachine, type Renewal, type Sources } from './compare';
-import { readPlaintexts, render, withPlaintexts } from './render';
+import { render, withPlaintexts } from './render';
 
 /** A setting that the rollout changes. It has no secret. */
 export interface MachineDifference {
@@ -95,7 +96,7 @@ async function sourcesOf(
   { config, state }: RolloutContext,
 ): Promise<Sources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
-  const plaintexts = await readPlaintexts(stack, config);
+  const plaintexts = await nestedSecrets(stack);
   const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
     ({ role }) => role === 'controlplane',
   );

@@ -7,6 +7,7 @@ import {
   type InPlaceOptions,
   type NodeTarget,
 } from '@prox-ops/operations';
+import { provideHolders } from '@prox-ops/operations/dataDisk/steps';
 import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
 import { targetOf } from '../../config/plan';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
@@ -47,10 +48,11 @@ export async function repeatSkippedSteps(
   const node = ownerOfVm(state, name) ?? inputs.node;
   const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
   const env = { ...options.deps?.env, ...runEnvironment({ steps: { settings: inputs.settings } }) };
-  await new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } }).leave(skipped, {
-    successor,
-    wantsDataDisk,
-  });
+  const steps = new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } });
+  // If the VM still owns its disks, the steps need the holders that the update would create before them.
+  if (keepsDataDisk && !state.keepsDataDisk(name) && state.hasVm(name))
+    await steps.withoutLease('preflight', (step) => provideHolders(step, planned.dataDisks));
+  await steps.leave(skipped, { successor, wantsDataDisk });
   // Its VM was deleted without the engine. The next one needs the configuration, even if that is the same.
   if (!state.hasVm(name) && skipped.includes('gate') && !deleted.includes(CONFIGURATION_TYPE))
     await recordLeft(stack, name, { report: log.reconciled });

@@ -9,7 +9,7 @@ import {
   takeBack,
   usesDataDisk,
 } from './handOver.js';
-import { attachedVolume, pathOf, type DiskUser } from './holder.js';
+import { attachedVolume, pathOf, provideDataDisk, type DataDiskOrder, type DiskUser } from './holder.js';
 import { refuseOwnedDisk } from './ownedDisk.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
@@ -46,6 +46,15 @@ export async function checkDataDisk(step: Step): Promise<void> {
   // The driver drains the members of a batch before the engine has decided about their disks.
   else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
   else await refuseLostDisks(step);
+}
+
+/** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
+export async function provideHolders(step: Step, disks: Pick<DataDiskOrder, 'slot' | 'size' | 'storage'>[]): Promise<void> {
+  for (const { slot = 1, size, storage } of disks) {
+    // An order without a description would leave the disk with its VM.
+    const order = { ...userOf(step), slot, size, storage, description: 'its next VM' };
+    await provideDataDisk(step.session.proxmox.writer, order, true);
+  }
 }
 
 async function refuseLostDisks(step: Step): Promise<void> {

@@ -70,8 +70,7 @@ export async function learnSecrets(stack: ReadableStack): Promise<ConfigMap> {
   const [config, found] = await Promise.all([decryptedConfig(stack), decryptedOutputs(stack)]);
   for (const [key, { value, secret }] of Object.entries(config))
     if (secret === true && !WITH_PATCHES.includes(key)) secrets.addToken(value);
-  // A manifest has many ordinary words, which must stay readable in messages.
-  for (const text of (await nestedSecrets(stack)).values()) if (!text.trim().includes('\n')) secrets.add(text);
+  for (const text of (await nestedSecrets(stack)).values()) secrets.addText(text);
   for (const name of CREDENTIALS) {
     const document = found[name];
     if (typeof document === 'string') secrets.addDocument(document);

@@ -40,6 +40,14 @@ export class SecretFilter {
     for (const value of secretValues(parse(yaml))) this.add(value);
   }
 
+  /** Registers a value. Of a file or manifest only what may be a key, because its other words occur in messages. */
+  addText(text: string): void {
+    if (!text.trim().includes('\n')) return this.add(text);
+    for (const [, value = ''] of text.matchAll(/(?:key|token|password|secret)["']?[ \t]*[:=][ \t]*(.+)/gi))
+      this.add(value);
+    for (const [word] of text.matchAll(/[\w+/=-]{20,}/g)) if (/\d/.test(word)) this.add(word);
+  }
+
   /** Registers a URL whose path and query are a credential. Its host stays readable. */
   addUrl(url: string): void {
     if (!URL.canParse(url)) {

@@ -49,7 +49,10 @@ export async function checkDataDisk(step: Step): Promise<void> {
 }
 
 /** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
-export async function provideHolders(step: Step, disks: Pick<DataDiskOrder, 'slot' | 'size' | 'storage'>[]): Promise<void> {
+export async function provideHolders(
+  step: Step,
+  disks: Pick<DataDiskOrder, 'slot' | 'size' | 'storage'>[],
+): Promise<void> {
   for (const { slot = 1, size, storage } of disks) {
     // An order without a description would leave the disk with its VM.
     const order = { ...userOf(step), slot, size, storage, description: 'its next VM' };

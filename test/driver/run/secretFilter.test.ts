@@ -48,6 +48,15 @@ function decoded(text: string): string {
 }
 
 describe('driver/run/secretFilter', () => {
+  it('hides the keys of a secret manifest, but not its other words', () => {
+    const filter = new SecretFilter();
+    filter.addText('role: controlplane\npassword: correct-horse-battery\nother: c2VjcmV0IG9mIGEgbWFuaWZlc3Q9\n');
+    assert.equal(
+      filter.clean('controlplane, correct-horse-battery, c2VjcmV0IG9mIGEgbWFuaWZlc3Q9'),
+      'controlplane, [secret], [secret]',
+    );
+  });
+
   it('I7 removes secrets from all output of a run, also parts of them and encoded ones', () => {
     const directory = mkdtempSync(join(tmpdir(), 'prox-ops-secrets-'));
     try {

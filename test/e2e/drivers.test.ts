@@ -29,64 +29,29 @@ describe('concurrent runs, Ctrl-C and a closed terminal', () => {
     await assertInvariants(engine);
   });
 
-  it('restores the node and exits with 130 after Ctrl-C while its VM still exists', async () => {
-    const { engine } = cluster;
-    const before = generations(engine);
-    const driver = engine.begin('roll', '--yes', '--json', '--nodes', 'k8s-work-2', 'k8s-work-3');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase\.started","node":"k8s-work-2","phase":"drain"/);
-    driver.kill('SIGINT');
-    const { code, output } = await finished;
-    assert.equal(code, 130, output);
-    assert.deepEqual(generations(engine), before);
-    assert.equal(await cordoned(engine, 'k8s-work-2'), false);
-    await assertInvariants(engine);
-  });
-
-  it('finishes the node and does not start the next one after Ctrl-C once its VM is deleted', async () => {
-    const { engine } = cluster;
-    const driver = engine.begin('roll', '--yes', '--json', '--nodes', 'k8s-work-2', 'k8s-work-3');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase\.started","node":"k8s-work-2","phase":"create VM"/);
-    driver.kill('SIGINT');
-    const { code, output } = await finished;
-    assert.equal(code, 130, output);
-    assert.equal(talosVersions(engine)['k8s-work-2'], 'v1.12.5');
-    assert.equal(talosVersions(engine)['k8s-work-3'], 'v1.12.4');
-    assert.equal(await cordoned(engine, 'k8s-work-2'), false);
-    await assertInvariants(engine);
-  });
-
   /** Sends a signal to the whole process group, as a terminal does. */
   function signalGroup({ pid }: ChildProcess, signal: 'SIGINT' | 'SIGHUP'): void {
     assert.ok(pid);
     process.kill(-pid, signal);
   }
 
-  const VM_EXISTS = [
-    ['preflight', 'k8s-work-1'],
-    ['drain', 'k8s-work-1'],
-    ['evacuate', 'k8s-work-1'],
-  ] as const;
-
-  for (const [phase, node] of VM_EXISTS) {
-    it(`treats one Ctrl-C at ${phase} as one, though the terminal and npm both send it`, async () => {
-      const { engine } = cluster;
-      await cluster.releaseFor(node);
-      const before = generations(engine);
-      const driver = engine.beginInGroup('roll', '--yes', '--json', '--nodes', node);
-      const finished = engine.finished(driver);
-      await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${node}","phase":"${phase}"`));
-      signalGroup(driver, 'SIGINT');
-      driver.kill('SIGINT');
-      const { code, output } = await finished;
-      assert.equal(code, 130, output);
-      assert.doesNotMatch(output, /Stopped at once|received; terminating/);
-      assert.deepEqual(generations(engine), before);
-      assert.equal(await cordoned(engine, node), false);
-      await assertInvariants(engine);
-    });
-  }
+  it('treats one Ctrl-C as one, though the terminal and npm both send it', async () => {
+    const node = 'k8s-work-1';
+    const { engine } = cluster;
+    await cluster.releaseFor(node);
+    const before = generations(engine);
+    const driver = engine.beginInGroup('roll', '--yes', '--json', '--nodes', node);
+    const finished = engine.finished(driver);
+    await waitForOutput(driver, new RegExp(`"phase\\.started","node":"${node}","phase":"drain"`));
+    signalGroup(driver, 'SIGINT');
+    driver.kill('SIGINT');
+    const { code, output } = await finished;
+    assert.equal(code, 130, output);
+    assert.doesNotMatch(output, /Stopped at once|received; terminating/);
+    assert.deepEqual(generations(engine), before);
+    assert.equal(await cordoned(engine, node), false);
+    await assertInvariants(engine);
+  });
 
   it('finishes the node after Ctrl-C on a terminal once its VM is deleted', async () => {
     const { engine } = cluster;

@@ -38,6 +38,8 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
       rollout: { healthPasses: 1, nodeReadyTimeout: 60, rollback: 'manual' },
     });
     site().pools.create('kubernetes');
+    const { roles } = site().access;
+    roles.set('ProxOps', [...(roles.get('ProxOps') ?? []), 'Pool.Allocate']);
     editStack(engine, (document) => {
       const at = (path: string): string[] => ['config', ...`prox-ops:${path}`.split('.')];
       // The lab's workloads need LINSTOR. They are not installed while one of its nodes is missing.

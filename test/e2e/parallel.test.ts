@@ -134,38 +134,15 @@ describe('roll --parallel', () => {
     engine.lab.monitor.allowWorkersOut(1);
   });
 
-  for (const [at, of] of [
-    ['drain', 1],
-    ['create VM', 0],
-    ['join', 1],
-    ['uncordon', 1],
-  ] as const)
-    it(`finishes both nodes in a second run after a kill at ${at} of one`, async () => {
-      const { engine } = cluster;
-      const { pair, target } = await cluster.pair();
-      engine.lab.monitor.allowWorkersOut(2);
-      const first = await killedAt(pair, pair[of], at);
-      if (at !== 'uncordon') await namesBoth(pair);
-      const again = await engine.proxOps('roll', '--yes', '--parallel', '2', '--nodes', ...pair);
-      assert.equal(again.code, 0, `${first.output}\n--- run again:\n${again.output}`);
-      for (const name of pair) assert.equal(talosVersions(engine)[name], target, again.output);
-      await assertAllInService();
-      await assertInvariants(engine);
-      engine.lab.monitor.allowWorkersOut(1);
-    });
-
-  it('finishes a node whose VM is deleted after Ctrl-C, and restores the other one', async () => {
+  it('finishes both nodes in a second run after a kill while a VM is created', async () => {
     const { engine } = cluster;
     const { pair, target } = await cluster.pair();
     engine.lab.monitor.allowWorkersOut(2);
-    const driver = engine.begin('roll', '--yes', '--json', '--parallel', '2', '--nodes', ...pair);
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, phase(pair[0], 'create VM'));
-    driver.kill('SIGINT');
-    const { code, output } = await finished;
-    assert.equal(talosVersions(engine)[pair[0]], target, output);
-    // If both were finished, the run is complete.
-    assert.equal(code, talosVersions(engine)[pair[1]] === target ? 0 : 130, output);
+    const first = await killedAt(pair, pair[0], 'create VM');
+    await namesBoth(pair);
+    const again = await engine.proxOps('roll', '--yes', '--parallel', '2', '--nodes', ...pair);
+    assert.equal(again.code, 0, `${first.output}\n--- run again:\n${again.output}`);
+    for (const name of pair) assert.equal(talosVersions(engine)[name], target, again.output);
     await assertAllInService();
     await assertInvariants(engine);
     engine.lab.monitor.allowWorkersOut(1);

@@ -50,7 +50,7 @@ export const rollout = z
         ),
       )
       .default([])
-      .describe('Workloads, devices and CSI drivers that need not come back after a node was changed.'),
+      .describe('Workloads, devices, settings and CSI drivers that may be gone after a node changed.'),
     operatorBudgets: z
       .array(form(/^[a-z0-9][a-z0-9-]*\/[a-z0-9][a-z0-9.-]*$/, 'a PodDisruptionBudget, as NAMESPACE/NAME'))
       .default([])

@@ -38,6 +38,8 @@ describe('control planes on real Talos', function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
     lab = await RealLab.start('test-planes', 1, 2, '--talos', NEW.talos, '--kubernetes', NEW.kubernetes);
+    // Leaves room on the hosts for two more control planes.
+    lab.set('roles.worker.memory', 8192);
     await lab.proxOps('up');
     await lab.succeeds('monitor', '--wait');
   });

@@ -9,7 +9,6 @@ import { rawStack, REPOSITORY } from '../support/stack-files';
 import { vmArguments } from '../../config/shapes/vm';
 import { vmHardware } from '../../config/vmHardware';
 import { plan, planCreation } from '../../lab/plugins/protocol/plan';
-import type { PropertyMap } from '../../lab/plugins/protocol/values';
 import { VM_SCHEMA } from '../../lab/plugins/proxmoxve/vm/schema';
 import { twoHosts, VM_ARGUMENTS } from '../support/two-hosts';
 
@@ -42,7 +41,7 @@ describe('components/nodeVm', () => {
       const devices = { 'nodes.work-1.pci': ['igpu'], 'nodes.work-1.usb': ['zigbee'], 'roles.worker.dataDisk': 9 };
       const config = validate(twoHosts({ ...devices, 'nodes.work-1.vm': vm }));
       const node = planCluster(config).nodes[1]!;
-      return { inputs: vmHardware(config, node) as PropertyMap, replacing: replacingPaths(node) };
+      return { inputs: vmHardware(config, node), replacing: replacingPaths(node) };
     });
     const changed = [...plan(VM_SCHEMA, planCreation(VM_SCHEMA, before!.inputs), after!.inputs).changes.keys()];
     assert.ok(changed.includes('disks[0].cache') && changed.includes('watchdog'));

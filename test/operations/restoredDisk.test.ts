@@ -100,7 +100,8 @@ describe("a data disk in Proxmox's backups", function () {
       lab.cluster.site.memberships.backup = [job as never];
       const nodes = [{ name: 'w1', vmId: 8004, dataDisks: [{ slot: 1 }] }] as never;
       const context = { session: { proxmox: { writer: api } } } as never;
-      return Object.values(await diskBackupsCheck({ nodes, backupDataDisks }).run(context)).join();
+      const result = await diskBackupsCheck({ nodes, backupDataDisks }).run(context);
+      return `${result.outcome}: ${result.outcome === 'skipped' ? result.why : result.found}`;
     };
     for (const job of [{ all: 1 }, { vmid: '100,8004', node: 'odin' }]) assert.match(await look(job), /^pass/);
     for (const gap of [{ enabled: 0 }, { exclude: '8004' }, { node: 'thor' }, { pool: 'other' }, { vmid: `${HOLDER}` }])

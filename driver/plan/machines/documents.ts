@@ -7,7 +7,7 @@ export const INTERFACES = ['machine', 'network', 'interfaces'];
 /** The documents of a machine configuration. They have secrets. */
 export function documentsOf(configuration: string): Mapping[] {
   return parseAllDocuments(configuration, { merge: true, logLevel: 'silent' })
-    .map((document): unknown => {
+    .map((document) => {
       // A machine keeps the text that it was given, and Talos reads 0644 as an octal number.
       visit(document, {
         Scalar: (_, node) => {
@@ -15,7 +15,7 @@ export function documentsOf(configuration: string): Mapping[] {
             node.value = Number(`0o${node.source}`);
         },
       });
-      return document.toJS();
+      return document.toJS() as unknown;
     })
     .filter(isMapping);
 }

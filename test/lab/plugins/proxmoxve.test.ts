@@ -118,7 +118,7 @@ describe('proxmoxve plugin', () => {
     it('finds no change in a VM with all arguments that a stack file can pass', async () => {
       const config = validate(twoHosts({ 'nodes.work-1.usb': ['zigbee'], 'roles.worker.vm': VM_ARGUMENTS }));
       const node = { ...planCluster(config).nodes[1]!, storage: 'vms-ceph' };
-      const vm = await createClone(8190, vmHardware(config, node) as PropertyMap);
+      const vm = await createClone(8190, vmHardware(config, node));
       const { usb0, cpu, numa0, tablet } = lab.cluster.site.vms.find(8190)!.config;
       assert.deepEqual([usb0, cpu, tablet], ['mapping=zigbee,usb3=1', 'x86-64-v3,flags=+aes;-pcid', '0']);
       assert.match(numa0 ?? '', /cpus=0-3/);

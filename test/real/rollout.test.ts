@@ -1,37 +1,49 @@
 import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
 import type { V1DaemonSet, V1Node, V1NodeList } from '@kubernetes/client-node';
+import { clientOf } from '../../lab/cli/context';
 import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
+import { isAlive } from '../../tools/index';
 import { dataDiskVolume, eventually, MINUTE, RealLab, shellOn } from './harness';
+import { hostState, processesOf } from './host';
 
 const [OLD, NEW] = RELEASES;
 const PLANES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
 const WORKERS = ['lab-work-1', 'lab-work-2'];
 const ALL_SERVE = ['ok', 'ok', 'ok'];
 
-/** Each test continues with the cluster of the one before it. */
-describe('three control planes and two workers on real Talos', function () {
-  this.timeout(20 * MINUTE);
+/**
+ * Each test continues with the cluster of the one before it. There is only one cluster: two of them need more than two
+ * cores, and then requests fail because an API server waits for the CPU.
+ */
+describe('a cluster of real Talos nodes', function () {
+  this.timeout(25 * MINUTE);
   this.bail(true);
+  const host = hostState();
   let lab: RealLab;
+  let brokenPlane = '';
 
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-rollout', 3, 2);
+    lab = await RealLab.start('test-rollout', 1, 2);
   });
   after(() => lab?.close());
 
-  async function assertReadyWith({ talos, kubernetes }: (typeof RELEASES)[number]) {
+  async function assertReadyWith({ talos, kubernetes }: (typeof RELEASES)[number], planes: string[]) {
     const nodes = (await lab.get<V1NodeList>('nodes')).items.map(({ metadata, spec, status }) => {
       const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
       return [metadata?.name, ready, spec?.unschedulable, status?.nodeInfo?.osImage, status?.nodeInfo?.kubeletVersion];
     });
     assert.deepEqual(
       nodes,
-      [...PLANES, ...WORKERS].map((name) => [name, 'True', undefined, `Talos (${talos})`, kubernetes]),
+      [...planes, ...WORKERS].map((name) => [name, 'True', undefined, `Talos (${talos})`, kubernetes]),
     );
-    assert.deepEqual(await lab.apiServers(), ALL_SERVE);
+    assert.deepEqual(
+      await lab.apiServers(),
+      planes.map(() => 'ok'),
+    );
   }
 
   function dedicateWorker(use: string) {
@@ -45,16 +57,50 @@ describe('three control planes and two workers on real Talos', function () {
     assert.deepEqual(spec?.taints, [{ key: use, value: 'only', effect: 'PreferNoSchedule' }]);
   }
 
-  it('builds what init has written, with the taints and labels of a worker', async () => {
-    dedicateWorker('games');
+  /** The kubelets of all nodes, and kube-proxy on the workers. */
+  async function watchers() {
+    const onWorkers = ['-A', '-l', 'k8s-app=kube-proxy', '--field-selector=spec.nodeName!=lab-ctrl-1'];
+    const proxies = await lab.kubectl('get', 'pods', ...onWorkers, '-o', 'name');
+    const kubelets = processesOf(lab).filter(({ command }) => command.startsWith('/usr/libexec/kubelet'));
+    return [...kubelets.map(({ pid }) => `kubelet ${pid}`), ...proxies.trim().split('\n')];
+  }
+
+  it('is built from what init has written, with the taints and labels of a worker', async () => {
+    // Leaves room on the hosts for two more control planes.
+    lab.set('roles.worker.memory', 8192);
     lab.set('nodes.lab-work-1.hardware.dataDisk', 10);
+    dedicateWorker('games');
     await lab.proxOps('up');
     await lab.succeeds('monitor', '--wait');
-    await assertReadyWith(OLD);
+    await assertReadyWith(OLD, ['lab-ctrl-1']);
     await assertWorkerIsFor('games');
   });
 
-  it('replaces every node with a new Talos and Kubernetes, and loses no request and no data', async () => {
+  it('gets a new VM for its only control plane, while the application keeps serving', async () => {
+    const before = await watchers();
+    assert.equal(before.length, 5);
+
+    const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes', '--replace', 'lab-ctrl-1'));
+
+    assert.deepEqual(replaced, ['lab-ctrl-1']);
+    assert.deepEqual(await lab.apiServers(), ['ok']);
+    assert.ok(requests.counts.service.sent > 0);
+    assert.deepEqual([requests.counts.service.failed, requests.counts.dns.failed], [0, 0]);
+    // Without a restart, they would keep what was created after the snapshot.
+    assert.deepEqual(
+      (await watchers()).filter((one) => before.includes(one)),
+      [],
+    );
+  });
+
+  it('grows to three control planes', async () => {
+    lab.set('nodes.lab-ctrl-2', { role: 'controlplane', vmId: 1011, host: 'heimdall', address: '192.168.77.102' });
+    lab.set('nodes.lab-ctrl-3', { role: 'controlplane', vmId: 1012, host: 'odin', address: '192.168.77.103' });
+    await lab.proxOps('up', '--yes');
+    await assertReadyWith(OLD, PLANES);
+  });
+
+  it('runs an application on a data disk', async () => {
     const claim = {
       accessModes: ['ReadWriteOnce'],
       storageClassName: 'data',
@@ -73,62 +119,90 @@ describe('three control planes and two workers on real Talos', function () {
     );
     await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/photos');
     await lab.kubectl('exec', 'deployment/photos', '--', 'sh', '-c', 'echo beach >/photos/first');
-    dedicateWorker('video');
+    assert.equal(await lab.kubectl('exec', 'deployment/photos', '--', 'ls', '/photos'), 'first\n');
+  });
+
+  it('loses one control plane to a release whose API server cannot start, and keeps the API', async () => {
     await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
+    lab.set('talos.patches.controlplane.0.cluster.apiServer', { extraArgs: { 'no-such-flag': 'true' } });
+    lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 130, maxRemediations: 0 });
+
+    const { replaced, requests } = await lab.watching(async () => {
+      const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes');
+      assert.equal(code, 4, output);
+      assert.match(output, /Expected: the API server and the static pods of lab-ctrl/);
+    });
+
+    assert.equal(replaced.length, 1);
+    brokenPlane = replaced[0]!;
+    assert.deepEqual(
+      await lab.apiServers(),
+      PLANES.map((name) => (name === brokenPlane ? '' : 'ok')),
+    );
+    assert.ok(keptServing(requests), JSON.stringify(requests));
+  });
+
+  it('gets the corrected release on that node and on all others, and loses no request and no data', async () => {
+    lab.set('talos.patches.controlplane.0.cluster.apiServer', undefined);
+    lab.set('rollout', undefined);
+    dedicateWorker('video');
 
     const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes'));
 
-    assert.deepEqual(replaced, [...PLANES, ...WORKERS]);
-    await assertReadyWith(NEW);
+    assert.deepEqual([brokenPlane, ...replaced].sort(), [...PLANES, ...WORKERS]);
+    await assertReadyWith(NEW, PLANES);
     assert.equal(await lab.kubectl('exec', 'deployment/photos', '--', 'cat', '/photos/first'), 'beach\n');
     assert.ok(keptServing(requests), JSON.stringify(requests));
   });
 
-  it('has given the replaced worker its new taints and labels', () => assertWorkerIsFor('video'));
+  it('has the new taints and labels on the replaced worker', () => assertWorkerIsFor('video'));
 
-  it('has upgraded kube-proxy', async () => {
+  it('has an upgraded kube-proxy', async () => {
     const { spec } = await lab.get<V1DaemonSet>('daemonset', 'kube-proxy', '-n', 'kube-system');
     assert.equal(spec?.template.spec?.containers[0]?.image, `registry.k8s.io/kube-proxy:${NEW.kubernetes}`);
   });
 
-  it('stops after one worker if an application does not come back, also when it is run again', async () => {
-    // Its first pod is made ready by hand, so no later one is.
-    const readinessProbe = { exec: { command: ['test', '-e', '/tmp/paired'] }, periodSeconds: 2, timeoutSeconds: 10 };
-    await lab.apply(shellOn('lab-work-1', 'zigbee', 'sleep 7200', {}, { readinessProbe }));
-    await eventually(() => lab.kubectl('exec', 'deployment/zigbee', '--', 'touch', '/tmp/paired'));
-    await lab.kubectl('rollout', 'status', '--timeout=2m', 'deployment/zigbee');
-    lab.set('talos.extensions.standard', ['siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
-    lab.set('rollout', {
-      rollback: 'manual',
-      healthTimeout: 40,
-      healthCheckTimeout: 20,
-      healthTries: 1,
-      maxRemediations: 0,
+  it('gets a new VM for the control plane that had the VIP when its power was cut', async () => {
+    await lab.proxOps('talosconfig', 'talosconfig');
+    let holder = '';
+    for (const { node, address } of (await lab.machines()).filter((one) => PLANES.includes(one.node))) {
+      const target = ['--talosconfig', 'talosconfig', '-e', address, '-n', address];
+      if (/eth0\/[\d.]+\/32/.test(await lab.succeeds('run', 'talosctl', 'get', 'addresses', ...target))) holder = node;
+    }
+
+    const { replaced, requests } = await lab.watching(async () => {
+      await lab.succeeds('power-cut', holder);
+      await lab.proxOps('roll', '--yes', '--replace', holder);
     });
 
-    const { replaced } = await lab.watching(async () => {
-      for (const attempt of ['first', 'second']) {
-        const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes', '--role', 'worker');
-        assert.equal(code, 4, `${attempt} run\n${output}`);
-        assert.match(output, /Deployment default\/zigbee has 0 of 1 pods Ready/);
-      }
-    });
-
-    assert.deepEqual(replaced, ['lab-work-1']);
+    assert.deepEqual(replaced, [holder]);
+    assert.deepEqual(await lab.apiServers(), ALL_SERVE);
+    // Talos moves the VIP of a dead machine only when its lease has run out. So the loops can see an outage.
+    assert.ok(requests.counts.vip.failed > 0 && !keptServing(requests));
   });
 
-  it('continues once that application is deleted, here with an upgrade in place', async () => {
-    const bootId = () => lab.kubectl('get', 'node', 'lab-work-2', '-o', 'jsonpath={..bootID}');
-    const before = await bootId();
-    await lab.kubectl('delete', 'deployment/zigbee');
-    lab.set('rollout', undefined);
-
-    const { replaced, requests } = await lab.watching(() =>
-      lab.proxOps('roll', '--yes', '--role', 'worker', '--strategy', 'in-place'),
+  it('runs no machine as the root of the host, and changes nothing there', () => {
+    const machines = processesOf(lab).filter(({ command }) => command.startsWith('/sbin/init'));
+    assert.deepEqual(
+      machines.map(({ uid }) => uid === 0),
+      [false, false, false, false, false],
     );
+    assert.deepEqual(hostState(), host);
+  });
 
-    assert.deepEqual(replaced, []);
-    assert.notEqual(await bootId(), before);
-    assert.ok(keptServing(requests), JSON.stringify(requests));
+  it('leaves nothing behind when the lab is killed', async () => {
+    const running = processesOf(lab);
+    const cgroup = readFileSync(lab.target.directory.cgroup, 'utf8');
+    assert.ok(running.length > 0 && existsSync(cgroup));
+    process.kill(clientOf(lab.target).record.pid, 'SIGKILL');
+    await eventually(() => {
+      assert.deepEqual(
+        running.filter(({ pid, start }) => isAlive(pid, start)),
+        [],
+      );
+      assert.ok(!existsSync(cgroup));
+    });
+    assert.deepEqual(hostState(), host);
+    await lab.succeeds('down');
   });
 });

@@ -1,4 +1,5 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
+import { isIP } from 'node:net';
 
 export interface HttpAnswer {
   status: number;
@@ -42,4 +43,21 @@ export async function exchange(
     sent.on('error', fail);
     sent.end(body);
   });
+}
+
+/** Like `request`, but fails if a new connection is not accepted in time. The lookup of the name does not count. */
+export function connectingWithin(request: Request, timeout: number): Request {
+  return (options, onResponse) => {
+    const sent = request(options, onResponse);
+    return sent.once('socket', (socket) => {
+      const giveUp = (): void => {
+        if (socket.connecting) sent.destroy(new Error(`no connection within ${timeout / 1000} s`));
+      };
+      // A busy process runs its timers before it sees that the connection was accepted.
+      const start = (): void => void setTimeout(() => setImmediate(giveUp), timeout).unref();
+      if (!socket.connecting) return;
+      if (isIP(options.hostname ?? '')) start();
+      else socket.once('lookup', start);
+    });
+  };
 }

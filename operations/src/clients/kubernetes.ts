@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import type { Clock } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
-import { exchange, type HttpAnswer } from './http.js';
+import { connectingWithin, exchange, type HttpAnswer } from './http.js';
 import { readKubeconfig, type Kubeconfig } from './kubeconfig.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { assertPermitted, type ApiPath, type Verb } from './permissions.js';
@@ -44,6 +44,11 @@ interface Connection {
 /** The kubelet renews the token of a pod within the hour, so credentials are read again after this many milliseconds. */
 const CREDENTIALS_FOR = 60_000;
 const REQUEST_TIMEOUT = 15_000;
+/**
+ * Only if there is another server to ask. A machine without power refuses nothing, and neither does the VIP that it had:
+ * waiting `REQUEST_TIMEOUT` for each would take all the time of a health check.
+ */
+const CONNECT_TIMEOUT = 4_000;
 /** When a control plane leaves, the API's virtual address moves and connections break. Requests are retried this long. */
 const RETRY_FOR = 40_000;
 const READY_TIMEOUT = 5_000;
@@ -243,7 +248,8 @@ export class KubernetesClient {
     const text = body && JSON.stringify(body);
     try {
       const options = await this.options(server, method, path, query, text);
-      return await exchange(this.request, options, text, REQUEST_TIMEOUT, true);
+      const request = this.servers.length > 1 ? connectingWithin(this.request, CONNECT_TIMEOUT) : this.request;
+      return await exchange(request, options, text, REQUEST_TIMEOUT, true);
     } catch (error) {
       // The other connections may be dead, too: their machine was replaced, and the API's address has moved.
       this.connection = undefined;

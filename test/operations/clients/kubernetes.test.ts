@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
+import { Worker } from 'node:worker_threads';
 import { KubernetesClient } from '../../../operations/src/clients/kubernetes';
 import { KubernetesError, KubernetesUnreachable } from '../../../operations/src/index';
 import { VirtualClock } from '../support/virtualClock';
@@ -9,6 +10,13 @@ import { VirtualClock } from '../support/virtualClock';
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/a/leases/prox-ops-rollout';
 
 type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
+
+/** Listens, and then blocks its thread. Once its queue is full, the kernel ignores new connections. */
+const SILENT_SERVER = `
+  const server = require('node:net').createServer().listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {
+    require('node:worker_threads').parentPort.postMessage(server.address().port);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60000);
+  });`;
 
 describe('Kubernetes client', () => {
   let server: Server;
@@ -66,6 +74,26 @@ describe('Kubernetes client', () => {
       await client.get(LEASE);
       assert.equal(asked.join(' '), 'vip c1 c2 c2 vip vip c1 c2');
     });
+
+  it('asks the next control plane after a short wait for a machine without power', async () => {
+    const silent = new Worker(SILENT_SERVER, { eval: true, execArgv: [] });
+    const [port] = await once(silent, 'message');
+    const queue = [1, 2, 3].map(() => connect(port, '127.0.0.1').on('error', () => undefined));
+    const ask = (host: string, other: number) =>
+      new KubernetesClient(kubeconfig(`http://${host}:${port}`), clock, 0, [`http://127.0.0.1:${other}`]).get(LEASE);
+    handle = (_, response) => answer(response, 200, {});
+    try {
+      const [found] = await Promise.all([
+        ask('127.0.0.1', (server.address() as AddressInfo).port),
+        assert.rejects(ask('127.0.0.1', 1), /no connection within 4 s/),
+        assert.rejects(ask('localhost', 1), /no connection within 4 s/),
+      ]);
+      assert.deepEqual(found, {});
+    } finally {
+      for (const socket of queue) socket.destroy();
+      await silent.terminate();
+    }
+  });
 
   it('uses a connection again, unless the server has closed it', async () => {
     handle = (_, response) => answer(response, 200, {});

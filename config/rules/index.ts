@@ -16,6 +16,7 @@ import { TIMEOUT_RULES } from './timeouts';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
+import { WINDOW_RULES } from './windows';
 
 export const RULES: Rule[] = [
   ...IDENTITY_RULES,
@@ -31,6 +32,7 @@ export const RULES: Rule[] = [
   ...LABEL_RULES,
   ...TIMEOUT_RULES,
   ...CHECK_RULES,
+  ...WINDOW_RULES,
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...CILIUM_RULES,

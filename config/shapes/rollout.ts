@@ -23,6 +23,18 @@ export const linstor = z
   })
   .describe('LINSTOR storage. Absent: the cluster has none.');
 
+const OPEN_FOR = { error: 'expected a time of at least 5m, like 4h' };
+
+const maintenanceWindow = z.strictObject({
+  cron: text.describe('When it opens: minute, hour, day, month and weekday, like `0 2 * * SUN`.'),
+  duration: z
+    .number(OPEN_FOR)
+    .int(OPEN_FOR)
+    .min(300, OPEN_FOR)
+    .describe('Seconds that it stays open, or a time like `4h`.'),
+  timeZone: text.describe('Time zone of `cron`, like `Europe/Berlin` or `UTC`.'),
+});
+
 export const rollout = z
   .strictObject({
     drainTimeout: seconds.default(300).describe('Seconds for one attempt to drain a node.'),
@@ -90,6 +102,10 @@ export const rollout = z
       .array(form(/^([a-z0-9-]+\/)?[a-z0-9][a-z0-9.-]*$/, 'the name of a Kustomization, as NAME or NAMESPACE/NAME'))
       .default([])
       .describe('Flux Kustomizations to suspend during a rollout. Default namespace: flux-system.'),
+    windows: z
+      .array(maintenanceWindow)
+      .default([])
+      .describe('When `roll --unattended` may change nodes. None: at any time.'),
     leaseNamespace: text.default('kube-system').describe('Namespace of the rollout lease.'),
   })
   .describe('How nodes are replaced.');

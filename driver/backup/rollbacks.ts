@@ -16,12 +16,15 @@ function noteOf(project: Project): StackNote<z.infer<typeof shape>> {
   return new StackNote(project, 'rollbacks', shape);
 }
 
-/** Runs a rollout with the rollbacks of earlier temporary runs in its stack file. */
+/**
+ * Runs a rollout with the rollbacks of earlier temporary runs in its stack file.
+ * @param act may save its rollbacks before its end.
+ */
 export async function withRollbacks<T>(
   project: Project,
   report: (message: string) => void,
-  act: () => Promise<T>,
-  { CI, KUBERNETES_SERVICE_HOST: pod } = process.env,
+  act: (save: () => Promise<void>) => Promise<T>,
+  isTemporary: boolean,
 ): Promise<T> {
   const { stackFile } = project;
   const { releases, nodes } = await readStackFile(stackFile);
@@ -34,16 +37,20 @@ export async function withRollbacks<T>(
       `${node} stays on slot ${slot}: an earlier run rolled it back. To try again: prox-ops rollback ${node} --clear`,
     );
   }
+  let isSaved = false;
   const remember = async (): Promise<void> => {
+    if (!isTemporary) return;
     const added = Object.entries((await readStackFile(stackFile)).nodes).flatMap(([node, { release }]) =>
       release !== undefined && isFree(node) ? [[node, release] as const] : [],
     );
-    if (added.length > 0) await noteOf(project).write({ releases, slots: { ...slots, ...Object.fromEntries(added) } });
+    // A rollback that could not start has removed its line again.
+    isSaved ||= added.length > 0;
+    if (isSaved) await noteOf(project).write({ releases, slots: { ...slots, ...Object.fromEntries(added) } });
   };
   try {
-    return await act();
+    return await act(remember);
   } finally {
-    if (CI || pod) await remember().catch((error: unknown) => report(`rollbacks not saved: ${messageOf(error)}`));
+    await remember().catch((error: unknown) => report(`rollbacks not saved: ${messageOf(error)}`));
   }
 }
 

@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { S3Files } from '../engine/locks/files';
 import { stateLocation } from '../engine/locks/location';
+import type { Project } from '../engine/project';
 import { Blocked, CommandError, messageOf } from '../run/exit';
 import type { Manifest } from './archive';
 
@@ -41,6 +42,14 @@ export function folderAt(address: string, from: string): Store {
     write: (name, content) => files.write(name, content),
     remove: (name) => files.remove(name),
   };
+}
+
+/** The folder for archives next to a state in S3. Undefined for any other backend. */
+export function folderInStateBucket(backend: string, { directory, stackName }: Project): Store | undefined {
+  const location = stateLocation(backend, directory);
+  if (location?.kind !== 's3') return undefined;
+  const folder = `${location.prefix}.pulumi/prox-ops/${stackName}/backups`;
+  return folderAt(`s3://${location.bucket}/${folder}${new URL(backend).search}`, directory);
 }
 
 /** In a bucket, only a name that ends in .age is a file. */

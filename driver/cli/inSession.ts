@@ -18,6 +18,7 @@ import { keepStepSummary } from '../show/report/stepSummary';
 import { closingText } from '../show/report/table';
 import { confirmed } from './ask';
 import type { RunOptions } from './commands/options';
+import type { UnattendedRun } from './unattended';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -26,6 +27,7 @@ export interface Invocation {
   command: string;
   arguments?: string[];
   options: RunOptions;
+  unattended?: UnattendedRun | undefined;
 }
 
 /** These must not wait for a cluster that may be gone. */
@@ -42,7 +44,7 @@ export async function inSession(
   invocation: Invocation,
   act: (session: Session) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  const { project, stack, options } = invocation;
+  const { project, stack, options, unattended } = invocation;
   // The Pulumi program refuses this switch as well, but only after minutes of work.
   const problem = invocation.command === 'destroy' ? undefined : teardownLeftBehind();
   if (problem !== undefined) throw new Blocked(problem);
@@ -57,7 +59,7 @@ export async function inSession(
     logOpened(log, invocation);
     const { targets, problems } = targetsFrom(await learnSecrets(stack));
     for (const message of problems) log.emit({ type: 'notice', subject: 'messages', message });
-    const notifier = new Notifier(log, stack.name, targets);
+    const notifier = new Notifier(log, stack.name, targets, unattended && { isRepeat: unattended.isRepeat });
     const session = { runId, holder: holder(), log, signal: interrupt.signal, aside: view.aside };
     try {
       return await withFinishedEvent(log, async () => {
@@ -66,6 +68,7 @@ export async function inSession(
       });
     } finally {
       await notifier.close(NOTIFIER_TIMEOUT);
+      await unattended?.end(session);
     }
   } finally {
     const files = writeReports(log, options);

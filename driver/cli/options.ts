@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { STRATEGIES } from '../run/choices';
+import { seconds } from './typedOptions';
 
 /** Options of every command. */
 export function common(command: Command): Command {
@@ -25,8 +26,16 @@ export function withPolicies(command: Command): Command {
     .option('--skip-policies <day: reason>', "skip the built-in policies until that day, e.g. '2026-12-01: reason'");
 }
 
-export function withStrategy(command: Command): Command {
+/** For runs that a timer or a workflow starts. */
+function withDeadline(command: Command): Command {
   return command
+    .option('--unattended', 'like --yes, but only in rollout.windows, and never with a release that was rolled back')
+    .option('--time-limit <duration>', 'start a node only if it should finish within this time, e.g. 3h', seconds);
+}
+
+/** How nodes are changed, and for `roll` also when. */
+export function withStrategy(command: Command): Command {
+  return (command.name() === 'roll' ? withDeadline(command) : command)
     .addOption(
       new Option('--strategy <how>', 'replace VMs or upgrade in place (default: rollout.strategy)').choices(STRATEGIES),
     )

@@ -10,7 +10,7 @@ export class StackNote<T> {
   private readonly path: string;
 
   constructor(
-    { directory, stackName }: Project,
+    { directory, stackName }: Pick<Project, 'directory' | 'stackName'>,
     name: string,
     private readonly shape: z.ZodType<T>,
   ) {

@@ -1,4 +1,7 @@
 import type { Replicas } from '@prox-ops/operations';
+import { z } from 'zod';
+import type { Project } from '../engine/project';
+import { StackNote } from '../engine/stackNote';
 import { ALL_PHASES, type Phase } from '../run/phases';
 import { reportOf } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
@@ -29,9 +32,47 @@ export interface ExpectedDuration {
 /** Only the newest runs count: older ones had other hardware and other data. */
 const NEWEST_RUNS = 20;
 
-/** Reads the newest run logs of this stack. Skips logs that it cannot read: a plan does not depend on them. */
+const sharedShape = z.array(
+  z.object({
+    run: z.string(),
+    role: z.string(),
+    outcome: z.enum(MEASURED),
+    phases: z.partialRecord(z.enum(ALL_PHASES), z.number()),
+    bytes: z.number().exactOptional(),
+  }),
+);
+
+/** Event logs stay on their machine, and a timer's runs with nothing to do soon fill the newest ones. */
+function shared(project: Pick<Project, 'directory' | 'stackName'>): StackNote<MeasuredReplacement[]> {
+  return new StackNote(project, 'durations', sharedShape);
+}
+
+/**
+ * Reads the newest run logs of this stack, and the durations next to its state. Skips what it cannot read: a plan does not
+ * depend on them.
+ */
 export async function readHistory(directory: string, stack: string): Promise<MeasuredReplacement[]> {
-  return (await runLogs(directory, NEWEST_RUNS)).flatMap((events) => measured(events, stack));
+  const own = (await runLogs(directory, NEWEST_RUNS)).flatMap((events) => measured(events, stack));
+  try {
+    return merged(own, (await shared({ directory, stackName: stack }).read()) ?? []);
+  } catch {
+    return own;
+  }
+}
+
+/** Adds the nodes that a run has finished so far to the durations next to the state. */
+export async function shareDurations(project: Project, events: Recorded[]): Promise<void> {
+  const own = measured(events, project.stackName);
+  if (own.length === 0) return;
+  const note = shared(project);
+  await note.write(merged(own, (await note.read()) ?? []));
+}
+
+/** The newest runs of both. Of a run that is in both, `own` counts. */
+function merged(own: MeasuredReplacement[], others: MeasuredReplacement[]): MeasuredReplacement[] {
+  const all = [...others.filter((other) => !own.some(({ run }) => run === other.run)), ...own];
+  const newest = [...new Set(all.map(({ run }) => run))].sort().slice(-NEWEST_RUNS);
+  return all.filter(({ run }) => newest.includes(run));
 }
 
 /** The nodes in all run logs of this stack, each with the newest run that names it. Skips logs that it cannot read. */

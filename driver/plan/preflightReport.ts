@@ -9,6 +9,7 @@ import {
   type Replicas,
 } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { nextWindow, type NextWindow } from '../../config/windows';
 import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
@@ -35,6 +36,8 @@ export interface PreflightReport {
   expected: Record<string, ExpectedDuration>;
   /** How the VMs, images and machine configurations change. */
   differences?: MachineDifference[];
+  /** Only with maintenance windows. */
+  window?: NextWindow | undefined;
   /** Only when several workers may be replaced at the same time. */
   parallelPlan?: ParallelPlan;
 }
@@ -85,6 +88,7 @@ export async function preflightReport(
     storage,
     differences: machines.differences,
     expected: Object.fromEntries(expected),
+    window: nextWindow(context.config.rollout.windows, clusterPorts(stack).clock.now()),
   };
 }
 

@@ -21,14 +21,14 @@ export async function findBlockers(
   { log, stack }: ReplacementOptions,
   plan: Pick<RollPlan, 'nodes' | 'prepare'>,
   context: RolloutContext,
-): Promise<{ blocked?: string; expected: PreflightReport['expected'] }> {
+): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
   const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);
   log.emit({ type: 'preflight', blockers, warnings, replicas });
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
-  if (blocking.length === 0) return { expected };
+  if (blocking.length === 0) return { expected, replicas };
   const lines = blocking.flatMap(findingLines).join('\n');
   const blocked = `${blocking.length} blocker(s), nothing was changed:\n${lines}\nShow the whole plan: prox-ops plan`;
-  return { blocked, expected };
+  return { blocked, expected, replicas };
 }
 
 /** @throws CommandError with every privilege that the API token lacks. Call it before the first change. */

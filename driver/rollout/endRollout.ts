@@ -14,12 +14,13 @@ export async function endRollout(
   status: RolloutStatus,
   exitCode: ExitCode,
   message: string,
+  isPaused = false,
 ): Promise<void> {
   // The next driver continues this rollout: Flux stays suspended.
   if (exitCode === ExitCode.handedOver) return status.reportHandover(message);
   if (!(await flux.resume())) return;
   if (!(await status.allowDrivers())) return;
-  await status.reportEnd(exitCode, message);
+  await status.reportEnd(exitCode, message, isPaused);
 }
 
 /**
@@ -30,13 +31,14 @@ export async function cleanUpAfterCrash(
   run: Pick<ReplacementOptions, 'stack' | 'log' | 'runId'>,
   config: StackConfig,
   message?: string,
+  isPaused = false,
 ): Promise<void> {
   if (await isLeaseHeldByAnotherRun(run)) return;
   try {
     const kubernetes = await connectKubernetes(run.stack, config);
     const flux = new FluxSuspension(kubernetes, run);
     if (message === undefined) await flux.resume();
-    else await endRollout(flux, new RolloutStatus(kubernetes, run), ExitCode.ok, message);
+    else await endRollout(flux, new RolloutStatus(kubernetes, run), ExitCode.ok, message, isPaused);
   } catch (error) {
     const why = messageOf(error);
     run.log.emit({ type: 'notice', subject: 'cluster', message: why });

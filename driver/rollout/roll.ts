@@ -5,7 +5,10 @@ import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { planNextBatch } from '../plan/batches';
 import { cleanUpAfterCrash, endRollout } from './endRollout';
+import { Deadline, type OutOfTime } from './deadline';
 import { connectKubernetes } from '../engine/access';
+import { clusterPorts } from '../engine/ports';
+import { refuseFailedReleases } from './failedReleases';
 import { FluxSuspension } from './fluxSuspension';
 import { UpdateError } from '../engine/engine';
 import { readState, VM_TYPE } from '../engine/state';
@@ -21,7 +24,7 @@ import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan
 import { checkUnknownNodes } from './policyChecks';
 import { findBlockers } from './blockers';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
-import { isLeaseHeldByAnotherRun, leaseIn } from './lease';
+import { isLeaseHeldByAnotherRun, leaseIn, tryReadLease } from './lease';
 import { reconcile } from '../engine/repairs/reconcile';
 import { RolloutStatus } from './rolloutStatus';
 import { applyUpdate, contextOf, type RollOptions } from './update';
@@ -29,7 +32,7 @@ import type { RunEvent } from '../run/runLog';
 import { settingsOf } from '../stack/settings';
 import { stackConfig } from '../stack/stackFile';
 import { withStrategy } from './strategy';
-import { plannedComponents, updateComponents } from './talosManifests';
+import { hasOutdatedComponents, plannedComponents, updateComponents } from './talosManifests';
 import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
 import { planPorts } from '../plan/ports';
 
@@ -39,11 +42,14 @@ import { planPorts } from '../plan/ports';
  */
 export async function roll(options: RollOptions): Promise<ExitCode> {
   const started = Date.now();
-  const { exitCode, outcome, message } = await run(options);
+  const { exitCode, outcome, message } = await run({ ...options, began: clusterPorts(options.stack).clock.now() });
   const ms = Date.now() - started;
   options.log.emit({ type: 'run.finished', outcome, ms, exitCode, message });
   return exitCode;
 }
+
+/** `began`: the time limit counts from there, also if the run plans again. */
+type StartedRoll = RollOptions & { began: number };
 
 interface Result {
   exitCode: ExitCode;
@@ -52,7 +58,7 @@ interface Result {
 }
 
 /** Reconciles, plans, checks and asks. Nothing is changed before the user has confirmed the plan. */
-async function run(options: RollOptions): Promise<Result> {
+async function run(options: StartedRoll): Promise<Result> {
   await refuseUnknownNodes(options.stack, options.nodes, options.replace && '--replace');
   const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(options.stack));
@@ -83,17 +89,30 @@ async function run(options: RollOptions): Promise<Result> {
     await cleanUpAfterCrash(options, config, 'nothing to do');
     return { outcome: 'nothing to do', exitCode: ExitCode.ok };
   }
-  const { blocked, expected } = await findBlockers(options, { nodes, prepare: plan.prepare }, context);
+  const { blocked: found, ...estimates } = await findBlockers(options, { nodes, prepare: plan.prepare }, context);
+  const inProgress = namesInProgress(lease, context.state.halfReplacedNodes());
+  const { stack, timeLimit, began, unattended = false, failedReleases = [] } = options;
+  const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
+  const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, config) ?? found;
   const urgent = urgentConfigurations(plan, context, options);
   if (blocked !== undefined)
     return finishOnly(options, nodes, context, await configureBlocked(options, urgent, blocked));
+  const windows = unattended ? config.rollout.windows : [];
+  const deadline = new Deadline({ windows, timeLimit, began }, estimates, clusterPorts(stack).clock);
+  const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
+  if (!hasTime && inProgress.length === 0) {
+    const result = outOfTime(deadline.outOfTime(nodes, false));
+    const isPaused = result.outcome === 'paused';
+    await cleanUpAfterCrash(options, config, isPaused ? result.message : undefined, isPaused);
+    return result;
+  }
   await enforceChangePolicies(options, plan, nodes);
   if (!(await options.confirm({ ...plan, nodes, components }))) return stopped(ExitCode.interrupted, 'not confirmed');
-  logStart(options, nodes, expected);
+  logStart(options, nodes, estimates.expected);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in context.snapshot && { suspendFlux: [] };
-  return rollOut({ ...options, ...flux, planDigest: digest }, config, plan, nodes);
+  return rollOut({ ...options, ...flux, planDigest: digest }, config, plan, nodes, deadline);
 }
 
 /** This run would not change these nodes, so it cannot finish them. */
@@ -107,7 +126,7 @@ function adviceFor(inProgress: string[]): string {
  * the run finishes it, and then stops.
  */
 async function finishOnly(
-  options: RollOptions,
+  options: StartedRoll,
   nodes: PlannedNode[],
   context: RolloutContext,
   blocked: string,
@@ -123,22 +142,25 @@ async function finishOnly(
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
   const result = await run({ ...options, nodes: unfinished });
-  if (result.exitCode !== ExitCode.ok) return result;
+  if (result.outcome !== 'done') return result;
+  // No one reads the advice below in time. A new plan shows whether the others are still blocked.
+  if (options.unattended === true) return run(options);
   return stopped(ExitCode.blocked, `${names} finished. Other nodes were blocked before that. Next: prox-ops roll`);
 }
 
 /** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
-async function removeHalfMadeFirst(options: RollOptions, plan: RollPlan, halfMade: HalfMade[]): Promise<Result> {
+async function removeHalfMadeFirst(options: StartedRoll, plan: RollPlan, halfMade: HalfMade[]): Promise<Result> {
   const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
   if (!(await options.confirm({ ...plan, removed }))) return stopped(ExitCode.interrupted, 'not confirmed');
   await reconcile(options);
   return run({ ...options, confirm: () => Promise.resolve(true) });
 }
 
-/** What a run reports to the cluster, and asks of it. */
+/** What a run reports to the cluster, asks of it, and has time for. */
 interface InCluster {
   flux: FluxSuspension;
   status: RolloutStatus;
+  deadline: Deadline;
 }
 
 /** Suspends Flux, changes the nodes, and resumes Flux however that ends. */
@@ -147,6 +169,7 @@ async function rollOut(
   config: StackConfig,
   plan: RollPlan,
   nodes: PlannedNode[],
+  deadline: Deadline,
 ): Promise<Result> {
   const kubernetes = await connectKubernetes(options.stack, config);
   const flux = new FluxSuspension(kubernetes, options);
@@ -156,12 +179,12 @@ async function rollOut(
   let result = stopped(ExitCode.error, 'stopped by an unexpected error');
   try {
     const beforeUpdate = (): Promise<void> => flux.suspendAgain();
-    result = await prepareAndChange({ ...options, beforeUpdate }, plan, nodes, { flux, status });
+    result = await prepareAndChange({ ...options, beforeUpdate }, plan, nodes, { flux, status, deadline });
     return result;
   } finally {
     // Flux and the labels of nodes belong to the run that holds the lease.
     if (!(await isLeaseHeldByAnotherRun(options)))
-      await endRollout(flux, status, result.exitCode, result.message ?? result.outcome);
+      await endRollout(flux, status, result.exitCode, result.message ?? result.outcome, result.outcome === 'paused');
   }
 }
 
@@ -193,14 +216,28 @@ function stopped(exitCode: ExitCode, message?: string): Result {
   return { outcome: 'stopped', exitCode, ...(message !== undefined && { message }) };
 }
 
+function outOfTime({ isFinal, message }: OutOfTime): Result {
+  return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
+}
+
+/** The nodes of a batch that the run has time for. One that an earlier run has left out of service cannot wait. */
+async function inTime({ stack }: RollOptions, batch: PlannedNode[], deadline: Deadline): Promise<PlannedNode[]> {
+  const fitting = deadline.fitting(batch);
+  if (fitting.length > 0) return fitting;
+  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
+  return batch.filter(({ name }) => inProgress.includes(name));
+}
+
 async function changeBatches(
   options: RollOptions,
   plan: RollPlan,
   nodes: PlannedNode[],
-  { flux, status }: InCluster,
+  { flux, status, deadline }: InCluster,
 ): Promise<Result> {
   for (let left = nodes; left.length > 0;) {
-    const { nodes: batch, alone } = await planNextBatch(options, left);
+    const { nodes: next, alone } = await planNextBatch(options, left);
+    const batch = await inTime(options, next, deadline);
+    if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
     const stop = await stopBefore(options, batch, status);
     if (stop) return stop;
     if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, batch[0]?.name);
@@ -208,7 +245,8 @@ async function changeBatches(
     const index = nodes.length - left.length;
     await status.reportReplacement(names, index, nodes.length);
     await flux.suspendAgain();
-    const exitCode = exitCodeOf(await changeBatch(options, batch, [index, nodes.length]), options.signal);
+    const ending = await deadline.measure(batch, () => changeBatch(options, batch, [index, nodes.length]));
+    const exitCode = exitCodeOf(ending, options.signal);
     if (exitCode === ExitCode.interrupted)
       return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
     if (exitCode === ExitCode.outOfService)
@@ -217,6 +255,8 @@ async function changeBatches(
     left = left.filter((node) => !batch.includes(node));
   }
   if (new Set(nodes.map(({ name }) => name)).size >= plan.nodes.length) {
+    if (deadline.isOver() && (plan.inPlace.length > 0 || (await hasOutdatedComponents(options.stack))))
+      return outOfTime(deadline.outOfTime([], true));
     await applyRemainingChanges(options, plan);
     const failure = await updateComponents(options);
     if (failure !== undefined) return stopped(options.signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);

@@ -37,8 +37,8 @@ export class RolloutStatus {
     await this.report('HandedOver', message);
   }
 
-  async reportEnd(exitCode: ExitCode, message: string): Promise<void> {
-    await this.report(REASONS[exitCode] ?? 'Failed', message, false);
+  async reportEnd(exitCode: ExitCode, message: string, isPaused = false): Promise<void> {
+    await this.report(isPaused ? 'Paused' : (REASONS[exitCode] ?? 'Failed'), message, false);
   }
 
   /** Keeps the next driver off our node. @returns false when it was kept off already, and yet we run there. */

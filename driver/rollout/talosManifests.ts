@@ -22,6 +22,11 @@ async function outdatedComponents(stack: Options['stack']): Promise<Component[]>
   return outdated.length > 0 && (await tryReadLease(stack))?.inProgress.length ? [] : outdated;
 }
 
+/** False if that is not known. */
+export async function hasOutdatedComponents(stack: Options['stack']): Promise<boolean> {
+  return (await outdatedComponents(stack).catch(() => [])).length > 0;
+}
+
 function changeOf({ name, runs, wanted }: Component): string {
   return `${name} from ${runs} to ${wanted}`;
 }

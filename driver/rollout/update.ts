@@ -3,6 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { update, type UpdateOptions } from '../engine/engine';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { RunLog } from '../run/runLog';
+import type { FailedRelease } from './failedReleases';
 import type { StrategyOptions } from './strategy';
 
 export interface ReplacementOptions {
@@ -38,6 +39,11 @@ export interface RollOptions extends ReplacementOptions, StrategyOptions {
   maxNodes?: number;
   /** Replace up to this many workers at the same time. Default: 1. */
   parallel?: number;
+  /** Start nodes only in the maintenance windows of the stack file, and give none a release of `failedReleases`. */
+  unattended?: boolean;
+  failedReleases?: FailedRelease[];
+  /** Seconds. Start a node only if it should be finished by then. */
+  timeLimit?: number;
   /** Asks the user to confirm the plan. Nothing is changed when it returns false. */
   confirm: (plan: RollPlan) => Promise<boolean>;
 }

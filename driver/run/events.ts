@@ -151,7 +151,9 @@ export const runEvent = z.discriminatedUnion('type', [
     .describe('a problem that does not stop the run, such as a notification that could not be sent'),
   z.object({
     type: z.literal('run.finished'),
-    outcome: z.enum(['done', 'nothing to do', 'stopped', 'failed']),
+    outcome: z
+      .enum(['done', 'nothing to do', 'paused', 'stopped', 'failed'])
+      .describe('paused: no time is left for the next node; the exit code is 0, and the next run continues'),
     ms,
     exitCode: z.number().int(),
     message,

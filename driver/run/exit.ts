@@ -14,7 +14,7 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /** What `--help` and docs/commands.md say about them. */
 export const EXIT_CODES: Record<ExitCode, string> = {
-  [ExitCode.ok]: 'done, or nothing to do',
+  [ExitCode.ok]: 'done, nothing to do, or paused because no time is left for the next node',
   [ExitCode.error]: 'wrong usage, invalid stack file, missing tool or unexpected error',
   [ExitCode.blocked]: 'blocked: no further node was changed',
   [ExitCode.restored]: 'a node could not be replaced; it was restored and is in service',

@@ -38,6 +38,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     differences: report.differences,
     blockers: report.blockers,
     warnings: report.warnings,
+    ...(report.window && { window: report.window }),
     ...(report.parallelPlan && {
       parallel: report.parallelPlan.parallel,
       batches: report.parallelPlan.batches.map(({ nodes, ...how }) => ({
@@ -142,8 +143,8 @@ function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): strin
   );
 }
 
-function verdict({ blockers, warnings }: PreflightReport, nothing: boolean): string[] {
-  const lines: string[] = [];
+function verdict({ blockers, warnings, window }: PreflightReport, nothing: boolean): string[] {
+  const lines = window ? [window.text] : [];
   if (warnings.length > 0) lines.push('', `${warnings.length} warning(s):`, ...warnings.flatMap(findingLines));
   if (blockers.length > 0) lines.push('', `BLOCKED by ${blockers.length}:`, ...blockers.flatMap(findingLines));
   else if (!nothing) lines.push('', 'Ready: nothing blocks the rollout.');
@@ -168,6 +169,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   const { blockers, warnings } = report;
   const parts = [
     `### Plan: ${markdownText(stack)}\n\n${headline(plan, report)}\n`,
+    ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
     ...(blockers.length > 0 ? [`#### Blockers\n\n${findings(blockers)}`] : []),
     ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
     ...batchTable(report),

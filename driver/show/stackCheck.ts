@@ -1,6 +1,7 @@
 import { planCluster, type ClusterPlan } from '../../config/plan';
 import { counted } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
+import { nextWindow } from '../../config/windows';
 import { textTable } from './table';
 
 /** The planned load of a host. Memory in MiB. */
@@ -38,7 +39,9 @@ export function stackText(config: StackConfig): string {
     const size = `${gibibytes(memory.used)} of ${gibibytes(memory.there)}`;
     return [host, nodes.join(', '), `${cores.used} of ${cores.there}`, size, templates.join(', ')];
   });
-  return `${title}\n${textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows)}`;
+  const table = textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows);
+  const window = nextWindow(config.rollout.windows, Date.now());
+  return [title, table, ...(window ? [window.text] : [])].join('\n');
 }
 
 function gibibytes(mebibytes: number): string {

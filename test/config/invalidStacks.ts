@@ -275,6 +275,21 @@ const EDITS: Record<string, Record<string, string>> = {
   },
   'vm-id-twice': { 'vmId: 102': 'vmId: 101' },
   'webhook-in-plain-text': { 'prox-ops:nodes:': 'prox-ops:webhook: somewhere\n  $&' },
+  'window-cron-hour': {
+    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 25 * * SUN', duration: 4h, timeZone: UTC}]}",
+  },
+  'window-cron-never': {
+    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 30 2 *', duration: 4h, timeZone: UTC}]}",
+  },
+  'window-cron-seconds': {
+    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 0 2 * * SUN', duration: 4h, timeZone: UTC}]}",
+  },
+  'window-hours-as-number': {
+    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 * * SUN', duration: 4, timeZone: UTC}]}",
+  },
+  'window-zone': {
+    'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 2 * * SUN', duration: 4h, timeZone: Berlin}]}",
+  },
   'wrong-type-list': { 'nameservers: [10.0.0.254]': 'nameservers: router' },
   'wrong-type-mapping': {
     'prox-ops:releases: {active: a, a: {talos: v1.12.4, kubernetes: v1.34.1}}': 'prox-ops:releases: [v1.12.4]',

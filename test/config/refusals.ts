@@ -204,6 +204,16 @@ export const REFUSALS: Record<string, string> = {
   'vlan-without-trunk-bridge':
     'line 5, prox-ops:proxmox.trunkBridge: expected a bridge for further NICs, because work-1 has one, found none',
   'vm-id-twice': 'line 22, prox-ops:nodes.work-1.vmId: expected a unique VM id, found 101, already used by ctrl-1',
+  'window-cron-hour':
+    "line 23, prox-ops:rollout.windows.0.cron: expected five fields of cron (minute, hour, day, month, weekday), like '0 2 * * SUN', found '0 25 * * SUN': Invalid value for hour: 25",
+  'window-cron-never':
+    "line 23, prox-ops:rollout.windows.0.cron: expected five fields of cron (minute, hour, day, month, weekday), like '0 2 * * SUN', found '0 2 30 2 *': a date that never comes",
+  'window-cron-seconds':
+    "line 23, prox-ops:rollout.windows.0.cron: expected five fields of cron (minute, hour, day, month, weekday), like '0 2 * * SUN', found '0 0 2 * * SUN': 6 field(s)",
+  'window-hours-as-number':
+    'line 23, prox-ops:rollout.windows.0.duration: expected a time of at least 5m, like 4h, found 4',
+  'window-zone':
+    "line 23, prox-ops:rollout.windows.0.timeZone: expected the name of a time zone, like Europe/Berlin or UTC, found 'Berlin'",
   'wrong-type-list': 'line 4, prox-ops:cluster.nameservers: expected a list, found "router"',
   'wrong-type-mapping': 'line 16, prox-ops:releases: expected a mapping, found ["v1.12.4"]',
   'wrong-type-number':

@@ -4,6 +4,7 @@ import { patchPaths } from '../../../config/patches/expand';
 import { pinsSchema } from '../../../config/pins';
 import { planCluster } from '../../../config/plan';
 import { counted, Problem } from '../../../config/problem';
+import { nextWindow } from '../../../config/windows';
 import { proxmoxToken } from '../../engine/access';
 import { openStack, type Project } from '../../engine/project';
 import { refuseMissingPrivileges } from '../../rollout/blockers';
@@ -82,5 +83,6 @@ function checkJson(file: string, checked: CheckedStack): string {
   const ok = problems.length === 0;
   const advice = adviceOf(checked).map((one) => ({ ...one, path: one.path.replace(/^prox-ops:/, '') }));
   const hosts = config && ok ? hostLoads(config, planCluster(config)) : [];
-  return JSON.stringify({ file, ok, problems, advice, hosts }, null, 2);
+  const window = config && ok ? nextWindow(config.rollout.windows, Date.now()) : undefined;
+  return JSON.stringify({ file, ok, problems, advice, hosts, window }, null, 2);
 }

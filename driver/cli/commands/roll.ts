@@ -1,14 +1,16 @@
 import { confirmed, requireTerminal } from '../ask';
 import type { NodeConfig } from '../../../config/schema';
 import { RunBackups } from '../../backup/automatic';
-import { withRollbacks } from '../../backup/rollbacks';
+import { isTemporaryRun, withMemory } from '../../backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
+import type { FailedRelease } from '../../rollout/failedReleases';
 import { ownNode } from '../../rollout/ownNode';
 import { openToChange } from '../../engine/project';
 import { roll } from '../../rollout/roll';
 import { inSession } from '../inSession';
+import { skipRun, UnattendedRun } from '../unattended';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import type { StrategyOptions } from '../../rollout/strategy';
 import { planText } from '../../show/plan';
@@ -25,31 +27,46 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyO
   suspendFlux?: string[];
   set?: string[];
   skipBackup?: boolean;
+  /** Ask nothing, keep to the maintenance windows, and try no release again that was rolled back. */
+  unattended?: boolean;
+  /** Seconds. */
+  timeLimit?: number;
   yes?: boolean;
 }
 
 /** `prox-ops roll`, alias `resume`. `prox-ops upgrade` is a roll with the strategy `in-place`. */
-export async function rollCommand(options: RollCommandOptions, command = 'roll'): Promise<ExitCode> {
-  const project = projectFrom(options);
+export async function rollCommand(given: RollCommandOptions, command = 'roll'): Promise<ExitCode> {
+  const project = projectFrom(given);
+  const unattended = given.unattended === true ? await UnattendedRun.read(project) : undefined;
+  const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes === true);
+  const notNow = await unattended?.whyNotNow(() => openToChange(project));
+  if (notNow !== undefined) return skipRun(notNow, options);
   const stack = await openToChange(project);
   // In a pod, the environment has the name of its node.
   const own = options.onNode ?? ownNode();
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
-  return inSession({ project, stack, command, options }, (session) => {
-    const backups = new RunBackups(project, stack, session.log, options.skipBackup);
-    const rollOut = () =>
+  const isTemporary = unattended !== undefined || isTemporaryRun();
+  return inSession({ project, stack, command, options: given, unattended }, (session) => {
+    const { log } = session;
+    const backups = new RunBackups(project, stack, log, options.skipBackup, isTemporary);
+    const rollOut = (failedReleases: FailedRelease[]) =>
       roll({
         ...options,
         ...(options.replace && { nodes: options.replace, strategy: 'replace' }),
         ...session,
         stack,
         command,
+        failedReleases,
         ...(own !== undefined && { ownNode: own }),
-        policyPacks: packsFor(options, session.log),
-        confirm: (plan) => backups.ifConfirmed(session.aside(() => confirm(plan, options))),
+        policyPacks: packsFor(options, log),
+        confirm: async (plan) => {
+          const isConfirmed = await backups.ifConfirmed(session.aside(() => confirm(plan, options)));
+          await unattended?.begin(session);
+          return isConfirmed;
+        },
       });
-    return withRollbacks(project, session.log.progress, rollOut).finally(() => backups.afterRollout());
+    return withMemory({ project, log, isTemporary }, rollOut).finally(() => backups.afterRollout());
   });
 }
 

@@ -1,6 +1,6 @@
 import { confirmed, requireTerminal } from '../ask';
 import { RunBackups } from '../../backup/automatic';
-import { forgetRollback, withRollbacks } from '../../backup/rollbacks';
+import { forgetFailures, isTemporaryRun, withMemory } from '../../backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/ownNode';
@@ -22,7 +22,7 @@ export async function rollbackCommand(
   if (!config.nodes[node])
     throw new CommandError(`Unknown node ${node}. Nodes of the stack: ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {
-    await forgetRollback(project, node);
+    await forgetFailures(project, node);
     await setNodeSlot(stackFileOf(stack), node, undefined);
     printText(`${node} follows the active slot again. Next: prox-ops plan\n`);
     return ExitCode.ok;
@@ -34,7 +34,7 @@ export async function rollbackCommand(
     await reconcileFirst(stack, session, options.yes);
     const rollBack = () =>
       rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes === true)));
-    const exitCode = await withRollbacks(project, session.log.progress, rollBack);
+    const exitCode = await withMemory({ project, log: session.log, isTemporary: isTemporaryRun() }, rollBack);
     if (exitCode === ExitCode.ok) await new RunBackups(project, stack, session.log).after();
     return exitCode;
   });

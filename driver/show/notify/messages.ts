@@ -41,7 +41,7 @@ export function messageFor(event: Recorded, run: RunSoFar): Message | undefined 
       return { title, mood: moodOf(event.outcome), at, ...(event.message !== undefined && { text: event.message }) };
     }
     case 'run.finished':
-      return run.started || event.exitCode !== 0 ? completion(event, run) : undefined;
+      return run.started || event.exitCode !== 0 || event.outcome === 'paused' ? completion(event, run) : undefined;
     default:
       return undefined;
   }

@@ -2,10 +2,20 @@ import type { Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { discordBody, messageFor, type RunSoFar } from './messages';
 import { send, type SendOptions } from './send';
-import type { Target } from './targets';
+import { TARGET_KINDS, type Target } from './targets';
 
 /** Milliseconds. */
 const LIMITS = { timeout: 5_000, longestPause: 30_000 };
+
+export interface NotifierOptions extends SendOptions {
+  /** Whether an earlier run has sent this ending. Asked only of a run that has changed nothing. */
+  isRepeat: (event: Extract<Recorded, { type: 'run.finished' }>) => boolean;
+}
+
+/** Whether the event reports a notification that was not sent. */
+export function isUndelivered(event: Recorded): boolean {
+  return event.type === 'notice' && TARGET_KINDS.some((kind) => kind === event.subject);
+}
 
 /**
  * Sends notifications in order, independently for each target. A failure is only logged: notifications never stop, slow
@@ -15,7 +25,12 @@ export class Notifier {
   private readonly run: RunSoFar;
   private readonly queues: Queue[];
 
-  constructor(log: RunLog, stack: string, targets: readonly Target[], options: Partial<SendOptions> = {}) {
+  constructor(
+    log: RunLog,
+    stack: string,
+    targets: readonly Target[],
+    private readonly options: Partial<NotifierOptions> = {},
+  ) {
     this.run = { stack, started: false, finished: 0, of: 1 };
     this.queues = targets.map((target) => new Queue(target, log, { ...LIMITS, ...options }));
     log.listen((event) => {
@@ -30,8 +45,9 @@ export class Notifier {
 
   private add(event: Recorded): void {
     if (event.type === 'node.started') this.run.started = true;
-    if (event.type === 'run.started') Object.assign(this.run, { started: true, of: event.nodes.length });
+    if (event.type === 'run.started') Object.assign(this.run, { started: true, finished: 0, of: event.nodes.length });
     if (event.type === 'node.finished') this.run.finished += 1;
+    if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
     const message = messageFor(event, this.run);
     if (!message) return;
     for (const queue of this.queues) queue.add(queue.kind === 'discord' ? discordBody(message) : { ...message, event });

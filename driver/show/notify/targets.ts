@@ -13,6 +13,8 @@ const SOURCES = [
   { kind: 'webhook', key: 'prox-ops:webhook', variable: 'PROX_OPS_WEBHOOK' },
 ] as const;
 
+export const TARGET_KINDS = SOURCES.map(({ kind }) => kind);
+
 /**
  * Reads the targets from the stack and the environment. Invalid ones are returned as problems and skipped, because
  * notifications must never fail a run.

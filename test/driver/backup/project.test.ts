@@ -96,7 +96,7 @@ describe('the project of a backup', function () {
     const job = async (talos: string, act = async () => {}) => {
       describeCluster(project);
       await setRelease(project.stackFile, { talos });
-      await withRollbacks(project, () => undefined, act, { CI: 'true' });
+      await withRollbacks(project, () => undefined, act, true);
       return (await config()).nodes['lab-work-1']?.release;
     };
     await job('v1.13.0', () => setNodeSlot(project.stackFile, 'lab-work-1', 'a'));

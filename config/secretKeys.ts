@@ -4,7 +4,10 @@ export const SECRET_KEYS = {
   gitopsKey: 'Token or private deploy key that may read the repository in prox-ops:gitops.',
   backupPassphrase: 'Passphrase of the archives of `prox-ops backup`. Keep it in another place, too.',
   discordWebhook: 'URL of a Discord webhook for the messages of a run.',
+  slackWebhook: 'URL of an incoming webhook of Slack for the messages of a run.',
+  ntfyTopic: 'URL of a topic of ntfy for the messages of a run, with its login if it needs one.',
   webhook: 'URL that receives the messages of a run as JSON.',
+  alertmanagerLogin: 'USER:PASSWORD or a bearer token for the Alertmanager of `rollout.silences`.',
 } as const;
 
 /** Proxmox generates the secret, a UUID. */

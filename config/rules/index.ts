@@ -12,6 +12,7 @@ import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
+import { SILENCE_RULES } from './silences';
 import { TIMEOUT_RULES } from './timeouts';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
@@ -33,6 +34,7 @@ export const RULES: Rule[] = [
   ...TIMEOUT_RULES,
   ...CHECK_RULES,
   ...WINDOW_RULES,
+  ...SILENCE_RULES,
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...CILIUM_RULES,

@@ -35,6 +35,30 @@ const maintenanceWindow = z.strictObject({
   timeZone: text.describe('Time zone of `cron`, like `Europe/Berlin` or `UTC`.'),
 });
 
+const alertLabel = form(/^[a-zA-Z_]\w*$/, 'the name of a label of Prometheus, like instance');
+
+const silences = z
+  .strictObject({
+    service: form(/^[a-z0-9][a-z0-9-]*\/[a-z0-9][a-z0-9-]*$/, 'a Service, as NAMESPACE/NAME')
+      .optional()
+      .describe('Service of Alertmanager in the cluster, like `monitoring/alertmanager-operated`.'),
+    port: whole(1, 65_535).default(9093).describe('Port of the pods of that Service.'),
+    pathPrefix: form(/^\/[\w./-]*$/, 'a path, like /alertmanager')
+      .optional()
+      .describe('Route prefix of these pods, if they have one.'),
+    url: url('https', 'http').optional().describe('Address of Alertmanager, instead of `service`.'),
+    labels: z
+      .array(alertLabel)
+      .default(['node', 'instance'])
+      .describe('An alert is silenced if one of these labels has the name or address of the node.'),
+    alerts: z.array(text).default([]).describe('Names of further alerts to silence, whatever node they are about.'),
+    match: z
+      .record(alertLabel, text)
+      .default({})
+      .describe('Labels that each silenced alert must have, for an Alertmanager of several clusters.'),
+  })
+  .describe('Silences in Alertmanager for the node in progress. Absent: none.');
+
 export const rollout = z
   .strictObject({
     drainTimeout: seconds.default(300).describe('Seconds for one attempt to drain a node.'),
@@ -106,6 +130,7 @@ export const rollout = z
       .array(maintenanceWindow)
       .default([])
       .describe('When `roll --unattended` may change nodes. None: at any time.'),
+    silences: silences.optional(),
     leaseNamespace: text.default('kube-system').describe('Namespace of the rollout lease.'),
   })
   .describe('How nodes are replaced.');

@@ -1,3 +1,4 @@
+import { temporaryHost } from '@prox-ops/operations/etcd/spare';
 import { z } from 'zod';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
@@ -14,8 +15,8 @@ function noteOf(project: Project): StackNote<FailedRelease[]> {
 }
 
 /** A CI job or a pod, whose files are gone after it. */
-export function isTemporaryRun({ CI, KUBERNETES_SERVICE_HOST: pod } = process.env): boolean {
-  return Boolean(CI) || Boolean(pod);
+export function isTemporaryRun(): boolean {
+  return temporaryHost(process.env) !== undefined;
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
+import { startSilences } from '../rollout/silences/start';
 import { actor, holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
@@ -33,7 +34,10 @@ export interface Invocation {
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk'];
 
-/** Milliseconds to wait at the end of a run for notifications that are still being sent. */
+/** Their nodes are not in service, so no alert needs a silence. */
+const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild'];
+
+/** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
 
 /**
@@ -61,13 +65,14 @@ export async function inSession(
     for (const message of problems) log.emit({ type: 'notice', subject: 'messages', message });
     const notifier = new Notifier(log, stack.name, targets, unattended && { isRepeat: unattended.isRepeat });
     const session = { runId, holder: holder(), log, signal: interrupt.signal, aside: view.aside };
+    const silences = WITHOUT_SILENCES.includes(invocation.command) ? undefined : await startSilences(stack, session);
     try {
       return await withFinishedEvent(log, async () => {
         if (!WITHOUT_RENEWAL.includes(invocation.command)) await renewIfDue(stack, session);
         return act(session);
       });
     } finally {
-      await notifier.close(NOTIFIER_TIMEOUT);
+      await Promise.all([notifier.close(NOTIFIER_TIMEOUT), silences?.close(NOTIFIER_TIMEOUT)]);
       await unattended?.end(session);
     }
   } finally {

@@ -321,9 +321,10 @@ function logStart(
   nodes: PlannedNode[],
   expected: Record<string, ExpectedDuration>,
 ): void {
-  const planned = nodes.map(({ name, role, from, to }) => {
+  const planned = nodes.map(({ name, role, from, to, kubernetes }) => {
     const ms = expected[name]?.ms;
-    return { name, role, from, to, ...(ms !== undefined && { expectedMs: ms }) };
+    const versions = kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } };
+    return { name, role, from, to, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
   });
   // A Kubernetes update plans a control plane twice.
   const unique = planned.filter(({ name }, index) => planned.findIndex((other) => other.name === name) === index);

@@ -43,6 +43,7 @@ const runNode = z.object({
   role: z.string().describe('controlplane or worker'),
   from: z.string().optional().describe('current Talos release; absent for a new node'),
   to: z.string(),
+  kubernetes: z.object({ from: z.string(), to: z.string() }).optional().describe('absent: its version stays'),
   expectedMs: ms.optional().describe('expected duration, estimated from earlier runs'),
 });
 

@@ -1,4 +1,4 @@
-import type { Actor, Outcome, Recorded, RunEvent } from './events';
+import type { Actor, Outcome, Recorded, RunEvent, RunNode } from './events';
 import type { Phase } from './phases';
 
 /** Version of the JSON report. */
@@ -25,6 +25,7 @@ export interface NodeReport {
   role: string;
   from?: string | undefined;
   to: string;
+  kubernetes?: RunNode['kubernetes'];
   outcome: Outcome | 'not started' | 'under way';
   startedAt?: string;
   ms: number;

@@ -275,6 +275,9 @@ const EDITS: Record<string, Record<string, string>> = {
   },
   'vm-id-twice': { 'vmId: 102': 'vmId: 101' },
   'webhook-in-plain-text': { 'prox-ops:nodes:': 'prox-ops:webhook: somewhere\n  $&' },
+  'silences-nowhere': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {labels: [node]}}' },
+  'silences-of-nothing': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {service: a/b, labels: []}}' },
+  'silences-service': { 'address: 10.0.0.2}': '$&\n  prox-ops:rollout: {silences: {service: alertmanager}}' },
   'window-cron-hour': {
     'address: 10.0.0.2}': "$&\n  prox-ops:rollout: {windows: [{cron: '0 25 * * SUN', duration: 4h, timeZone: UTC}]}",
   },

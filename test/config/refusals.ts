@@ -204,6 +204,10 @@ export const REFUSALS: Record<string, string> = {
   'vlan-without-trunk-bridge':
     'line 5, prox-ops:proxmox.trunkBridge: expected a bridge for further NICs, because work-1 has one, found none',
   'vm-id-twice': 'line 22, prox-ops:nodes.work-1.vmId: expected a unique VM id, found 101, already used by ctrl-1',
+  'silences-nowhere': 'line 23, prox-ops:rollout.silences: expected either service or url, found neither',
+  'silences-of-nothing': 'line 23, prox-ops:rollout.silences: expected an entry in labels or alerts, found none',
+  'silences-service':
+    'line 23, prox-ops:rollout.silences.service: expected a Service, as NAMESPACE/NAME, found "alertmanager"',
   'window-cron-hour':
     "line 23, prox-ops:rollout.windows.0.cron: expected five fields of cron (minute, hour, day, month, weekday), like '0 2 * * SUN', found '0 25 * * SUN': Invalid value for hour: 25",
   'window-cron-never':

@@ -1,5 +1,7 @@
-import { isGood, type Outcome, type Recorded, type RunEvent } from '../../run/events';
-import { duration, fromTo } from '../../run/format';
+import { isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
+import { ExitCode } from '../../run/exit';
+import { duration, fromTo, groupedBy } from '../../run/format';
+import { reportOf, type NodeReport } from '../../run/runReport';
 import { parallelText } from '../text';
 
 /** A notification. */
@@ -10,13 +12,15 @@ export interface Message {
   at: string;
 }
 
-/** The progress of the run when an event occurs. */
+/** The run up to an event, with that event. */
 export interface RunSoFar {
   stack: string;
   started: boolean;
-  finished: number;
-  of: number;
+  events: readonly Recorded[];
 }
+
+type Finished = Extract<Recorded, { type: 'run.finished' }>;
+type Versions = Pick<RunNode, 'from' | 'to' | 'kubernetes'>;
 
 function moodOf(outcome: Outcome): Message['mood'] {
   if (isGood(outcome)) return 'good';
@@ -27,8 +31,14 @@ function moodOf(outcome: Outcome): Message['mood'] {
 export function messageFor(event: Recorded, run: RunSoFar): Message | undefined {
   const { at } = event;
   switch (event.type) {
-    case 'run.started':
-      return { title: startTitle(event), mood: 'news', at, text: changes(event) };
+    case 'run.started': {
+      const title = `${event.stack}: ${event.command} of ${event.nodes.length} node(s) started${parallelText(event.parallel)}`;
+      const changes = [...groupedBy(event.nodes, versionsText)].map(
+        ([versions, same]) => `${versions}: ${namesOf(same)}`,
+      );
+      const by = `by ${event.holder}, run ${event.runId}`;
+      return { title, mood: 'news', at, ...textOf(...changes, estimateText(event.nodes), by) };
+    }
     case 'rollback.started':
       return {
         title: `${run.stack}: rolling back ${event.node}, ${fromTo(event.from, event.to)}`,
@@ -37,8 +47,11 @@ export function messageFor(event: Recorded, run: RunSoFar): Message | undefined 
         at,
       };
     case 'node.finished': {
-      const title = `${run.stack}: ${event.node} ${event.outcome} in ${duration(event.ms)} (${run.finished}/${run.of})`;
-      return { title, mood: moodOf(event.outcome), at, ...(event.message !== undefined && { text: event.message }) };
+      const { nodes } = reportOf(run.events);
+      const ended = nodes.filter(({ outcome }) => outcome !== 'not started' && outcome !== 'under way');
+      const title = `${run.stack}: ${event.node} ${event.outcome} in ${duration(event.ms)} (${ended.length}/${nodes.length})`;
+      const changed = isGood(event.outcome) ? nodes.find(({ name }) => name === event.node) : undefined;
+      return { title, mood: moodOf(event.outcome), at, ...textOf(changed && versionsText(changed), event.message) };
     }
     case 'run.finished':
       return run.started || event.exitCode !== 0 || event.outcome === 'paused' ? completion(event, run) : undefined;
@@ -47,46 +60,72 @@ export function messageFor(event: Recorded, run: RunSoFar): Message | undefined 
   }
 }
 
-function startTitle(event: Extract<RunEvent, { type: 'run.started' }>): string {
-  return `${event.stack}: ${event.command} of ${event.nodes.length} node(s) started${parallelText(event.parallel)}`;
+function textOf(...lines: (string | undefined)[]): Pick<Message, 'text'> {
+  const text = lines.filter(Boolean).join('\n');
+  return text === '' ? {} : { text };
 }
 
-function changes(event: Extract<RunEvent, { type: 'run.started' }>): string {
-  const releases = [...new Set(event.nodes.map(({ from, to }) => fromTo(from, to)))].join(', ');
-  return `${releases}\n${event.nodes.map(({ name }) => name).join(', ')}\nby ${event.holder}, run ${event.runId}`;
+function namesOf(nodes: { name: string }[]): string {
+  return nodes.map(({ name }) => name).join(', ');
 }
 
-function completion(event: Extract<Recorded, { type: 'run.finished' }>, run: RunSoFar): Message {
+/** Talos v1.12.4 -> v1.13.0, Kubernetes v1.34.1 -> v1.35.0 */
+function versionsText({ from, to, kubernetes }: Versions): string {
+  const talos = fromTo(from, to);
+  const parts = [talos && `Talos ${talos}`, kubernetes && `Kubernetes ${fromTo(kubernetes.from, kubernetes.to)}`];
+  return parts.filter(Boolean).join(', ');
+}
+
+function estimateText(nodes: RunNode[]): string | undefined {
+  if (nodes.length === 0) return undefined;
+  const known = nodes.flatMap(({ expectedMs }) => expectedMs ?? []);
+  if (known.length === 0) return 'Expected time: unknown, no earlier run to compare with';
+  const unknown = nodes.length - known.length;
+  const rest = unknown > 0 ? `, and ${unknown} node(s) without an estimate` : '';
+  return `Expected time: about ${duration(known.reduce((sum, ms) => sum + ms))}${rest}`;
+}
+
+/** It may be the only message that is read, so it repeats what happened to each node. */
+function completion(event: Finished, { stack, events }: RunSoFar): Message {
+  const { nodes } = reportOf(events);
+  const lines = [...groupedBy(nodes, resultOf)].map(([result, same]) => `${namesOf(same)}: ${result}`);
+  const reasons = nodes.filter(({ outcome }) => !isGood(outcome)).map((node) => node.rollbacks[0]?.why ?? node.message);
   return {
-    title: `${run.stack}: ${event.outcome} in ${duration(event.ms)}, exit code ${event.exitCode}`,
-    mood: event.exitCode === 0 ? 'good' : event.exitCode === 4 || event.outcome === 'failed' ? 'bad' : 'warning',
+    title: `${stack}: ${headline(event, nodes)}`,
+    mood: endMood(event, nodes),
     at: event.at,
-    ...(event.message !== undefined && { text: event.message }),
+    ...textOf(event.message, ...lines, ...reasons),
   };
 }
 
-/** Discord refuses messages that exceed these lengths. */
-const TITLE = 256;
-const TEXT = 4096;
-
-const COLOURS: Record<Message['mood'], number> = { news: 0x3498db, good: 0x2ecc71, warning: 0xf39c12, bad: 0xe74c3c };
-
-/** The body for a Discord webhook: one embed, without mentions, whatever its text contains. */
-export function discordBody({ title, text, mood, at }: Message): object {
-  const description = text === undefined ? {} : { description: block(text) };
-  return {
-    username: 'prox-ops',
-    allowed_mentions: { parse: [] },
-    embeds: [{ title: cut(title, TITLE), color: COLOURS[mood], timestamp: at, ...description }],
-  };
+function resultOf(node: NodeReport): string {
+  const rollback = node.outcome === 'rolled back' ? node.rollbacks.at(-1) : undefined;
+  const versions = rollback ?? (isGood(node.outcome) ? node : undefined);
+  return [node.outcome, versions && versionsText(versions)].filter(Boolean).join(', ');
 }
 
-/** A code block, so that Discord does not format error messages. */
-function block(text: string): string {
-  const fence = '```';
-  return `${fence}\n${cut(text.replaceAll(fence, "'''"), TEXT - 2 * fence.length - 2)}\n${fence}`;
+function headline({ outcome, ms, exitCode }: Finished, nodes: NodeReport[]): string {
+  const changed = nodes.filter((node) => isGood(node.outcome));
+  if (outcome === 'paused')
+    return nodes.length === 0
+      ? 'the rollout waits for more time'
+      : `paused after ${changed.length} of ${nodes.length} node(s), in ${duration(ms)}`;
+  const [release, ...others] = new Set(changed.map(newVersions));
+  return outcome === 'done' && release && others.length === 0
+    ? `${changed.length} node(s) now run ${release}, done in ${duration(ms)}`
+    : `${outcome} in ${duration(ms)}, exit code ${exitCode}`;
 }
 
-function cut(text: string, length: number): string {
-  return text.length <= length ? text : `${text.slice(0, length - 1)}…`;
+/** Empty if the node has kept its versions, or is new or removed. */
+function newVersions({ from, to, kubernetes }: Versions): string {
+  const isNew = from !== undefined && to !== '' && from !== to;
+  return [isNew && `Talos ${to}`, kubernetes && `Kubernetes ${kubernetes.to}`].filter(Boolean).join(' and ');
+}
+
+function endMood({ outcome, exitCode }: Finished, nodes: NodeReport[]): Message['mood'] {
+  // If each window ends like this, the rollout never begins.
+  if (outcome === 'paused') return nodes.some((node) => isGood(node.outcome)) ? 'news' : 'warning';
+  if (exitCode === ExitCode.ok) return 'good';
+  if (exitCode === ExitCode.handedOver) return 'news';
+  return exitCode === ExitCode.outOfService || outcome === 'failed' ? 'bad' : 'warning';
 }

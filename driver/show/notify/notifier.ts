@@ -1,6 +1,7 @@
 import type { Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
-import { discordBody, messageFor, type RunSoFar } from './messages';
+import { postFor, type Post } from './bodies';
+import { messageFor, type RunSoFar } from './messages';
 import { send, type SendOptions } from './send';
 import { TARGET_KINDS, type Target } from './targets';
 
@@ -31,7 +32,7 @@ export class Notifier {
     targets: readonly Target[],
     private readonly options: Partial<NotifierOptions> = {},
   ) {
-    this.run = { stack, started: false, finished: 0, of: 1 };
+    this.run = { stack, started: false, events: log.events };
     this.queues = targets.map((target) => new Queue(target, log, { ...LIMITS, ...options }));
     log.listen((event) => {
       this.add(event);
@@ -44,32 +45,27 @@ export class Notifier {
   }
 
   private add(event: Recorded): void {
-    if (event.type === 'node.started') this.run.started = true;
-    if (event.type === 'run.started') Object.assign(this.run, { started: true, finished: 0, of: event.nodes.length });
-    if (event.type === 'node.finished') this.run.finished += 1;
+    if (event.type === 'node.started' || event.type === 'run.started') this.run.started = true;
     if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
     const message = messageFor(event, this.run);
     if (!message) return;
-    for (const queue of this.queues) queue.add(queue.kind === 'discord' ? discordBody(message) : { ...message, event });
+    for (const queue of this.queues) queue.add(postFor(queue.target, message, event));
   }
 }
 
 /** Sends the notifications of one target, one at a time. */
 class Queue {
-  readonly kind: Target['kind'];
   private readonly controller = new AbortController();
   private last: Promise<void> = Promise.resolve();
 
   constructor(
-    private readonly target: Target,
+    readonly target: Target,
     private readonly log: RunLog,
     private readonly options: Omit<SendOptions, 'signal'>,
-  ) {
-    this.kind = target.kind;
-  }
+  ) {}
 
-  add(body: object): void {
-    this.last = this.last.then(() => this.send(body));
+  add(post: Post): void {
+    this.last = this.last.then(() => this.send(post));
   }
 
   async close(atMost: number): Promise<void> {
@@ -80,13 +76,13 @@ class Queue {
     clearTimeout(timer);
   }
 
-  private async send(body: object): Promise<void> {
+  private async send({ url, body }: Post): Promise<void> {
     const { signal } = this.controller;
     try {
-      await send(this.target.url, body, { ...this.options, signal });
+      await send(url, body, { ...this.options, signal });
     } catch (error) {
       const message = error instanceof Error && error.name !== 'AbortError' ? error.message : 'not sent';
-      this.log.emit({ type: 'notice', subject: this.kind, message });
+      this.log.emit({ type: 'notice', subject: this.target.kind, message });
     }
   }
 }

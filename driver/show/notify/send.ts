@@ -1,4 +1,5 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
+import { unescape } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface SendOptions {
@@ -40,9 +41,10 @@ export function retryAfter(header: string | null, now = Date.now()): number {
 async function post(url: string, body: unknown, options: SendOptions): Promise<Response> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(options.timeout)]);
   try {
-    const response = await (options.fetch ?? fetch)(url, {
+    const { address, login } = withoutLogin(url);
+    const response = await (options.fetch ?? fetch)(address, {
       method: 'POST',
-      headers: { 'content-type': 'application/json', 'user-agent': 'prox-ops' },
+      headers: { 'content-type': 'application/json', 'user-agent': 'prox-ops', ...login },
       body: JSON.stringify(body, withChosenNames),
       // A redirect would turn the POST into a GET and could leak the URL.
       redirect: 'manual',
@@ -53,6 +55,15 @@ async function post(url: string, body: unknown, options: SendOptions): Promise<R
   } catch (error) {
     throw new Error(reasonOf(error, options));
   }
+}
+
+/** fetch refuses a URL with a user or a password, so they become a header. */
+function withoutLogin(text: string): { address: string; login?: { authorization: string } } {
+  const url = new URL(text);
+  if (url.username === '' && url.password === '') return { address: text };
+  const login = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString('base64');
+  url.username = url.password = '';
+  return { address: url.href, login: { authorization: `Basic ${login}` } };
 }
 
 /** Never the message of fetch, which may contain the URL. */

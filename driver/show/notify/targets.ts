@@ -3,13 +3,15 @@ import { secrets, type SecretFilter } from '../../run/secretFilter';
 
 /** A receiver of notifications. Its URL is a secret: anyone who has it can post. */
 export interface Target {
-  kind: 'discord' | 'webhook';
+  kind: 'discord' | 'slack' | 'ntfy' | 'webhook';
   url: string;
 }
 
 /** The secret and the environment variable of each target. The variable has priority. */
 const SOURCES = [
   { kind: 'discord', key: 'prox-ops:discordWebhook', variable: 'PROX_OPS_DISCORD_WEBHOOK' },
+  { kind: 'slack', key: 'prox-ops:slackWebhook', variable: 'PROX_OPS_SLACK_WEBHOOK' },
+  { kind: 'ntfy', key: 'prox-ops:ntfyTopic', variable: 'PROX_OPS_NTFY_TOPIC' },
   { kind: 'webhook', key: 'prox-ops:webhook', variable: 'PROX_OPS_WEBHOOK' },
 ] as const;
 
@@ -35,7 +37,7 @@ export function targetsFrom(
     const problem =
       given === '' && configured?.secret !== true
         ? `${key}: expected a secret, found plain text in the stack file; set it with: prox-ops secrets set ${key.replace('prox-ops:', '')}`
-        : urlProblem(url, given === '' ? key : variable);
+        : urlProblem(url, kind, given === '' ? key : variable);
     if (problem === undefined) targets.push({ kind, url });
     else problems.push(problem);
   }
@@ -43,10 +45,12 @@ export function targetsFrom(
 }
 
 /** Plain HTTP is only allowed on this machine: the URL is a credential. */
-function urlProblem(url: string, name: string): string | undefined {
+function urlProblem(url: string, kind: Target['kind'], name: string): string | undefined {
   const expected = `${name}: expected an https:// address`;
   if (!URL.canParse(url)) return `${expected}, found an invalid URL`;
-  const { protocol, hostname } = new URL(url);
+  const { protocol, hostname, pathname } = new URL(url);
+  if (kind === 'ntfy' && !/\/[\w-]{1,64}\/?$/.test(pathname))
+    return `${expected} that ends with a topic (letters, digits and _-), found another one`;
   const local = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
   if (protocol === 'https:' || (protocol === 'http:' && local)) return undefined;
   return `${expected}, found ${protocol}//`;

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import type { RunEvent } from '../../../driver/run/events';
-import { discordBody, messageFor } from '../../../driver/show/notify/messages';
+import { postFor } from '../../../driver/show/notify/bodies';
+import { messageFor } from '../../../driver/show/notify/messages';
+import { TARGET_KINDS } from '../../../driver/show/notify/targets';
 import { htmlReport } from '../../../driver/show/report/html';
 import { reportOf } from '../../../driver/run/runReport';
 import { metricsText } from '../../../driver/show/report/prometheus';
@@ -129,9 +131,10 @@ function outputs(directory: string, id: string, filter: SecretFilter, message: s
   const shown: string[] = [];
   log.listen((event) => {
     picture.add(event);
-    const text = messageFor(event, { stack: 'lab', started: true, finished: 0, of: 1 });
+    const text = messageFor(event, { stack: 'lab', started: true, events: log.events });
     shown.push(picture.text({ columns: 60, rows: 24 }), eventText(event) ?? '');
-    if (text) shown.push(JSON.stringify(discordBody(text)), JSON.stringify({ ...text, event }));
+    const url = 'http://127.0.0.1/hook';
+    if (text) shown.push(...TARGET_KINDS.map((kind) => JSON.stringify(postFor({ kind, url }, text, event))));
   });
   for (const event of events) log.emit(event);
   const report = reportOf(log.events);

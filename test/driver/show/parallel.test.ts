@@ -138,7 +138,7 @@ describe('driver: several workers at the same time', () => {
       assert.match(reportText(report), /^Up to 2 workers at the same time\.$/m);
       assert.match(htmlReport(report, events), /<dt>At a time<\/dt><dd>up to 2 workers<\/dd>/);
       assert.match(stepSummary(events), /up to 2 workers at the same time/);
-      const message = messageFor(recorded(runStarted, START), { stack: 'lab', started: false, finished: 0, of: 5 });
+      const message = messageFor(recorded(runStarted, START), { stack: 'lab', started: false, events: [] });
       assert.match(message?.title ?? '', /started, up to 2 workers at the same time/);
       assert.ok(!('parallel' in reportOf([recorded(started(nodesOf(5)), START)])));
     });

@@ -31,7 +31,11 @@ const SHAPES: { what: string; pattern: RegExp }[] = [
   { what: 'a GitHub token', pattern: /\b(gh[pousr]_[A-Za-z0-9]{20,}|github_pat_\w{20,})/g },
   { what: 'a Slack token', pattern: /\bxox[abprs]-[\w-]{10,}/g },
   { what: 'a bootstrap token', pattern: /(?<![\w.-])[a-z0-9]{6}\.[a-z0-9]{16}(?![\w.-])/g },
-  { what: 'credentials in a URL', pattern: /(?<=\b[a-z][a-z0-9+.-]*:\/\/)[^/\s:@]+:[^/\s@]+(?=@)/gi },
+  // A section of the stack file is one text of JSON. A URL ends with its string, whatever has an @ later.
+  {
+    what: 'credentials in a URL',
+    pattern: /(?<=\b[a-z][a-z0-9+.-]*:\/\/)(?:(?!"[,}\]])[^/\s:@])+:(?:(?!"[,}\]])[^/\s@])+(?=@)/gi,
+  },
 ];
 
 /** Replaces the secrets in a text. */

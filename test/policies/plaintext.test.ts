@@ -39,6 +39,8 @@ const HARMLESS = [
   'siderolabs/nonfree-kmod-nvidia-production',
   'arn:aws:kms:eu-central-1:123456789012:key/12345678-1234-1234-1234-123456789012',
   'app.kubernetes.io/component=linstor-controller',
+  '{"silences":{"url":"http://10.0.0.5:9093"},"windows":[{"cron":"@weekly"}]}',
+  '{"silences":{"alerts":["KubeDaemonSetRolloutStuck","KubeStatefulSetReplicasMismatch"],"url":"https://alerts.example.org"},"windows":[{"cron":"@daily","timeZone":"America/Argentina/Buenos_Aires"}]}',
 ];
 
 describe('policies/plaintext', () => {

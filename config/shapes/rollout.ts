@@ -31,6 +31,7 @@ const maintenanceWindow = z.strictObject({
     .number(OPEN_FOR)
     .int(OPEN_FOR)
     .min(300, OPEN_FOR)
+    .meta({ type: ['integer', 'string'] })
     .describe('Seconds that it stays open, or a time like `4h`.'),
   timeZone: text.describe('Time zone of `cron`, like `Europe/Berlin` or `UTC`.'),
 });

@@ -30,6 +30,8 @@ const WRONG_SHAPE = [
   'runner-alone',
   'runner-image-unpinned',
   'safe-driver-with-a-path',
+  'silences-service',
+  'window-hours-as-number',
   'suspend-flux-name',
   'token-in-plain-text',
   'certificate-not-pem',

@@ -24,6 +24,7 @@ export function cronProblem(cron: string): string | undefined {
   const fields = cron.trim().split(/\s+/).length;
   // The library also takes seconds, years and dates. With a sixth field, each of the others would mean something else.
   if (fields !== 5 && !cron.startsWith('@')) return `${fields} field(s)`;
+  if (cron.includes(':')) return 'a time with a colon';
   try {
     return cronOf({ cron, timeZone: 'UTC' }).nextRun() ? undefined : 'a date that never comes';
   } catch (error) {

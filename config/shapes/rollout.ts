@@ -33,7 +33,9 @@ const maintenanceWindow = z.strictObject({
     .min(300, OPEN_FOR)
     .meta({ type: ['integer', 'string'] })
     .describe('Seconds that it stays open, or a time like `4h`.'),
-  timeZone: text.describe('Time zone of `cron`, like `Europe/Berlin` or `UTC`.'),
+  timeZone: form(/\S/, 'the name of a time zone, like Europe/Berlin or UTC').describe(
+    'Time zone of `cron`, like `Europe/Berlin` or `UTC`.',
+  ),
 });
 
 const alertLabel = form(/^[a-zA-Z_]\w*$/, 'the name of a label of Prometheus, like instance');

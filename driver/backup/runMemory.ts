@@ -49,8 +49,11 @@ export function withMemory<T>(
         if (release) replace(node, [{ node, ...release, at, run: id }]);
         save('rollback', savePins);
       }
-      if (event.type !== 'node.finished' || !isGood(event.outcome)) return;
-      const { node } = event;
+      if (event.type !== 'node.finished') return;
+      const { node, outcome, run: id } = event;
+      // Its rollback was given up: the node is in service with this release.
+      if (outcome === 'restored' && failed.some((one) => one.node === node && one.run === id)) replace(node, []);
+      if (!isGood(outcome)) return;
       // A person has tried it again, and it works.
       if (failed.some((one) => one.node === node && isWanted(one, config, node))) replace(node, []);
       save('durations', () => shareDurations(project, log.events));

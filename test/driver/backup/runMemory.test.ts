@@ -62,6 +62,16 @@ describe('what a run leaves for a run on another machine', function () {
     assert.deepEqual([next.failed, next.pin], [['lab-work-1 v1.13.0'], 'a']);
   });
 
+  it('has neither if the node was healthy after all', async () => {
+    await job(async (log) => {
+      await startRollback(log);
+      log.emit({ type: 'node.finished', node, outcome: 'restored', ms: 1 });
+      await setNodeSlot(project.stackFile, node, undefined);
+    });
+    const next = await job();
+    assert.deepEqual([next.failed, next.pin], [[], undefined]);
+  });
+
   it('has the release that failed on a laptop, until that node gets it after all', async () => {
     await job(startRollback, false);
     const again = await job(replace, false);

@@ -77,12 +77,12 @@ describe('silences in a real Alertmanager', function () {
     const logged = () => log.events.filter(({ type }) => type === 'progress' || type === 'notice');
     return {
       /** Returns when the run has logged the silences, or their failure. */
-      async start(node = 'w1') {
+      start: async (node = 'w1') => {
         const before = logged().length;
         log.emit({ type: 'node.started', node, index: 0, of: 1, to: 'v1.13.0' });
         await until('a line about the silences', () => logged().length > before);
       },
-      async end(outcome: Outcome) {
+      end: async (outcome: Outcome) => {
         log.emit({ type: 'node.finished', node: 'w1', outcome, ms: 1 });
         await silences.close(MINUTE);
       },

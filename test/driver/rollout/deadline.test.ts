@@ -20,7 +20,7 @@ async function cluster(duration: string, request: RollRequest = WORKERS, ...even
     site,
     waitUntil: (time: string) => clock.run(clock.delay(Date.parse(`2026-11-${time}Z`) - clock.now()), Infinity),
     /** @param minutes that a worker took in an earlier run. */
-    start(options: Partial<RollOptions>, minutes?: number) {
+    start: (options: Partial<RollOptions>, minutes?: number) => {
       const phases = { join: (minutes ?? 0) * MINUTE };
       const history: MeasuredReplacement[] = [{ run: 'earlier', role: 'worker', outcome: 'replaced', phases }];
       site.events.length = 0;
@@ -123,6 +123,16 @@ describe('a rollout with a deadline', function () {
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
     assert.match(site.message, /the time limit ends in .* The next run continues: prox-ops roll$/);
     site.assertHealthy();
+  });
+
+  it('pauses between the parts of a Kubernetes update, and the next run finishes it', async () => {
+    const request: RollRequest = { nodes: ['c1', 'c2', 'c3', 'w1'], method: 'kubernetes' };
+    const { site, start, changed, outcome } = await cluster('4h', request);
+    await site.expect(0, start({ timeLimit: 601 }));
+    assert.deepEqual([changed(), outcome()], [['c1', 'c2', 'c3'], 'paused']);
+    site.assertHealthy();
+    await site.expect(0, start({}));
+    assert.deepEqual([changed().slice(-4), outcome()], [request.nodes, 'done']);
   });
 
   it('makes a batch smaller if not all of its nodes fit', async () => {

@@ -12,10 +12,12 @@ import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
+import { SILENCE_RULES } from './silences';
 import { TIMEOUT_RULES } from './timeouts';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
+import { WINDOW_RULES } from './windows';
 
 export const RULES: Rule[] = [
   ...IDENTITY_RULES,
@@ -31,6 +33,8 @@ export const RULES: Rule[] = [
   ...LABEL_RULES,
   ...TIMEOUT_RULES,
   ...CHECK_RULES,
+  ...WINDOW_RULES,
+  ...SILENCE_RULES,
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
   ...CILIUM_RULES,

@@ -3,6 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
+import { startSilences } from '../rollout/silences/start';
 import { actor, holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
@@ -18,6 +19,7 @@ import { keepStepSummary } from '../show/report/stepSummary';
 import { closingText } from '../show/report/table';
 import { confirmed } from './ask';
 import type { RunOptions } from './commands/options';
+import type { UnattendedRun } from './unattended';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -26,12 +28,16 @@ export interface Invocation {
   command: string;
   arguments?: string[];
   options: RunOptions;
+  unattended?: UnattendedRun | undefined;
 }
 
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk'];
 
-/** Milliseconds to wait at the end of a run for notifications that are still being sent. */
+/** Their nodes are not in service, so no alert needs a silence. */
+const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild'];
+
+/** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
 
 /**
@@ -42,7 +48,7 @@ export async function inSession(
   invocation: Invocation,
   act: (session: Session) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  const { project, stack, options } = invocation;
+  const { project, stack, options, unattended } = invocation;
   // The Pulumi program refuses this switch as well, but only after minutes of work.
   const problem = invocation.command === 'destroy' ? undefined : teardownLeftBehind();
   if (problem !== undefined) throw new Blocked(problem);
@@ -57,15 +63,17 @@ export async function inSession(
     logOpened(log, invocation);
     const { targets, problems } = targetsFrom(await learnSecrets(stack));
     for (const message of problems) log.emit({ type: 'notice', subject: 'messages', message });
-    const notifier = new Notifier(log, stack.name, targets);
+    const notifier = new Notifier(log, stack.name, targets, unattended && { isRepeat: unattended.isRepeat });
     const session = { runId, holder: holder(), log, signal: interrupt.signal, aside: view.aside };
+    const silences = WITHOUT_SILENCES.includes(invocation.command) ? undefined : await startSilences(stack, session);
     try {
       return await withFinishedEvent(log, async () => {
         if (!WITHOUT_RENEWAL.includes(invocation.command)) await renewIfDue(stack, session);
         return act(session);
       });
     } finally {
-      await notifier.close(NOTIFIER_TIMEOUT);
+      await Promise.all([notifier.close(NOTIFIER_TIMEOUT), silences?.close(NOTIFIER_TIMEOUT)]);
+      await unattended?.end(session);
     }
   } finally {
     const files = writeReports(log, options);

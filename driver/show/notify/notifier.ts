@@ -1,11 +1,22 @@
 import type { Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
-import { discordBody, messageFor, type RunSoFar } from './messages';
+import { postFor, type Post } from './bodies';
+import { messageFor, type RunSoFar } from './messages';
 import { send, type SendOptions } from './send';
-import type { Target } from './targets';
+import { TARGET_KINDS, type Target } from './targets';
 
 /** Milliseconds. */
 const LIMITS = { timeout: 5_000, longestPause: 30_000 };
+
+export interface NotifierOptions extends SendOptions {
+  /** Whether an earlier run has sent this ending. Asked only of a run that has changed nothing. */
+  isRepeat: (event: Extract<Recorded, { type: 'run.finished' }>) => boolean;
+}
+
+/** Whether the event reports a notification that was not sent. */
+export function isUndelivered(event: Recorded): boolean {
+  return event.type === 'notice' && TARGET_KINDS.some((kind) => kind === event.subject);
+}
 
 /**
  * Sends notifications in order, independently for each target. A failure is only logged: notifications never stop, slow
@@ -15,8 +26,13 @@ export class Notifier {
   private readonly run: RunSoFar;
   private readonly queues: Queue[];
 
-  constructor(log: RunLog, stack: string, targets: readonly Target[], options: Partial<SendOptions> = {}) {
-    this.run = { stack, started: false, finished: 0, of: 1 };
+  constructor(
+    log: RunLog,
+    stack: string,
+    targets: readonly Target[],
+    private readonly options: Partial<NotifierOptions> = {},
+  ) {
+    this.run = { stack, started: false, events: log.events };
     this.queues = targets.map((target) => new Queue(target, log, { ...LIMITS, ...options }));
     log.listen((event) => {
       this.add(event);
@@ -29,31 +45,27 @@ export class Notifier {
   }
 
   private add(event: Recorded): void {
-    if (event.type === 'node.started') this.run.started = true;
-    if (event.type === 'run.started') Object.assign(this.run, { started: true, of: event.nodes.length });
-    if (event.type === 'node.finished') this.run.finished += 1;
+    if (event.type === 'node.started' || event.type === 'run.started') this.run.started = true;
+    if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
     const message = messageFor(event, this.run);
     if (!message) return;
-    for (const queue of this.queues) queue.add(queue.kind === 'discord' ? discordBody(message) : { ...message, event });
+    for (const queue of this.queues) queue.add(postFor(queue.target, message, event));
   }
 }
 
 /** Sends the notifications of one target, one at a time. */
 class Queue {
-  readonly kind: Target['kind'];
   private readonly controller = new AbortController();
   private last: Promise<void> = Promise.resolve();
 
   constructor(
-    private readonly target: Target,
+    readonly target: Target,
     private readonly log: RunLog,
     private readonly options: Omit<SendOptions, 'signal'>,
-  ) {
-    this.kind = target.kind;
-  }
+  ) {}
 
-  add(body: object): void {
-    this.last = this.last.then(() => this.send(body));
+  add(post: Post): void {
+    this.last = this.last.then(() => this.send(post));
   }
 
   async close(atMost: number): Promise<void> {
@@ -64,13 +76,13 @@ class Queue {
     clearTimeout(timer);
   }
 
-  private async send(body: object): Promise<void> {
+  private async send({ url, body }: Post): Promise<void> {
     const { signal } = this.controller;
     try {
-      await send(this.target.url, body, { ...this.options, signal });
+      await send(url, body, { ...this.options, signal });
     } catch (error) {
       const message = error instanceof Error && error.name !== 'AbortError' ? error.message : 'not sent';
-      this.log.emit({ type: 'notice', subject: this.kind, message });
+      this.log.emit({ type: 'notice', subject: this.target.kind, message });
     }
   }
 }

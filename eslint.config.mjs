@@ -37,7 +37,7 @@ const DRIVER_FOLDERS = [
   ['show'],
   ['policyCheck'],
   ['rollout'],
-  ['adopt', 'orphans', 'secrets', 'verify'],
+  ['adopt', 'orphans', 'power', 'secrets', 'verify'],
   ['destroy', 'init'],
   ['rebuild'],
   ['backup'],

@@ -5,9 +5,15 @@ import type { StackConfig } from './schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from './conditions';
 import { extensionsOf, hasNvidiaGpu } from './variants';
 
+/**
+ * Seconds for a node to stop with its host. Through the guest agent, Talos first waits up to a minute for its cordon, and
+ * drains for up to five. Proxmox cuts the power after three, unless `startup.downDelay` is set.
+ */
+export const SHUTDOWN_SECONDS = 600;
+
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
-  return [...controlPlaneSpread(config), ...mixedGpus(config), ...overwrittenSettings(config)];
+  return [...controlPlaneSpread(config), ...mixedGpus(config), ...overwrittenSettings(config), ...shutdownTime(config)];
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */
@@ -20,6 +26,17 @@ function controlPlaneSpread(config: StackConfig): Problem[] {
     const others = before.map(([other]) => other).join(', ');
     return [new Problem(['nodes', name, 'host'], 'a host with fewer control planes', `${host}, which has ${others}`)];
   });
+}
+
+/** Without the agent, Proxmox presses the power button, and Talos stops without a drain. */
+function shutdownTime(config: StackConfig): Problem[] {
+  const names = nodesOf(config)
+    .filter(([, { startup }]) => startup.downDelay === undefined)
+    .filter(([, { variant }]) => extensionsOf(config, variant).includes('siderolabs/qemu-guest-agent'))
+    .map(([name]) => name);
+  if (names.length === 0) return [];
+  const found = `none for ${names.join(', ')}: when its host shuts down, Proxmox may cut the power of a node that still drains`;
+  return [new Problem(['nodes'], `startup: { downDelay: ${SHUTDOWN_SECONDS} }, which restarts no node`, found)];
 }
 
 /** The name of a mapping does not show the maker of its card. */

@@ -67,6 +67,13 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   ],
   restore: [['restore /mnt/nas/backups --identity key.txt', 'restore the newest archive of that folder']],
   'restore-disk': [['restore-disk k8s-work-1 --from 900', 'take the disk of the restored VM 900']],
+  'host drain': [
+    ['host drain pve2 --dry-run', 'show what would wait for that host'],
+    ['host drain pve2', 'drain its nodes and shut them down'],
+  ],
+  'host resume': [['host resume pve2', 'return its nodes to service']],
+  shutdown: [['shutdown --yes --deadline 2m', 'stop all nodes within two minutes']],
+  start: [['start', 'start all nodes']],
   snapshot: [['snapshot etcd.db', 'save a snapshot to a file']],
   destroy: [['destroy', 'delete the cluster after you have typed its name']],
   rebuild: [['rebuild --snapshot etcd.db', 'restore etcd as well']],

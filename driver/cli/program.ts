@@ -58,6 +58,8 @@ export function buildProgram(version: string): Command {
   secretsCommands(program);
   program.commandsGroup('Backups:');
   backups(program);
+  program.commandsGroup('Hosts and power:');
+  power(program);
   program.commandsGroup('Whole cluster:');
   wholeCluster(program);
   program.commandsGroup('Automation:');
@@ -222,6 +224,32 @@ function backups(program: Command): void {
     .requiredOption('--from <vmid>', 'id of the restored VM', positive)
     .option('--disk <slot>', 'only this disk, e.g. scsi2 (default: all)')
     .action(run(async () => (await import('./commands/restoreDisk.js')).restoreDiskCommand));
+}
+
+function power(program: Command): void {
+  const settable = (command: Command) =>
+    audited(command).option('--set <key=value>', 'setting for this run, as for roll; can be repeated', repeated);
+  const host = program.command('host').description('take a Proxmox host out of service, and return it');
+  confirmable(settable(host.command('drain <host>')))
+    .description('drain and shut down all nodes of a host, so that you can reboot it')
+    .option('--dry-run', 'only show the plan; exit code 2 if something blocks it')
+    .action(run(async () => (await import('./commands/host.js')).hostDrainCommand));
+  neverAsks(settable(host.command('resume <host>')))
+    .description('start the nodes of a drained host, uncordon them and run the health checks')
+    .action(run(async () => (await import('./commands/host.js')).hostResumeCommand));
+  const withoutState = (command: Command) =>
+    common(command)
+      .option('--reason <text>', 'why, for the audit log')
+      .option('--talosconfig <file>', 'use it, and not the state (default: the state, TALOSCONFIG, ~/.talos/config)');
+  confirmable(withoutState(program.command('shutdown')))
+    .description('stop the whole cluster in order, without drains; for a UPS')
+    .addOption(
+      new Option('--deadline <time>', 'then cut the power of nodes that still run').argParser(seconds).default(180, '3m'),
+    )
+    .action(run(async () => (await import('./commands/power.js')).shutdownCommand));
+  neverAsks(withoutState(program.command('start')))
+    .description('start all nodes, and wait until the cluster is healthy')
+    .action(run(async () => (await import('./commands/power.js')).startCommand));
 }
 
 function wholeCluster(program: Command): void {

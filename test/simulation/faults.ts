@@ -213,6 +213,7 @@ export class Faults {
     }
     if (fault.kind === 'power cut') {
       const vm = machines.of(fault.node);
+      this.site.world.truth.hadPowerCut = true;
       return [() => vm && machines.stop(vm), () => vm && machines.vms.get(vm.vmId) === vm && machines.start(vm)];
     }
     const { node } = fault;

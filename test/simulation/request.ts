@@ -1,8 +1,13 @@
 /** A cluster, and what its owner wants to change. */
 export interface RollRequest {
   nodes: string[];
-  /** Default: their VMs are replaced. A reboot is of the first node. */
-  method?: 'upgrade' | 'reboot' | 'kubernetes';
+  /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
+   * shutdown: the whole cluster is stopped and started. */
+  method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown';
+  /** The VMs of these nodes are resources of Proxmox HA. */
+  ha?: true;
+  /** Hosts start their other VMs when they boot. */
+  onBoot?: true;
   /** Workers at the same time. */
   parallel?: number;
   /** `rollout.rollback: manual` */

@@ -41,6 +41,8 @@ const PHASES = {
   upgrade: [...REBOOTED, 'pull', 'roll back'],
   kubernetes: ['preflight', 'change', 'join', 'health'],
 };
+/** Each such seed drains a host, or shuts the cluster down. */
+const POWER_EVERY = 8;
 /** Requests of a step in which a fault may begin. */
 const REQUESTS = 25;
 /** Many steps have only some. */
@@ -49,6 +51,7 @@ const FIRST_REQUESTS = 5;
 /** The same seed always gives the same schedule. */
 export function scheduleOf(seed: number): Schedule {
   const random = new Random(seed);
+  if (seed % POWER_EVERY === 0) return powerSchedule(seed, random);
   const method = random.pick(METHODS);
   const isInPlace = method !== 'replace' && method !== 'batch';
   const oneControlPlane = isInPlace && random.chance(0.15);
@@ -66,6 +69,27 @@ export function scheduleOf(seed: number): Schedule {
   const manual = random.chance(0.1);
   const how = { ...(isInPlace && { method }), ...(method === 'batch' && { parallel: 2 }), ...(manual && { manual }) };
   return { seed, nodes, ...how, ...(oneControlPlane && { oneControlPlane }), ...cluster, events };
+}
+
+function powerSchedule(seed: number, random: Random): Schedule {
+  const method = random.chance(0.75) ? 'host' : 'shutdown';
+  const nodes = [...(random.chance(0.7) ? [random.pick(CONTROL_PLANES)] : []), random.pick(WORKERS)];
+  const commands = method === 'host' ? ['host drain', 'host resume'] : ['shutdown', 'start'];
+  const events = Array.from({ length: 1 + random.below(3) }, (): Event => {
+    let fault = faultOf(random, nodes);
+    while (!isOfPower(fault, method)) fault = faultOf(random, nodes);
+    if (method === 'shutdown' || random.chance(0.3))
+      return { step: random.pick(commands), request: 1 + random.below(8 * REQUESTS), fault };
+    return { step: `${random.pick(REBOOTED)} ${random.pick(nodes)}`, request: 1 + random.below(REQUESTS), fault };
+  });
+  const flags = (['keepsDisks', 'longhorn', 'rook', 'ha', 'onBoot'] as const).filter(() => random.chance(0.4));
+  return { seed, nodes, method, ...Object.fromEntries(flags.map((flag) => [flag, true])), events };
+}
+
+/** No release and no state changes. A shutdown has no lease that would keep colleagues out. */
+function isOfPower({ kind }: Fault, method: 'host' | 'shutdown'): boolean {
+  if (kind === 'old state' || kind === 'bad machine' || kind === 'wrong setting') return false;
+  return method === 'host' || (kind !== 'colleague' && kind !== 'by hand');
 }
 
 function failedWrite(random: Random): Event {

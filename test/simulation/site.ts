@@ -1,8 +1,8 @@
-import { KubernetesUnreachable, ProxmoxError, StepError, TalosError } from '@prox-ops/operations';
+import { KubernetesUnreachable, ProxmoxError, StepError, TalosError, type ClusterAccess } from '@prox-ops/operations';
 import type { Recorded } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import type { Entry } from './engine/model';
-import { describeNodes } from './engine/program';
+import { accessOf, describeNodes } from './engine/program';
 import { Backend } from './engine/backend';
 import { SimulatedStack } from './engine/stack';
 import { frozen } from './frozen';
@@ -10,7 +10,7 @@ import type { Site } from './ports';
 import { Process } from './process';
 import { product } from './product';
 import type { RollRequest } from './request';
-import { StackFile } from './stackFile';
+import { HOST, StackFile } from './stackFile';
 import { schematicOf } from './world/machines';
 import type { Workload } from './world/workloads';
 import { World, type VolumeSpec } from './world/world';
@@ -21,8 +21,14 @@ const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
 const { runningNode } = product('build/driver/rollout/runningNode');
 const { abortRollout } = product('build/driver/rollout/nodesInProgress');
+const { drainHost, readHostPlan, refuseDrainedHost, resumeHost } = product('build/driver/power/host');
+const { shutDownCluster, startCluster } = product('build/driver/power/cluster');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
+
+const DONE = 'exit code 0';
+/** Milliseconds without power. */
+const PAUSE = 600_000;
 
 const DNS = { 'k8s-app': 'kube-dns' };
 const workloads = ({ parallel }: RollRequest): Workload[] => [
@@ -45,7 +51,7 @@ const longhornVolumes = ({ nodes, parallel }: RollRequest): VolumeSpec[] => [
 
 /** A running command. `result` never settles when the process is killed. */
 export interface Run {
-  process: Process;
+  process: Pick<Process, 'ended'>;
   result: Promise<string>;
 }
 
@@ -64,6 +70,8 @@ export class SimulatedSite implements Site {
   variables: Record<string, string> = {};
   /** Commands of colleagues. */
   readonly others: Run[] = [];
+  /** The first of two commands has succeeded, and the second has not. */
+  private isOff = false;
 
   constructor(private readonly request: RollRequest) {
     this.file = new StackFile(request);
@@ -77,15 +85,85 @@ export class SimulatedSite implements Site {
     if (request.rook) this.world.addRook();
     this.backend.entries = entriesOf(this.world, this.file, request);
     if (request.method === 'kubernetes') this.world.showApiServerVersions();
-    if (request.method !== 'reboot') this.file.edit('active: a', 'active: b');
+    if (!['reboot', 'host', 'shutdown'].includes(request.method ?? '')) this.file.edit('active: a', 'active: b');
     if (request.manual) this.world.truth.rollback = 'manual';
-    if (request.parallel !== undefined) this.world.truth.batch = request.nodes;
+    if (request.parallel !== undefined || request.method === 'host') this.world.truth.batch = request.nodes;
+    if (request.ha) for (const node of request.nodes) this.world.machines.of(node)!.ha = 'started';
   }
 
   /** Runs the command of the request's method. */
   change(): Run {
     const { method, nodes } = this.request;
+    if (method === 'host') return this.offAndOn(() => this.drain(), () => this.resume());
+    if (method === 'shutdown') return this.offAndOn(() => this.shutdown(), () => this.start());
     return method === 'reboot' ? this.reboot('laptop', nodes[0]!) : this.roll();
+  }
+
+  /** Runs `prox-ops host drain HOST --yes`. */
+  drain(host = HOST): Run {
+    return this.run('laptop', 'host drain', async (options) => {
+      const exitCode = await this.exitCodeOf(async () => drainHost(options, host, await readHostPlan(options.stack, host)));
+      if (exitCode === DONE) this.world.truth.checkDrained(this.request.nodes);
+      return exitCode;
+    });
+  }
+
+  /** Runs `prox-ops host resume HOST`. */
+  resume(machine = 'laptop'): Run {
+    return this.run(machine, 'host resume', (options) => this.exitCodeOf(() => resumeHost(options, HOST)));
+  }
+
+  /** Runs `prox-ops shutdown --yes`. */
+  shutdown(): Run {
+    return this.run('laptop', 'shutdown', (options) =>
+      this.exitCodeOf(() => shutDownCluster({ ...options, access: this.access() }, 180)),
+    );
+  }
+
+  /** Runs `prox-ops start`. */
+  start(): Run {
+    return this.run('laptop', 'start', (options) =>
+      this.exitCodeOf(() => startCluster({ ...options, access: this.access() })),
+    );
+  }
+
+  /** The hosts have booted. Proxmox leaves HA resources to its HA manager. */
+  startOnBoot(): void {
+    const { machines } = this.world;
+    for (const vm of machines.vms.values()) if (vm.node && vm.ha === undefined) machines.start(vm);
+  }
+
+  private access(): ClusterAccess {
+    return { ...accessOf(this.file.read().config, this.world.plan), talosconfig: 'talosconfig', proxmoxToken: 'token' };
+  }
+
+  private async exitCodeOf(act: () => Promise<number>): Promise<string> {
+    try {
+      return `exit code ${await act()}`;
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      this.message = error.message;
+      this.world.tell(error.message);
+      if (DEFECT.test(error.message)) this.world.truth.violate(`a defect: ${error.message}`);
+      return `exit code ${error.exitCode}`;
+    }
+  }
+
+  /** Two commands with a pause. The one that has failed is the one that is run again. */
+  private offAndOn(off: () => Run, on: () => Run): Run {
+    const ended = ({ result, process }: Run) => Promise.race([result, process.ended.then(() => 'killed')]);
+    const both = async (): Promise<string> => {
+      if (!this.isOff) {
+        const result = await ended(off());
+        if (result !== DONE) return result;
+        await this.world.clock.delay(PAUSE);
+        if (this.request.onBoot) this.startOnBoot();
+      }
+      const result = await ended(on());
+      this.isOff = result !== DONE;
+      return result;
+    };
+    return { process: { ended: new Promise(() => undefined) }, result: both() };
   }
 
   /** Runs `prox-ops rollback NODE --yes`. */
@@ -110,6 +188,7 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops abort --yes`. */
   abort(host = 'laptop'): Run {
     return this.run(host, 'abort', async (options) => {
+      await refuseDrainedHost(options.stack);
       await reconcile(options);
       await abortRollout(options);
       return 'exit code 0';
@@ -241,8 +320,8 @@ interface Options {
 const built = new Map<string, Entry[]>();
 
 /** The state after a build. Of nodes that no run touches, it only has their addresses. */
-function entriesOf(world: World, file: StackFile, { nodes, oneControlPlane }: RollRequest): Entry[] {
-  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane}`;
+function entriesOf(world: World, file: StackFile, { nodes, oneControlPlane, method }: RollRequest): Entry[] {
+  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'}`;
   const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;

@@ -13,6 +13,9 @@ const { requireValid } = product('build/driver/stack/stackFile');
 const TEXT = readFileSync(join(ROOT, 'test/simulation/stack.yaml'), 'utf8');
 const IN_PLACE = { upgrade: 'talos: v1.12.5, kubernetes: v1.34.1', kubernetes: 'talos: v1.12.4, kubernetes: v1.34.2' };
 
+/** The host that is drained. */
+export const HOST = 'loki';
+
 /** By text. All simulated processes share them. */
 const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
 
@@ -20,10 +23,14 @@ const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
 export class StackFile {
   text = TEXT;
 
-  constructor({ method, manual, oneControlPlane }: RollRequest) {
+  constructor({ method, manual, oneControlPlane, nodes }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
       this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
       this.edit('strategy: replace', 'strategy: in-place');
+    }
+    if (method === 'host') {
+      this.edit(/^( +- \{ name: )thor(.*\n)/m, `$&$1${HOST}$2`);
+      for (const node of nodes) this.edit(new RegExp(`( ${node}: .*host: )\\w+`), `$1${HOST}`);
     }
     if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');

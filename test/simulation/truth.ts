@@ -28,6 +28,7 @@ const GRACE = 1_000;
 const NEEDS_LEASE = /eviction$|^linstor |^talosctl (etcd|reboot|upgrade|restart|service)|^delete VM/;
 /** What a lifecycle step changes under the lease. */
 const FENCED = /eviction$|^linstor |^talosctl (etcd|reboot|upgrade|restart|service)/;
+const POWER = /^talosctl shutdown|\/status\/(start|stop|shutdown)/;
 const CORDONED_BY = 'prox-ops.io/cordoned-by';
 
 /** The rules that no run may break, whatever else goes wrong. It looks at the world itself, not at what a client shows. */
@@ -38,6 +39,7 @@ export class Truth {
   batch: readonly string[] = [];
   /** A request was late or failed. The VIP may then stay on a node that leaves, or return to it. */
   hadTrouble = false;
+  hadPowerCut = false;
   /** Nodes whose VM a run has deleted, until they serve again. */
   private readonly deleted = new Set<string>();
 
@@ -79,6 +81,10 @@ export class Truth {
     // Without an API there is no lease to read, and no other run can take it.
     if (FENCED.test(request) && this.world.isApiUp()) this.checkLook(process, request);
     if (/^talosctl (reboot|upgrade)/.test(request)) this.checkStillOut(process, request);
+    if (process.step.startsWith('host ') && POWER.test(request)) {
+      this.checkLook(process, request);
+      this.checkFence(process, request);
+    }
     if (request.endsWith('/eviction')) this.checkFlux(process);
     if (NEEDS_LEASE.test(request)) this.checkFence(process, request);
     if (request.startsWith('PATCH /api/v1/nodes/')) queueMicrotask(() => this.checkOut());
@@ -142,7 +148,7 @@ export class Truth {
 
   /** Only rollouts suspend it, because they take long. */
   private checkFlux({ name, driver }: Process): void {
-    if (['reboot', 'rollback'].includes(driver.step) || this.world.api.at(KUSTOMIZATION).spec.suspend === true) return;
+    if (['reboot', 'rollback', 'host drain'].includes(driver.step) || this.world.api.at(KUSTOMIZATION).spec.suspend === true) return;
     if (!this.isResumedWhileTaken()) this.violate(`${name} evicts pods while Flux is not suspended`);
   }
 
@@ -228,6 +234,31 @@ export class Truth {
     else machines.upgrade(vm, talos);
   }
 
+  /** Call when a process shuts the machine down through Talos. */
+  shutDown(process: Process, vm: Vm): void {
+    const { machines, plan } = this.world;
+    const hadQuorum = machines.etcd.hasQuorum();
+    const isDrain = process.step === 'host drain';
+    this.world.tell(`${process.name} shuts ${vm.name} down`);
+    if (isDrain) this.checkPods(vm, 'shut down');
+    const working = plan.nodes.filter(({ name, role }) => role === 'worker' && machines.serves(name));
+    if (!isDrain && vm.node?.role === 'controlplane' && working.length > 0 && !this.hadTrouble)
+      this.violate(`${vm.name} was shut down before the workers`);
+    machines.shutDown(vm);
+    // Another member may fail between the last check and the request.
+    if (isDrain && hadQuorum && !machines.etcd.hasQuorum() && !this.hadPowerCut)
+      this.violate(`etcd lost its quorum when ${vm.name} was shut down`);
+  }
+
+  /** Call when `host drain` has succeeded. */
+  checkDrained(nodes: readonly string[]): void {
+    for (const name of nodes) {
+      const vm = this.world.machines.of(name);
+      if (vm?.running === true) this.violate(`its host is drained, but ${name} runs`);
+      if (vm?.ha === 'started') this.violate(`its host is drained, but Proxmox HA starts ${name} again`);
+    }
+  }
+
   /** Call before a machine loses its release. */
   private checkRollback(vm: Vm): void {
     const old = this.world.plan.nodes.find(({ name }) => name === vm.name)?.release.talos;
@@ -302,7 +333,7 @@ export class Truth {
     this.checkPods(vm, 'deleted');
   }
 
-  private checkPods({ vmId, name: node }: Vm, how: 'deleted' | 'rebooted'): void {
+  private checkPods({ vmId, name: node }: Vm, how: 'deleted' | 'rebooted' | 'shut down'): void {
     const { workloads, api } = this.world;
     if (!api.at(`/api/v1/nodes/${node}`)) return;
     const noticed = this.lastChecks.get(node) ?? Infinity;

@@ -1,4 +1,5 @@
 import { abortRollout } from '../../rollout/nodesInProgress';
+import { refuseDrainedHost } from '../../power/host';
 import { ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
@@ -14,6 +15,7 @@ export async function abortCommand(
   return inSession(
     { project, stack, command: 'abort', arguments: node === undefined ? [] : [node], options },
     async (session) => {
+      await refuseDrainedHost(stack);
       await reconcileFirst(stack, session, options.yes);
       await abortRollout({ stack, ...session }, node);
       return ExitCode.ok;

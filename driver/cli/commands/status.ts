@@ -73,6 +73,10 @@ function nodeText(node: ClusterState['nodes'][number] | undefined): string {
 /** Describes the rollout lease. */
 export function leaseText({ lease }: Pick<ClusterState, 'lease'>): string {
   if (!lease || (lease.holder === '' && lease.inProgress.length === 0)) return 'Rollout: none in progress.';
+  if (lease.host !== undefined) {
+    const nodes = lease.inProgress.map(({ node, step }) => `${node} (last step: ${step})`).join(', ');
+    return `Host ${lease.host} is drained: ${nodes}. No rollout starts. Next: prox-ops host resume ${lease.host}`;
+  }
   const who = lease.holder === '' ? 'interrupted' : `held by ${lease.holder} (run ${lease.run})`;
   const out = lease.inProgress.map(({ node, step }) => `; node ${node} is out of service, last step: ${step}`);
   return `Rollout: ${who}${out.join('')}.`;

@@ -159,6 +159,11 @@ export class TalosCli {
     await this.run(address, ['reboot', '--mode', mode, '--wait=false'], SLOW);
   }
 
+  /** Starts a shutdown and does not wait for it. Pods get their grace period, but Talos does not drain the node. */
+  async shutdown(address: string): Promise<void> {
+    await this.run(address, ['shutdown', '--force', '--wait=false'], QUICK);
+  }
+
   /** Downloads an installer image to the machine, so that the upgrade later does not depend on the network. */
   async pullImage(address: string, image: string): Promise<void> {
     await this.run(address, ['image', 'pull', image, '--namespace', 'system'], INSTALL);

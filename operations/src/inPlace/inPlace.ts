@@ -59,7 +59,7 @@ export abstract class InPlace implements Method {
 }
 
 /** The drain and the evacuation may have taken long. @throws PreconditionFailed if the cluster needs the node by now. */
-async function checkBeforeStop(step: Step): Promise<void> {
+export async function checkBeforeStop(step: Step): Promise<void> {
   const node = await readNode(step);
   if (node) await assertDrained(step, node);
   if (keepsDataDisk(step)) await waitUntilDispensable(step, true);

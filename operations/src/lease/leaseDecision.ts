@@ -12,6 +12,8 @@ export interface LeaseRequest {
   batch: readonly string[];
   /** Whether the node may be drained while other batch members are out of service: see `opensBatch`. */
   opens: boolean;
+  /** The Proxmox host that the run drains or resumes. */
+  host?: string | undefined;
 }
 
 export type LeaseDecision =
@@ -40,11 +42,17 @@ export function decideLease(
   const others = record.inProgress.filter((node) => node !== progress);
   const ours = holder === asking.holder && record.run === asking.run;
   const held = holder !== '' && !ours && !isSameBatch(record, asking);
-  if (others.length > 0 && !mayJoinBatch(record, asking, others))
-    return refuseForOthers(others, held ? holder : '', record, gone);
+  const blocking = blockingNodes(record, asking, others);
+  if (blocking.length > 0) return refuseForOthers(blocking, held ? holder : '', record, gone);
   if (ours) return { kind: 'continue', progress };
   if (!held) return { kind: 'take', progress };
   return decideHeld(record, progress, asking, gone);
+}
+
+/** Nodes in progress that the run may not work beside. A drained host and a rollout never share the lease. */
+function blockingNodes(record: RolloutLease, asking: LeaseRequest, others: NodeInProgress[]): NodeInProgress[] {
+  if (record.host !== asking.host) return record.inProgress;
+  return record.host !== undefined || mayJoinBatch(record, asking, others) ? [] : others;
 }
 
 /**
@@ -78,6 +86,8 @@ function refuseForOthers(
   record: RolloutLease,
   gone: Processes['gone'],
 ): LeaseDecision {
+  if (record.host !== undefined)
+    return { kind: 'refuse', found: `host ${record.host} is drained`, next: `npx prox-ops host resume ${record.host}` };
   const lives = holder !== '' && !(record.process && gone(record.process));
   const by = lives ? `; ${holder} is working on it` : '';
   const found = others.map(
@@ -133,6 +143,7 @@ export function acquiredLease(
     inProgress: record?.inProgress ?? [],
     transitions: (record?.transitions ?? 0) + (record && record.holder !== asking.holder ? 1 : 0),
     ...(asking.batch.length > 0 && { batch: [...asking.batch] }),
+    ...(asking.host !== undefined && { host: asking.host }),
   };
   return withNode(taken, progress);
 }

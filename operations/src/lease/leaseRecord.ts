@@ -60,6 +60,8 @@ export interface RolloutLease {
   inProgress: NodeInProgress[];
   /** The workers that the run replaces as a batch. Absent: one node at a time. */
   batch?: string[];
+  /** The Proxmox host that `host drain` has taken these nodes out of service for. Only `host resume` returns them. */
+  host?: string;
   /** What the nodes served that this rollout has changed. It stays while the lease is free. */
   earlier?: EarlierNode[];
   transitions: number;
@@ -124,6 +126,7 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
   const first = firstNode(annotations);
   const others = parse<NodeInProgress[]>(annotations['prox-ops.io/mates']) ?? [];
   const batch = parse<string[]>(annotations['prox-ops.io/batch']);
+  const host = annotations['prox-ops.io/host'];
   const earlier = parse<EarlierNode[]>(annotations['prox-ops.io/earlier']);
   return {
     holder: spec.holderIdentity ?? '',
@@ -135,6 +138,7 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
     ...(process && { process }),
     inProgress: first ? [first, ...others] : [],
     ...(batch && { batch }),
+    ...(host && { host }),
     ...(earlier && { earlier }),
     ...(metadata.resourceVersion !== undefined && { resourceVersion: metadata.resourceVersion }),
   };
@@ -183,7 +187,7 @@ export function toLease(record: RolloutLease, namespace: string, base?: Lease): 
 }
 
 /** The first node has its own annotations. `mates` is the earlier name of the others: existing leases have it. */
-function annotationsOf({ run, process, inProgress, batch, earlier = [] }: RolloutLease): Record<string, string> {
+function annotationsOf({ run, process, inProgress, batch, host, earlier = [] }: RolloutLease): Record<string, string> {
   const [first, ...others] = inProgress;
   const values: Record<string, string> = {
     ...(run && { 'prox-ops.io/run': run }),
@@ -198,6 +202,7 @@ function annotationsOf({ run, process, inProgress, batch, earlier = [] }: Rollou
     ...(first?.fault && { 'prox-ops.io/fault': first.fault }),
     ...(others.length > 0 && { 'prox-ops.io/mates': JSON.stringify(others) }),
     ...(batch && { 'prox-ops.io/batch': JSON.stringify(batch) }),
+    ...(host && { 'prox-ops.io/host': host }),
     ...(earlier.length > 0 && { 'prox-ops.io/earlier': JSON.stringify(earlier) }),
   };
   for (const [key, part] of PARTS) if (first?.[part] !== undefined) values[key] = JSON.stringify(first[part]);

@@ -98,6 +98,7 @@ async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> 
     now: clock.now(),
     batch: batchOf(step),
     opens: opensBatch(step),
+    host: ctx.host,
   };
   const decision = await decide(step, record, asking);
   const progress: NodeInProgress = {

@@ -4,10 +4,11 @@ import type { Step } from './step.js';
 
 /**
  * Workers that one run replaces at the same time, because the operator asked for it (`--parallel`): the batch of the
- * step's node. Empty: the node is replaced alone, as a control plane always is.
+ * step's node. Empty: the node is replaced alone, as a control plane always is. Or the nodes of a drained host.
  */
 export function batchOf({ node, ctx, deps }: Step): readonly string[] {
   const batch = ctx.batch ?? runContext(deps.env).batch ?? [];
+  if (ctx.host !== undefined) return batch;
   return node.role === 'worker' && batch.length > 1 && batch.includes(node.name) ? batch : [];
 }
 

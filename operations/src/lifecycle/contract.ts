@@ -160,6 +160,8 @@ export interface StepContext {
   signal: AbortSignal;
   /** Workers that this run replaces as a batch: it drains them one after the other. Absent: one node at a time. */
   batch?: readonly string[];
+  /** The Proxmox host that this run drains or resumes. `batch` has its nodes, of any role. */
+  host?: string;
   /** The machine is changed in place: its VM and everything on its disks stay. */
   keepsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */

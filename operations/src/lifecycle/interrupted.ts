@@ -1,5 +1,5 @@
 import { nodePath } from '../drain/cordon.js';
-import { readLeaseRecord, type NodeInProgress } from '../lease/leaseRecord.js';
+import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
 import type { LifecycleInputs } from './contract.js';
 import type { InPlaceOptions } from '../inPlace/nodeSteps.js';
@@ -27,7 +27,7 @@ const openOnce = (access: LifecycleInputs['access']): Promise<Session> =>
  * The nodes in progress before this update, which is the only one of its provider process. A later read could find the
  * lease that this update takes itself.
  */
-const found = new WeakMap<Open, Promise<NodeInProgress[]>>();
+const found = new WeakMap<Open, Promise<RolloutLease | undefined>>();
 
 /**
  * Call when the engine diffs any node. That is before it deletes the VM of a removed node.
@@ -43,13 +43,16 @@ export async function refuseInterrupted(
   if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
   const reading = found.get(open) ?? readInterrupted(owner, open);
   found.set(open, reading);
-  const [interrupted] = await reading.catch(() => {
+  const lease = await reading.catch(() => {
     // Without an API server there is no lease to read: the cluster is being built, or it is down and must be repaired.
     // The next diff tries again, in case only this request failed.
     found.delete(open);
-    return [];
+    return undefined;
   });
+  const [interrupted] = lease?.inProgress ?? [];
   if (!interrupted) return;
+  if (lease?.host !== undefined)
+    throw new Error(`Host ${lease.host} is drained. Nothing was changed. Next: npx prox-ops host resume ${lease.host}`);
   throw new Error(
     `${interrupted.node}: expected a node in service, found that its replacement was interrupted (last step: ${interrupted.step}). ` +
       'Nothing was changed. Next: npx prox-ops roll, which checks the node again and finishes it',
@@ -81,9 +84,9 @@ export async function refuseDeletedVm(
   );
 }
 
-async function readInterrupted({ access, settings }: Owner, open: Open): Promise<NodeInProgress[]> {
+async function readInterrupted({ access, settings }: Owner, open: Open): Promise<RolloutLease | undefined> {
   const { kubernetes } = await open(access);
-  return (await readLeaseRecord(kubernetes, settings.leaseNamespace))?.inProgress ?? [];
+  return readLeaseRecord(kubernetes, settings.leaseNamespace);
 }
 
 /**

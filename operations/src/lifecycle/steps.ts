@@ -310,8 +310,17 @@ function stepError(step: Step, error: unknown, state: string, usual: string): St
     state,
     next: stop?.next ?? (isOldToken ? `npx prox-ops up, which stores the current API token; then ${usual}` : usual),
   };
+  if (step.ctx.host !== undefined) details.next = nextForHost(details.next);
   const clean = Object.entries(details).map(([key, text]) => [key, step.redact(text)]);
   return new StepError(step.node.name, step.name, Object.fromEntries(clean) as typeof details);
+}
+
+/** The steps name the commands of a rollout, which are all refused while a host is drained. */
+function nextForHost(next: string): string {
+  return next
+    .replace(/; or npx prox-ops (abort|rollback)[^.;]*/g, '')
+    .replace(/npx prox-ops roll(?= --set)/g, 'the same command with')
+    .replace(/(?<=then )npx prox-ops roll(?! --|back| \()/g, 'run the same command again');
 }
 
 function expectedOf(error: unknown): string {

@@ -69,7 +69,7 @@ function ownerOf(pod: Pod): string | undefined {
 }
 
 /** A Ceph cluster tolerates the loss of only one host. */
-function cephConflict(leaving: LeavingPods[], scene: Scene): string | undefined {
+export function cephConflict(leaving: LeavingPods[], scene: Scene): string | undefined {
   const holders = leaving.filter(({ node }) =>
     scene.podsOn(node).some(({ metadata }) => CEPH.includes(metadata.labels?.['app'] ?? '')),
   );

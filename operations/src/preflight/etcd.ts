@@ -1,4 +1,4 @@
-import { type EtcdView, isOnlyMember, memberAt, memberOf, unhealthyMembers } from '../checks/etcdView.js';
+import { type EtcdView, hostsOf, isHealthy, isOnlyMember, memberAt, memberOf, unhealthyMembers, voters } from '../checks/etcdView.js';
 import { assertCanSpare, type Runner } from '../etcd/spare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from './finding.js';
@@ -42,9 +42,39 @@ function interruption({ name: node, keepsVm }: Change): Finding {
   });
 }
 
-/** Every control plane but the one that leaves first must have a healthy voter, so that two are never missing at once. */
-export function memberFindings(view: EtcdView, controlPlanes: string[], changes: Change[]): Finding[] {
+/** Nodes that are off at the same time keep their members, so the others must be a majority of all voters. */
+export function majorityFindings(view: EtcdView, host: string, nodes: readonly string[]): Finding[] {
+  const all = voters(view);
+  const staying = all.filter(({ hostname }) => !nodes.includes(hostname));
+  const healthy = staying.filter((member) => isHealthy(view, member));
+  const needed = Math.floor(all.length / 2) + 1;
+  if (staying.length === all.length || healthy.length >= needed) return [];
+  return [
+    blocker({
+      object: 'etcd',
+      expected: `${needed} of its ${all.length} member(s) healthy on other hosts than ${host}`,
+      found: `${healthy.length}, so Kubernetes would stop`,
+      remedy:
+        staying.length >= needed
+          ? 'fix the other control planes first'
+          : 'stop the whole cluster instead: prox-ops shutdown, and afterwards prox-ops start',
+    }),
+  ];
+}
+
+/**
+ * Every control plane but the one that leaves first must have a healthy voter, so that two are never missing at once.
+ * @param away nodes of the same drained host, see `majorityFindings`.
+ */
+export function memberFindings(
+  all: EtcdView,
+  controlPlanes: string[],
+  changes: Change[],
+  away: readonly string[] = [],
+): Finding[] {
   const [first] = changes;
+  const absent = all.members.filter(({ hostname }) => away.includes(hostname));
+  const view = { ...all, members: all.members.filter((member) => !absent.includes(member)) };
   // A member that was added and never started has no name yet.
   const own =
     first?.role === 'controlplane'
@@ -52,7 +82,7 @@ export function memberFindings(view: EtcdView, controlPlanes: string[], changes:
       : undefined;
   const excused = [first, ...changes.filter(({ action }) => action === 'add')].map((change) => change?.address);
   const silent = controlPlanes
-    .filter((address) => !excused.includes(address))
+    .filter((address) => !excused.includes(address) && !absent.flatMap(hostsOf).includes(address))
     .flatMap((address) => view.troubles.filter((trouble) => trouble.startsWith(`${address}: `)))
     .map((trouble) => `no etcd member answers at ${trouble}`);
   return [...unhealthyMembers(view, own), ...silent].map((found) =>

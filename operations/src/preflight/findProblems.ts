@@ -165,7 +165,7 @@ function resumed(changes: NodeChange[], inProgress: string[]): NodeChange[] {
   return changes.map((change) => (inProgress.includes(change.name) ? { ...change, action: 'finish' } : change));
 }
 
-function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
+export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
   const systems = {
     'the Kubernetes API': kubernetes,
     etcd,

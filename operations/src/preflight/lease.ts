@@ -8,7 +8,19 @@ const OBJECT = 'the rollout lease';
 
 /** The holder of the rollout lease, and nodes that an earlier run left out of service. */
 export function leaseFindings(record: RolloutLease | undefined, now: number, gone: Processes['gone']): Finding[] {
+  if (record?.host !== undefined) return [drainedHost(record, record.host)];
   return record ? [holderFindings(record, now, gone), unfinishedNodes(record)].flat() : [];
+}
+
+/** Not about a lock: a rollout would wait for that, or take it over. */
+function drainedHost({ inProgress }: RolloutLease, host: string): Finding {
+  return blocker({
+    topic: 'node',
+    object: `host ${host}`,
+    expected: 'all nodes in service',
+    found: `it is drained: ${inProgress.map(({ node }) => node).join(', ')}`,
+    remedy: `when the work on it is done: prox-ops host resume ${host}`,
+  });
 }
 
 /** Whether another run is active, as far as this machine can know. */

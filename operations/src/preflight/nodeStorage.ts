@@ -121,7 +121,7 @@ export function nodeStorageFindings(
 }
 
 /** Volumes that no system replicates, and that a pod on another node would find empty. */
-function directoriesOn(node: string, systems: readonly StorageSystem[]): Set<string> {
+export function directoriesOn(node: string, systems: readonly StorageSystem[]): Set<string> {
   const copies = systems.filter(({ rebuilds }) => !rebuilds).flatMap((system) => system.copies(node));
   return new Set(copies.filter(({ place }) => typeof place !== 'string').map(({ volume }) => volume));
 }
@@ -187,7 +187,7 @@ function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
  * Pods that would start without their data, or use it over the network: then Longhorn does not allow the drain, and LINSTOR
  * could not serve it without the node.
  */
-function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]): Finding[] {
+export function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]): Finding[] {
   const pods = away.filter((pod) => uses(pod, copy.name)).map(fullName);
   if (pods.length === 0) return [];
   return [

@@ -1,13 +1,13 @@
 import { FIX_OWN_CHECK } from '../checks/own/steps.js';
 import { isBroken } from '../checks/nodes.js';
 import { findingsAbout, type Finding } from './finding.js';
-import type { NodeChange } from './request.js';
+import type { Change } from './change.js';
 import type { Snapshot } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('health');
 
 /** Entries of `rollout.checks` that fail, or that did not run. */
-export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: readonly NodeChange[]): Finding[] {
+export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: readonly Change[]): Finding[] {
   const first = changes.find(({ action }) => action !== 'add')?.name;
   if (first === undefined || !ownChecks || !('value' in kubernetes)) return [];
   const isRepair = isBroken(kubernetes.value.nodes.find(({ metadata }) => metadata.name === first));

@@ -31,7 +31,8 @@ export interface Drain {
   emptied: Scene;
 }
 
-export function drainOf(node: string, scene: Scene, settings: Settings, { sets }: Controllers): Drain {
+/** @param together all nodes that are away at the same time. */
+export function drainOf(node: string, scene: Scene, settings: Settings, { sets }: Controllers, together = [node]): Drain {
   // A network probe ends within seconds and is not moved.
   const pods = scene.podsOn(node).filter((pod) => isLiving(pod) && !isProbe(pod));
   const terminating = scene
@@ -39,9 +40,12 @@ export function drainOf(node: string, scene: Scene, settings: Settings, { sets }
     .filter((pod) => isTerminating(pod) && judgePod(pod, settings).kind === 'evict');
   const evict = pods.filter((pod) => judgePod(pod, settings).kind === 'evict');
   const recreated = evict.filter(isRecreated);
+  const gone = together
+    .flatMap((name) => scene.podsOn(name))
+    .filter((pod) => isLiving(pod) && !isProbe(pod) && judgePod(pod, settings).kind === 'evict');
   const emptied = scene.with(
-    scene.pods.filter((pod) => !evict.includes(pod)),
-    [node],
+    scene.pods.filter((pod) => !gone.includes(pod)),
+    together,
   );
   // A nodeName in the template bypasses the scheduler, and so the cordon.
   const fit = (pod: Pod): Fit =>
@@ -122,7 +126,7 @@ function selectorOf(text: string) {
 }
 
 /** Each pod fits on another node, but there may not be room for all of them. */
-function crowding(node: string, movable: Pod[], emptied: Scene): Found {
+export function crowding(node: string, movable: Pod[], emptied: Scene): Found {
   const left = withoutRoom(movable, emptied, [node]);
   if (left.length === 0) return [];
   return warning({

@@ -42,9 +42,10 @@ export async function keptPaths(step: Step): Promise<string[]> {
 
 /**
  * Whether the next VM of the node gets the same data disk. Not if the node leaves for good, or moves to another host: then
- * its data must be moved away.
+ * its data must be moved away. On a drained host, all disks stay.
  */
 export function keepsDataDisk({ node, ctx }: Step): boolean {
+  if (ctx.host !== undefined) return true;
   const next = ctx.successor === undefined ? node : ctx.successor;
   return next?.keepsDataDisk === true && next.host === node.host;
 }

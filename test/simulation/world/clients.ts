@@ -192,6 +192,7 @@ function talosOf(world: World, process: Process): Talos {
       ),
     manifests: (address) => on(address, 'get manifests', () => new Map()),
     reboot: (address) => on(address, 'reboot', (vm) => world.truth.reboot(process, vm), write),
+    shutdown: (address) => on(address, 'shutdown', (vm) => world.truth.shutDown(process, vm), write),
     pullImage: (address) => on(address, 'image pull', () => undefined, write),
     upgrade: (address, image) =>
       on(address, 'upgrade', (vm) => world.truth.reboot(process, vm, image.split(':').at(-1)), write),
@@ -245,7 +246,7 @@ function proxmoxOf(world: World, process: Process): Proxmox {
       read: () => Promise.resolve({}),
       readAll: (ids) => Promise.resolve(new Map(ids.map((id) => [id, {}]))),
       end: () => Promise.resolve(),
-      isManaged: () => Promise.resolve(false),
+      isManaged: (vmId) => Promise.resolve(machines.vms.get(vmId)?.ha !== undefined),
       backupJobs: () => Promise.resolve([]),
       restore: () => Promise.resolve([]),
     },

@@ -12,6 +12,8 @@ const BOOTS = 3_000;
 const INSTALLS = 4_000;
 const KUBELET = 2_000;
 const SATELLITE = 1_500;
+const SHUTS_DOWN = 15_000;
+const HA_ACTS = 10_000;
 const SILENT_AFTER = 40_000;
 const DATA_BYTES = 100 * 2 ** 30;
 
@@ -140,6 +142,26 @@ export class Machines {
     vm.running = false;
     vm.stage = 'off';
     this.leave(vm);
+  }
+
+  /** Talos ignores the request while it boots. */
+  shutDown(vm: Vm): void {
+    if (vm.stage !== 'running') return;
+    vm.stage = 'shutting down';
+    this.controlPlanes.vip.resign(vm.name);
+    this.leave(vm);
+    this.later(vm, SHUTS_DOWN, () => {
+      if (vm.hangs) return;
+      this.stop(vm);
+      this.clock.after(HA_ACTS, () => void (vm.ha === 'started' && this.start(vm)));
+    });
+  }
+
+  /** Proxmox asks the guest, and cuts its power after the timeout. */
+  shutDownWithin(vm: Vm, ms: number): void {
+    if (vm.ha) vm.ha = 'stopped';
+    this.shutDown(vm);
+    this.later(vm, ms, () => this.stop(vm));
   }
 
   reboot(vm: Vm): void {

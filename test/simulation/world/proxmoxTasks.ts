@@ -1,10 +1,11 @@
 import { ProxmoxError } from '@prox-ops/operations';
 import type { Process } from '../process';
+import type { Vm } from './vm';
 import type { World } from './world';
 
 const LOOKS_EVERY = 500;
 
-/** The parts of the Proxmox API that only the removal of half-made VMs uses. */
+/** The parts of the Proxmox API that remove half-made VMs, and switch VMs on and off. */
 export class ProxmoxTasks {
   constructor(
     private readonly world: World,
@@ -16,6 +17,7 @@ export class ProxmoxTasks {
   }
 
   call(method: string, path: string): Promise<unknown> {
+    if (method === 'POST') return this.task('', method, path);
     return this.ask(
       `${method} ${path}`,
       () => (method === 'PUT' ? this.configure(path) : this.answer(path)),
@@ -35,11 +37,20 @@ export class ProxmoxTasks {
         const vm = this.guestAt(path);
         if (!vm) throw new ProxmoxError(`${method} ${path}: 500`, 500);
         if (method === 'DELETE') this.world.truth.destroy(this.process, vm.vmId, { name: vm.name, uuid: vm.uuid });
-        else if (path.endsWith('/start')) this.world.machines.start(vm);
-        else this.world.machines.stop(vm);
+        else this.switch(vm, path);
       },
       true,
     );
+  }
+
+  private switch(vm: Vm, path: string): void {
+    const { machines } = this.world;
+    const timeout = /shutdown\?timeout=(\d+)/.exec(path)?.[1];
+    const starts = path.endsWith('/start');
+    if (vm.ha) vm.ha = starts ? 'started' : 'stopped';
+    if (starts) machines.start(vm);
+    else if (timeout === undefined) machines.stop(vm);
+    else machines.shutDownWithin(vm, 1000 * Number(timeout));
   }
 
   /** Attaches a data disk: no other change is needed here. */

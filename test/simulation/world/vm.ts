@@ -26,7 +26,11 @@ export interface Vm {
   /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
   disks?: { scsi1?: string; unused0?: string };
   lock?: string;
-  stage: 'off' | 'booting' | 'maintenance' | 'installing' | 'running';
+  stage: 'off' | 'booting' | 'maintenance' | 'installing' | 'running' | 'shutting down';
+  /** The state that Proxmox HA keeps it in. */
+  ha?: 'started' | 'stopped';
+  /** Its shutdown never ends. */
+  hangs?: true;
   /** The node that it was configured as. */
   node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
   bootId: string;

@@ -1,0 +1,55 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import { openStack, type Project } from '../../engine/project';
+import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../power/host';
+import { ownNode } from '../../rollout/ownNode';
+import { Blocked, ExitCode } from '../../run/exit';
+import { printText } from '../../run/hints';
+import { overrideSettings, settingsFrom } from '../../stack/settings';
+import { confirmed } from '../ask';
+import { inSession } from '../inSession';
+import { projectFrom, type RunOptions } from './options';
+
+export interface HostCommandOptions extends RunOptions {
+  set?: string[];
+  dryRun?: boolean;
+  yes?: boolean;
+}
+
+/** `prox-ops host drain HOST`: shows the plan, then drains and shuts down all nodes of a Proxmox host. */
+export async function hostDrainCommand(host: string, options: HostCommandOptions): Promise<ExitCode> {
+  const { project, stack } = await open(options);
+  const plan = await readHostPlan(stack, host);
+  const findings = bySeverity(plan);
+  const names = plan.nodes.map(({ name }) => name);
+  const isBlocked = findings.blockers.length > 0;
+  if (options.dryRun === true) {
+    const json = JSON.stringify({ host, nodes: names, ...findings }, null, 2);
+    printText(options.json === true ? `${json}\n` : hostPlanText(host, plan));
+    return isBlocked ? ExitCode.blocked : ExitCode.ok;
+  }
+  if (names.includes(ownNode() ?? ''))
+    throw new Blocked(`This command runs on ${ownNode()}, a node of ${host}. Nothing was changed. Run it elsewhere.`);
+  if (!isBlocked && options.json !== true) printText(hostPlanText(host, plan));
+  if (!isBlocked && names.length > 0 && !(await confirmed(`Drain ${host}?`, 'yes', options.yes === true)))
+    return ExitCode.interrupted;
+  return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
+    if (options.json === true) session.log.emit({ type: 'preflight', ...findings, replicas: {} });
+    return drainHost({ stack, ...session }, host, plan);
+  });
+}
+
+/** `prox-ops host resume HOST`: starts its nodes, and returns them to service through the health checks. */
+export async function hostResumeCommand(host: string, options: HostCommandOptions): Promise<ExitCode> {
+  const { project, stack } = await open(options);
+  return inSession({ project, stack, command: 'host resume', arguments: [host], options }, (session) =>
+    resumeHost({ stack, ...session }, host),
+  );
+}
+
+/** Neither command changes the state. */
+async function open(options: HostCommandOptions): Promise<{ project: Project; stack: Stack }> {
+  const project = projectFrom(options);
+  const stack = await openStack(project);
+  if (options.set) overrideSettings(stack, settingsFrom(options.set));
+  return { project, stack };
+}

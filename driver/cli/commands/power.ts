@@ -1,0 +1,68 @@
+import { readableStack } from '../../engine/project';
+import { powerAccess } from '../../power/access';
+import { shutDownCluster, startCluster, type PowerRun } from '../../power/cluster';
+import { ownNode } from '../../rollout/ownNode';
+import { actor, holder, newRunId } from '../../run/actor';
+import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { RunLog } from '../../run/runLog';
+import { secrets } from '../../run/secretFilter';
+import { jsonView, plainView } from '../../show/live';
+import { stackConfig } from '../../stack/stackFile';
+import { confirmed } from '../ask';
+import { projectFrom, type CommonOptions } from './options';
+
+export interface PowerCommandOptions extends CommonOptions {
+  talosconfig?: string;
+  reason?: string;
+  yes?: boolean;
+}
+
+/** Milliseconds for the output to be written, before a request for the state that still hangs is given up. */
+const LAST_OUTPUT = 2_000;
+
+/** `prox-ops shutdown`: stops all nodes in order. */
+export async function shutdownCommand(options: PowerCommandOptions & { deadline: number }): Promise<ExitCode> {
+  const { stackName } = projectFrom(options);
+  if (ownNode() !== undefined)
+    throw new Blocked(`This command runs on the node ${ownNode()}. Nothing was changed. Run it outside the cluster.`);
+  if (!(await confirmed(`Shut down all nodes of ${stackName}?`, 'yes', options.yes === true)))
+    return ExitCode.interrupted;
+  const asked = performance.now();
+  return logged('shutdown', options, (run) =>
+    shutDownCluster(run, options.deadline - (performance.now() - asked) / 1000),
+  );
+}
+
+/** `prox-ops start`: starts all nodes, and waits until the cluster is healthy. */
+export function startCommand(options: PowerCommandOptions): Promise<ExitCode> {
+  return logged('start', options, startCluster);
+}
+
+/** Not `inSession`, which reads the state, renews certificates and waits for notifications. */
+async function logged(
+  command: string,
+  options: PowerCommandOptions,
+  act: (run: PowerRun) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const stack = readableStack(project);
+  const config = await stackConfig(stack);
+  secrets.addEnvironment(process.env);
+  const [runId, started] = [newRunId(), Date.now()];
+  const log = new RunLog(project.directory, runId);
+  (options.json === true ? jsonView : plainView)(log, process.stdout);
+  const { reason, ...rest } = options;
+  log.emit({ type: 'run.opened', command, stack: stack.name, actor: actor(), arguments: [], options: rest, reason });
+  try {
+    const access = await powerAccess(stack, config, options.talosconfig, log.progress);
+    const exitCode = await act({ stack, access, log, runId, holder: holder() });
+    log.emit({ type: 'run.finished', outcome: 'done', ms: Date.now() - started, exitCode });
+    return exitCode;
+  } catch (error) {
+    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
+    log.emit({ type: 'run.finished', outcome: 'failed', ms: Date.now() - started, exitCode, message: messageOf(error) });
+    throw error;
+  } finally {
+    setTimeout(() => process.exit(), LAST_OUTPUT).unref();
+  }
+}

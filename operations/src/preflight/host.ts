@@ -1,0 +1,176 @@
+import { holds, type Pod } from '../clients/kubernetesObjects.js';
+import type { ProxmoxSite } from '../clients/proxmoxSite.js';
+import type { NodeTarget, Settings } from '../lifecycle/contract.js';
+import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
+import { describeCopy } from '../storage/guard.js';
+import { cephConflict } from './batchWorkloads.js';
+import { budgetFindings } from './budgets.js';
+import { drainWaitFindings } from './drainWaits.js';
+import { majorityFindings } from './etcd.js';
+import { distinct, findingsAbout, type Finding } from './finding.js';
+import { unreachable } from './findProblems.js';
+import { leaseFindings } from './lease.js';
+import { directoriesOn, separatedFrom } from './nodeStorage.js';
+import { ownCheckFindings } from './ownChecks.js';
+import { crowding, drainOf, movingPods, podFindings, type Drain } from './pods.js';
+import { podWarnings } from './podWarnings.js';
+import { preconditions } from './preconditions.js';
+import { Scene } from './scheduler/scene.js';
+import type { KubernetesState, Snapshot } from './snapshot.js';
+import type { Change } from './change.js';
+import type { PreflightRequest } from './request.js';
+import type { Processes } from '../runtime/processes.js';
+
+const { blocker, warning } = findingsAbout('storage');
+
+export interface HostRequest extends Pick<PreflightRequest, 'settings' | 'linstorController'> {
+  host: string;
+  /** All nodes of the stack file. */
+  nodes: NodeTarget[];
+  gone: Processes['gone'];
+}
+
+export interface HostPlan {
+  /** The nodes whose VMs are on the host, in the order in which they leave. */
+  nodes: NodeTarget[];
+  findings: Finding[];
+}
+
+/** Whether etcd, the volumes and the workloads can do without all nodes of a host, and what waits for them. Pure. */
+export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPlan {
+  const { kubernetes, etcd, proxmox, at } = snapshot;
+  const { host } = request;
+  if ('trouble' in kubernetes || 'trouble' in etcd || 'trouble' in proxmox)
+    return { nodes: [], findings: unreachable(snapshot) };
+  const state = kubernetes.value;
+  const nodes = inOrder(nodesOn(proxmox.value, request), state);
+  const names = nodes.map(({ name }) => name);
+  const { lease } = state;
+  const isResumed = lease?.host === host;
+  // Nothing else matters then, and the remedies of other findings would mislead.
+  const fatal = [...(isResumed ? [] : leaseProblems(state, at, request)), ...majorityFindings(etcd.value, host, names)];
+  if (fatal.length > 0 || nodes.length === 0) return { nodes, findings: fatal };
+  const scene = new Scene(state);
+  const drains = names.map((name) => drainOf(name, scene, request.settings, state.controllers, names));
+  const facts = {
+    nodes: state.nodes,
+    etcd: etcd.value,
+    controlPlanes: request.nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address),
+    storage: state.storage.systems,
+    guests: proxmox.value.guests,
+    apiServers: snapshot.apiServers ?? [],
+    health: snapshot.health,
+  };
+  const intent = { settings: request.settings, runner: { isDirect: false, temporaryHost: undefined }, keeps: () => true };
+  const findings = distinct([
+    ...unreachable(snapshot),
+    ...misplaced(nodes, host),
+    ...nodes.flatMap((node, index) =>
+      preconditions(facts, { ...intent, changes: [changeOf(node)], away: names.slice(0, index) }),
+    ),
+    ...ownCheckFindings(snapshot, nodes.map(changeOf)),
+    ...drains.flatMap((drain) => volumeFindings(drain, names, state, request.settings)),
+    ...workloadFindings(drains, { state, scene, site: proxmox.value, now: at }, request),
+  ]);
+  // A drain that was interrupted causes problems itself. Its steps check everything again.
+  return { nodes, findings: isResumed ? [] : findings };
+}
+
+function changeOf({ name, role, address, satellite = false }: NodeTarget): Change {
+  return { name, role, address, satellite, action: 'replace', keepsVm: true };
+}
+
+function nodesOn({ guests }: ProxmoxSite, { host, nodes }: HostRequest): NodeTarget[] {
+  return nodes.filter(({ vmId }) => guests.some((guest) => guest.vmid === vmId && guest.host === host));
+}
+
+/** A node that is out of service, broken or cordoned would block those before it. Control planes serve until the end. */
+function inOrder(nodes: NodeTarget[], state: KubernetesState): NodeTarget[] {
+  const out = state.lease?.inProgress.map(({ node }) => node) ?? [];
+  const rank = ({ name, role }: NodeTarget): number => {
+    if (out.includes(name)) return out.indexOf(name) - out.length;
+    const node = state.nodes.find(({ metadata }) => metadata.name === name);
+    if (!node || !holds(node, 'Ready') || node.spec?.unschedulable === true) return 0;
+    return role === 'worker' ? 1 : 2;
+  };
+  return nodes.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** A rollout finishes what an earlier one has left. The drain of a host cannot. */
+function leaseProblems({ lease }: KubernetesState, now: number, { gone }: HostRequest): Finding[] {
+  const findings = leaseFindings(lease, now, gone);
+  if (!lease?.inProgress.length) return findings.filter(({ severity }) => severity === 'blocker');
+  return findings.map((finding) => ({ ...finding, severity: 'blocker' }));
+}
+
+function misplaced(nodes: NodeTarget[], host: string): Finding[] {
+  return nodes
+    .filter((node) => node.host !== host)
+    .map(({ name, vmId, host: planned }) =>
+      blocker({
+        topic: 'proxmox',
+        node: name,
+        object: `VM ${vmId}`,
+        expected: `it on ${planned}, as in the stack file`,
+        found: `it on ${host}`,
+        remedy: `move it back to ${planned} in Proxmox`,
+      }),
+    );
+}
+
+function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesState, settings: Settings): Finding[] {
+  const { node } = drain;
+  const { systems } = storage;
+  const others = names.filter((name) => name !== node);
+  const expected = 'to be available while the host is away';
+  const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, []);
+  const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others }).map(
+    ({ object, found, remedy, temporary }) =>
+      temporary
+        ? warning({ node, object, expected, found, remedy: 'nothing to do: the drain waits for it' })
+        : blocker({ node, object, expected, found, remedy }),
+  );
+  const directories = directoriesOn(node, systems);
+  const last = systems.flatMap((system) => system.lastCopies(node, others));
+  const waiting = last.flatMap((copy) => {
+    const isNeeded = copy.remote === true || (directories.has(copy.name) && copy.dispensable === undefined);
+    const separated = isNeeded ? separatedFrom(copy, node, movingPods(drain)) : [];
+    if (separated.length > 0 || copy.dispensable !== undefined) return separated;
+    const remedy = 'its data stays on the host, and its workload waits until the host is back';
+    return warning({ node, object: describeCopy(copy), expected, found: 'no other host has a copy', remedy });
+  });
+  return [...obstacles, ...waiting];
+}
+
+interface Cluster {
+  state: KubernetesState;
+  scene: Scene;
+  site: ProxmoxSite;
+  now: number;
+}
+
+function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster, request: HostRequest): Finding[] {
+  const { settings, host } = request;
+  const runs = (node: string): boolean =>
+    site.guests.some(({ vmid, running }) => running && vmid === request.nodes.find(({ name }) => name === node)?.vmId);
+  const each = drains.flatMap((drain) => [
+    ...podFindings(drain, state, { ...request, changes: [], prepare: [] }, now),
+    ...drainWaitFindings(drain, state, settings, { now, vmRuns: runs(drain.node) }),
+  ]);
+  const unplaceable = (drain: Drain): Pod[] => drain.recreated.filter((pod) => drain.fits.get(pod)?.nodes.length === 0);
+  const all = { evict: drains.flatMap(({ evict }) => evict), unplaceable: drains.flatMap(unplaceable) };
+  // A budget that allows each drain may not allow all of them.
+  const together = [
+    ...budgetFindings({ ...all, node: host, repaired: undefined }, state, settings, now),
+    ...drains.slice(0, 1).flatMap(({ emptied }) => crowding(host, drains.flatMap(movingPods), emptied)),
+  ].filter(({ object, severity }) => !each.some((one) => one.object === object && one.severity === severity));
+  const ceph = cephConflict(drains, scene);
+  const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: prox-ops shutdown';
+  const expected = 'its daemons on only one node of the host';
+  return [
+    ...each,
+    ...together,
+    ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, remedy })]),
+    ...podWarnings(drains),
+  ];
+}

@@ -236,6 +236,7 @@ function power(program: Command): void {
     .action(run(async () => (await import('./commands/host.js')).hostDrainCommand));
   neverAsks(settable(host.command('resume <host>')))
     .description('start the nodes of a drained host, uncordon them and run the health checks')
+    .option('--give-up', 'end the drain without its nodes, so that they can be replaced')
     .action(run(async () => (await import('./commands/host.js')).hostResumeCommand));
   const withoutState = (command: Command) =>
     common(command)
@@ -244,7 +245,9 @@ function power(program: Command): void {
   confirmable(withoutState(program.command('shutdown')))
     .description('stop the whole cluster in order, without drains; for a UPS')
     .addOption(
-      new Option('--deadline <time>', 'then cut the power of nodes that still run').argParser(seconds).default(180, '3m'),
+      new Option('--deadline <time>', 'then cut the power of nodes that still run')
+        .argParser(seconds)
+        .default(180, '3m'),
     )
     .action(run(async () => (await import('./commands/power.js')).shutdownCommand));
   neverAsks(withoutState(program.command('start')))

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterAccess } from '@prox-ops/operations';
+import { isMap, parseDocument } from 'yaml';
 import { linstorAccess } from '../../config/linstorAccess';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -24,9 +25,9 @@ export async function powerAccess(
   file: string | undefined,
   report: (message: string) => void,
 ): Promise<ClusterAccess> {
-  const given = file === undefined ? undefined : readTalosconfig(file);
+  const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
   const [talosconfig, token] = await Promise.all([
-    given ?? inTime(talosAccess(stack)).catch((error: unknown) => ownTalosconfig(error, report)),
+    given ?? inTime(talosAccess(stack)).catch((error: unknown) => ownTalosconfig(config.cluster.name, error, report)),
     inTime(proxmoxToken(stack)).catch((error: unknown) => {
       const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
       if (fromEnvironment === '') report(`continuing without Proxmox: ${messageOf(error)}`);
@@ -49,33 +50,38 @@ export async function powerAccess(
   };
 }
 
-/** If it is another cluster's, our machines refuse it. Its endpoints are not used. */
-function ownTalosconfig(stateError: unknown, report: (message: string) => void): string {
+/** Only the context of this cluster: another cluster may have its addresses by now. */
+function ownTalosconfig(cluster: string, stateError: unknown, report: (message: string) => void): string {
   const file = process.env.TALOSCONFIG || join(homedir(), '.talos', 'config');
   report(`the state was not read (${messageOf(stateError).split('\n')[0]}): using ${file}`);
   try {
-    return readTalosconfig(file);
+    return readTalosconfig(file, cluster, true);
   } catch (error) {
     report(`continuing without Talos: ${messageOf(error)}`);
     return '';
   }
 }
 
-function readTalosconfig(file: string): string {
-  let found = 'another file';
+/** Selects the context of the cluster. @param required otherwise the current one will do. */
+function readTalosconfig(file: string, cluster: string, required: boolean): string {
+  const wrong = (expected: string, found: string): CommandError =>
+    new CommandError(`${file}: expected ${expected}, found ${found}. To save one: prox-ops talosconfig FILE`);
+  let text: string;
   try {
-    const text = readFileSync(file, 'utf8');
-    if (/\bcontexts"?:/.test(text)) {
-      secrets.addDocument(text);
-      return text;
-    }
+    text = readFileSync(file, 'utf8');
   } catch (error) {
-    found = messageOf(error);
+    throw wrong('a talosconfig', messageOf(error));
   }
-  throw new CommandError(`${file}: expected a talosconfig, found ${found}. To save one: prox-ops talosconfig FILE`);
+  const document = parseDocument(text);
+  if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('a talosconfig', 'another file');
+  secrets.addDocument(text);
+  if (document.hasIn(['contexts', cluster])) document.set('context', cluster);
+  else if (required) throw wrong(`a context named ${cluster}`, 'none');
+  return document.toString({ lineWidth: 0 });
 }
 
-async function inTime<T>(reading: Promise<T>): Promise<T> {
+/** @throws Error if it takes longer than a power cut allows. */
+export async function inTime<T>(reading: Promise<T>): Promise<T> {
   const over = new AbortController();
   const late = sleep(STATE_ANSWERS, undefined, { signal: over.signal }).then(() => {
     throw new Error(`no answer within ${STATE_ANSWERS / 1000} s`);

@@ -9,6 +9,7 @@ import { connectCluster } from '../engine/access';
 import { clusterPorts } from '../engine/ports';
 import { preflightRequest } from '../plan/preflightRequest';
 import { readSnapshot } from '../plan/rolloutContext';
+import { refuseDrainedHost } from '../rollout/drainedHost';
 import { cleanUpAfterCrash } from '../rollout/endRollout';
 import { isActive, tryReadLease } from '../rollout/lease';
 import { stepOptions } from '../rollout/procedureRun';
@@ -48,7 +49,11 @@ export function hostPlanText(host: string, plan: HostPlan): string {
   if (warnings.length > 0) lines.push('', `${warnings.length} warning(s):`, ...warnings.flatMap(findingLines));
   if (blockers.length > 0) lines.push('', `BLOCKED by ${blockers.length}:`, ...blockers.flatMap(findingLines));
   else if (nodes === '') lines.push(`No node runs on ${host}.`);
-  else lines.push('', `Ready: etcd, volumes and workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`);
+  else
+    lines.push(
+      '',
+      `Ready: etcd, volumes and workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`,
+    );
   return `${lines.join('\n').trimStart()}\n`;
 }
 
@@ -73,8 +78,8 @@ export async function drainHost(run: ReplacementOptions, host: string, plan: Hos
   return ExitCode.ok;
 }
 
-/** Starts the nodes of a drained host, and returns them to service. */
-export async function resumeHost(run: ReplacementOptions, host: string): Promise<ExitCode> {
+/** Starts the nodes of a drained host, and returns them to service. @param givesUp only ends the drain. */
+export async function resumeHost(run: ReplacementOptions, host: string, givesUp = false): Promise<ExitCode> {
   const config = await stackConfig(run.stack);
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
@@ -82,37 +87,39 @@ export async function resumeHost(run: ReplacementOptions, host: string): Promise
   });
   if (lease?.host !== host) {
     refuseUnknownHost(config, host);
-    if (lease?.host !== undefined) throw new Blocked(`${host} is not drained, but ${drainedText(lease.host)}`);
+    refuseDrainedHost(lease);
     run.log.progress(`${host} is not drained: nothing to do`);
     return ExitCode.ok;
   }
   if (isActive(run.stack, lease))
     throw new CommandError(`${lease.holder} is working on ${host}. Wait until it has finished.`, ExitCode.held);
+  const names = lease.inProgress.map(({ node }) => node);
+  const { method, unit } = await unitOf(run, 'host resume', host, names);
+  if (givesUp) return giveUp(run, method);
   const state = await proxmox.hostState(host).catch(messageOf);
   if (state !== 'online')
     throw new Blocked(
-      `Expected ${host} online in Proxmox, found: ${state}. Nothing was changed. Next: when it is, run the same command again`,
+      `Expected ${host} online in Proxmox, found: ${state}. Nothing was changed. Next: when it is, run the same command ` +
+        'again. If it never returns, add --give-up',
     );
-  const names = lease.inProgress.map(({ node }) => node);
-  const { method, unit } = await unitOf(run, 'host resume', host, names);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   await cleanUpAfterCrash(run, config);
   return ExitCode.ok;
 }
 
-/** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
-export async function refuseDrainedHost(stack: Stack): Promise<void> {
-  const host = (await tryReadLease(stack))?.host;
-  if (host !== undefined) throw new Blocked(`Host ${drainedText(host)}`);
-}
-
-function drainedText(host: string): string {
-  return `${host} is drained. Nothing was changed. Next: prox-ops host resume ${host}`;
+async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<ExitCode> {
+  await method.giveUp().catch((error: unknown) => {
+    throw new CommandError(messageOf(error), ExitCode.outOfService);
+  });
+  const message = 'not drained any more. To replace a node that does not return: prox-ops roll --replace NODE';
+  log.emit({ type: 'notice', subject: method.name, message });
+  return ExitCode.ok;
 }
 
 function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): void {
   const names = hosts.map(({ name }) => name);
-  if (!names.includes(host)) throw new CommandError(`Expected a host of the stack (${names.join(', ')}), found ${host}.`);
+  if (!names.includes(host))
+    throw new CommandError(`Expected a host of the stack (${names.join(', ')}), found ${host}.`);
 }
 
 async function unitOf(

@@ -38,8 +38,11 @@ describe('the commands of the runbooks, in the lab', () => {
   });
 
   it('include every runbook', () => {
-    // moveState.test.ts and test/real/restore run the others, which need a stack of `init`.
-    assert.deepEqual(runbooks().sort(), [...ORDER, 'move-state.md', 'lost-laptop.md', 'lost-disk.md'].sort());
+    // moveState.test.ts and the tests on real nodes run the others, which need a stack of `init`.
+    assert.deepEqual(
+      runbooks().sort(),
+      [...ORDER, 'move-state.md', 'lost-laptop.md', 'lost-disk.md', 'host-reboot.md', 'power-cut.md'].sort(),
+    );
   });
 
   for (const file of ORDER) {

@@ -14,7 +14,8 @@ import { stepPortsOf } from './world/stepPorts';
 import type { World } from './world/world';
 
 const { neededPrivileges } = product('build/driver/plan/privileges');
-const NEEDED = neededPrivileges(new StackFile({ nodes: [] }).read().config);
+const FILES = [new StackFile({ nodes: [] }), new StackFile({ nodes: ['w1'], method: 'host' })];
+const NEEDED = FILES.flatMap((file) => neededPrivileges(file.read().config));
 const GRANTED: Record<string, Record<string, 1>> = {};
 for (const { path, privilege } of NEEDED) (GRANTED[path] ??= {})[privilege] = 1;
 

@@ -21,7 +21,7 @@ const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
 const { runningNode } = product('build/driver/rollout/runningNode');
 const { abortRollout } = product('build/driver/rollout/nodesInProgress');
-const { drainHost, readHostPlan, refuseDrainedHost, resumeHost } = product('build/driver/power/host');
+const { drainHost, readHostPlan, resumeHost } = product('build/driver/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/power/cluster');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
@@ -94,23 +94,33 @@ export class SimulatedSite implements Site {
   /** Runs the command of the request's method. */
   change(): Run {
     const { method, nodes } = this.request;
-    if (method === 'host') return this.offAndOn(() => this.drain(), () => this.resume());
-    if (method === 'shutdown') return this.offAndOn(() => this.shutdown(), () => this.start());
+    if (method === 'host')
+      return this.offAndOn(
+        () => this.drain(),
+        () => this.resume(),
+      );
+    if (method === 'shutdown')
+      return this.offAndOn(
+        () => this.shutdown(),
+        () => this.start(),
+      );
     return method === 'reboot' ? this.reboot('laptop', nodes[0]!) : this.roll();
   }
 
   /** Runs `prox-ops host drain HOST --yes`. */
   drain(host = HOST): Run {
     return this.run('laptop', 'host drain', async (options) => {
-      const exitCode = await this.exitCodeOf(async () => drainHost(options, host, await readHostPlan(options.stack, host)));
+      const exitCode = await this.exitCodeOf(async () =>
+        drainHost(options, host, await readHostPlan(options.stack, host)),
+      );
       if (exitCode === DONE) this.world.truth.checkDrained(this.request.nodes);
       return exitCode;
     });
   }
 
   /** Runs `prox-ops host resume HOST`. */
-  resume(machine = 'laptop'): Run {
-    return this.run(machine, 'host resume', (options) => this.exitCodeOf(() => resumeHost(options, HOST)));
+  resume(machine = 'laptop', givesUp = false): Run {
+    return this.run(machine, 'host resume', (options) => this.exitCodeOf(() => resumeHost(options, HOST, givesUp)));
   }
 
   /** Runs `prox-ops shutdown --yes`. */
@@ -188,7 +198,6 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops abort --yes`. */
   abort(host = 'laptop'): Run {
     return this.run(host, 'abort', async (options) => {
-      await refuseDrainedHost(options.stack);
       await reconcile(options);
       await abortRollout(options);
       return 'exit code 0';

@@ -148,7 +148,11 @@ export class Truth {
 
   /** Only rollouts suspend it, because they take long. */
   private checkFlux({ name, driver }: Process): void {
-    if (['reboot', 'rollback', 'host drain'].includes(driver.step) || this.world.api.at(KUSTOMIZATION).spec.suspend === true) return;
+    if (
+      ['reboot', 'rollback', 'host drain'].includes(driver.step) ||
+      this.world.api.at(KUSTOMIZATION).spec.suspend === true
+    )
+      return;
     if (!this.isResumedWhileTaken()) this.violate(`${name} evicts pods while Flux is not suspended`);
   }
 

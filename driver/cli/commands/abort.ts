@@ -1,5 +1,6 @@
 import { abortRollout } from '../../rollout/nodesInProgress';
-import { refuseDrainedHost } from '../../power/host';
+import { refuseDrainedHost } from '../../rollout/drainedHost';
+import { tryReadLease } from '../../rollout/lease';
 import { ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
@@ -15,7 +16,7 @@ export async function abortCommand(
   return inSession(
     { project, stack, command: 'abort', arguments: node === undefined ? [] : [node], options },
     async (session) => {
-      await refuseDrainedHost(stack);
+      refuseDrainedHost(await tryReadLease(stack));
       await reconcileFirst(stack, session, options.yes);
       await abortRollout({ stack, ...session }, node);
       return ExitCode.ok;

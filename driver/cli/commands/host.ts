@@ -12,6 +12,7 @@ import { projectFrom, type RunOptions } from './options';
 export interface HostCommandOptions extends RunOptions {
   set?: string[];
   dryRun?: boolean;
+  giveUp?: boolean;
   yes?: boolean;
 }
 
@@ -42,7 +43,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
 export async function hostResumeCommand(host: string, options: HostCommandOptions): Promise<ExitCode> {
   const { project, stack } = await open(options);
   return inSession({ project, stack, command: 'host resume', arguments: [host], options }, (session) =>
-    resumeHost({ stack, ...session }, host),
+    resumeHost({ stack, ...session }, host, options.giveUp),
   );
 }
 

@@ -1,5 +1,6 @@
+import { provideTalosctl } from '../../engine/programs';
 import { readableStack } from '../../engine/project';
-import { powerAccess } from '../../power/access';
+import { inTime, powerAccess } from '../../power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../power/cluster';
 import { ownNode } from '../../rollout/ownNode';
 import { actor, holder, newRunId } from '../../run/actor';
@@ -54,13 +55,24 @@ async function logged(
   const { reason, ...rest } = options;
   log.emit({ type: 'run.opened', command, stack: stack.name, actor: actor(), arguments: [], options: rest, reason });
   try {
-    const access = await powerAccess(stack, config, options.talosconfig, log.progress);
+    // Without talosctl, Proxmox can still stop the VMs.
+    const tool =
+      command === 'start'
+        ? provideTalosctl()
+        : inTime(provideTalosctl()).catch((error: unknown) => log.progress(`talosctl: ${messageOf(error)}`));
+    const [access] = await Promise.all([powerAccess(stack, config, options.talosconfig, log.progress), tool]);
     const exitCode = await act({ stack, access, log, runId, holder: holder() });
     log.emit({ type: 'run.finished', outcome: 'done', ms: Date.now() - started, exitCode });
     return exitCode;
   } catch (error) {
     const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
-    log.emit({ type: 'run.finished', outcome: 'failed', ms: Date.now() - started, exitCode, message: messageOf(error) });
+    log.emit({
+      type: 'run.finished',
+      outcome: 'failed',
+      ms: Date.now() - started,
+      exitCode,
+      message: messageOf(error),
+    });
     throw error;
   } finally {
     setTimeout(() => process.exit(), LAST_OUTPUT).unref();

@@ -1,5 +1,5 @@
 import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
-import { listed, type ClusterState, type Schematics } from '@prox-ops/operations';
+import { listed, type ClusterState, type RolloutLease, type Schematics } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
 import { lastBackup, lastBackupText } from '../../backup/lastBackup';
 import { ExitCode } from '../../run/exit';
@@ -73,11 +73,16 @@ function nodeText(node: ClusterState['nodes'][number] | undefined): string {
 /** Describes the rollout lease. */
 export function leaseText({ lease }: Pick<ClusterState, 'lease'>): string {
   if (!lease || (lease.holder === '' && lease.inProgress.length === 0)) return 'Rollout: none in progress.';
-  if (lease.host !== undefined) {
-    const nodes = lease.inProgress.map(({ node, step }) => `${node} (last step: ${step})`).join(', ');
-    return `Host ${lease.host} is drained: ${nodes}. No rollout starts. Next: prox-ops host resume ${lease.host}`;
-  }
+  if (lease.host !== undefined) return hostText(lease.host, lease);
   const who = lease.holder === '' ? 'interrupted' : `held by ${lease.holder} (run ${lease.run})`;
   const out = lease.inProgress.map(({ node, step }) => `; node ${node} is out of service, last step: ${step}`);
   return `Rollout: ${who}${out.join('')}.`;
+}
+
+function hostText(host: string, { inProgress }: RolloutLease): string {
+  const next = `No rollout starts. Next: prox-ops host resume ${host}`;
+  if (inProgress.every(({ step }) => step === 'shutdown'))
+    return `Host ${host} is drained: ${inProgress.map(({ node }) => node).join(', ')}. ${next}`;
+  const nodes = inProgress.map(({ node, step }) => `${node} (last step: ${step})`).join(', ');
+  return `Host ${host} is partly drained: ${nodes}. ${next}, or prox-ops host drain ${host}`;
 }

@@ -59,7 +59,9 @@ export class ClusterPower implements Method {
       problems.push(...(await this.forAll(nodes, (power) => powerOn(power, proxmox))));
     refuse(problems);
     refuseUnfinished(await this.leaseOnceApiAnswers());
-    const all = [...controlPlanes, ...workers].map((node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)));
+    const all = [...controlPlanes, ...workers].map(
+      (node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)),
+    );
     for (const steps of all) await steps.join(steps.inputs.node.role === 'worker' ? ['gate'] : ['gate', 'etcd']);
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
   }

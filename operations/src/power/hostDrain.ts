@@ -1,13 +1,16 @@
 import { readEtcd } from '../checks/etcdView.js';
-import { cordon, readNode } from '../drain/cordon.js';
+import { cordonedByUs } from '../checks/nodes.js';
+import { holds } from '../clients/kubernetesObjects.js';
+import { cordon, readNode, uncordon } from '../drain/cordon.js';
 import { checkBeforeStop } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../inPlace/nodeSteps.js';
-import { fenced, readRolloutLease } from '../lease/rolloutLease.js';
+import { fenced, readRolloutLease, releaseLease } from '../lease/rolloutLease.js';
 import type { Step, StepInputs } from '../lifecycle/step.js';
 import { majorityFindings } from '../preflight/etcd.js';
 import { refuseBlockers } from '../preflight/finding.js';
 import type { Method } from '../procedure/changeNodes.js';
 import type { Progress } from '../procedure/recovery.js';
+import { restoreSettings } from '../storage/storageSettings.js';
 import { powerOff, powerOn, type Power } from './machinePower.js';
 
 /** Milliseconds for a drained machine to shut down. */
@@ -40,27 +43,28 @@ export class HostDrain implements Method {
     this.running = this.nodes.filter((node) => !off.includes(node));
     for (const node of this.running) {
       await node.leave(['turn']);
-      if (node.isStopped) break;
       this.machine = off.length > 0 ? 'changed' : 'old';
     }
     // First all, so that no pod moves to another node of this host.
     await this.untilStopped((node) => node.underLease('drain', cordonNode));
     await this.untilStopped((node) => node.leave(['drain', 'evacuation']));
-    await this.untilStopped((node) =>
-      node.phase('etcd quorum', () => node.underLease('etcd', (step) => this.checkQuorum(step))),
-    );
+    await this.untilStopped((node) => node.phase('etcd quorum', () => node.underLease('etcd', checkBeforeStop)));
+    await this.untilStopped((node) => node.underLease('etcd', (step) => this.assertMajority(step)));
   }
 
   /** Also those that are off: Proxmox HA may not know yet that they must stay off. */
   async change(): Promise<void> {
     this.machine = 'changed';
-    for (const role of ['worker', 'controlplane']) {
-      const stop = (step: Step): Promise<void> => powerOff(powerOf(step), step.ctx.clock.elapsed() + STOPS_WITHIN);
+    const stop = async (step: Step): Promise<void> => {
+      // The workers may have taken minutes.
+      await this.assertMajority(step);
+      await powerOff(powerOf(step), step.ctx.clock.elapsed() + STOPS_WITHIN);
+    };
+    for (const role of ['worker', 'controlplane'])
       await forAll(
         this.nodes.filter(({ inputs }) => inputs.node.role === role),
         (node) => node.phase('change', () => node.underLease('shutdown', stop)),
       );
-    }
   }
 
   async join(): Promise<void> {
@@ -86,13 +90,29 @@ export class HostDrain implements Method {
     for (const node of out) await node.join(['turn']);
   }
 
+  /**
+   * Ends the drain without the nodes, so that they can be replaced. Storage may rebuild their copies again. One that is
+   * Ready stays cordoned: it may lack its data disk.
+   */
+  async giveUp(): Promise<void> {
+    for (const node of await this.outOfService())
+      await node.underLease('give up', async (step) => {
+        const found = await readNode(step);
+        if (found && !holds(found, 'Ready')) step.report(await uncordon(step));
+        else if (found && cordonedByUs(found))
+          step.report(`still cordoned. To uncordon it: npx prox-ops abort ${step.node.name}`);
+        await restoreSettings(step);
+        await releaseLease(step);
+      });
+  }
+
   inspect(): Promise<Progress> {
     const failed = this.nodes.map((node) => node.failed).find((phase) => phase !== undefined);
     return Promise.resolve({ machine: this.machine, failed: failed ?? 'change' });
   }
 
-  private async checkQuorum(step: Step): Promise<void> {
-    await checkBeforeStop(step);
+  private async assertMajority(step: Step): Promise<void> {
+    if (step.node.role !== 'controlplane') return;
     const etcd = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
     refuseBlockers(majorityFindings(etcd, this.name, step.ctx.batch ?? []));
   }

@@ -7,6 +7,8 @@ import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 const LOOK_EVERY = 2_000;
 /** Milliseconds for Proxmox to start or stop a VM. Its HA manager acts every 10 s. */
 const SWITCHES_WITHIN = 60_000;
+/** Milliseconds without any answer, after which a machine is given up: others wait for it. */
+const ANSWERS_WITHIN = 30_000;
 /** Milliseconds between the end of the Talos API and the end of the machine. */
 const LAST_STAGE = 20_000;
 
@@ -23,9 +25,13 @@ export interface Power {
 }
 
 /** Starts the node's VM, unless it runs. Proxmox passes this on to its HA manager. @throws PreconditionFailed. */
-export async function powerOn({ node, clock, report, write }: Power, proxmox: Proxmox): Promise<void> {
+export async function powerOn({ node, talos, clock, report, write }: Power, proxmox: Proxmox): Promise<void> {
   const { host, path } = await ownVm(node, proxmox);
-  if (!(await proxmox.isOff(node.vmId))) return report('its VM runs already');
+  if (!(await proxmox.isOff(node.vmId))) {
+    const status = await talos?.machineStatus(node.address).catch(() => undefined);
+    if (status?.stage !== 'shutting down') return report('its VM runs already');
+    await expectVm(node, proxmox, clock, 'stopped');
+  }
   try {
     await write(() => proxmox.writer.task(host, 'POST', `${path}/status/start`));
   } catch (error) {
@@ -45,6 +51,7 @@ export async function powerOff(power: Power, deadline: number): Promise<void> {
   const { clock, report } = power;
   const machine = new StoppingMachine(power, deadline);
   while (!(await machine.look())) {
+    if (machine.isUnreachable) throw machine.failure();
     if (clock.elapsed() >= deadline) return machine.cutPower();
     await clock.delay(LOOK_EVERY);
   }
@@ -56,12 +63,19 @@ class StoppingMachine {
   private stoppingAt: number | undefined;
   /** Whether Proxmox was asked to shut the VM down, or need not be. */
   private isProxmoxDone = false;
+  private answeredAt: number;
   private readonly troubles = new Map<string, string>();
 
   constructor(
     private readonly power: Power,
     private readonly deadline: number,
-  ) {}
+  ) {
+    this.answeredAt = power.clock.elapsed();
+  }
+
+  get isUnreachable(): boolean {
+    return this.power.clock.elapsed() - this.answeredAt >= ANSWERS_WITHIN;
+  }
 
   /** @returns whether it is off. */
   async look(): Promise<boolean> {
@@ -71,10 +85,9 @@ class StoppingMachine {
       this.attempt('Talos', () => this.askTalos()),
       this.attempt('Proxmox', async () => proxmox?.isOff(node.vmId)),
     ]);
-    if (proxmox && isOff !== undefined) {
-      await this.attempt('Proxmox', () => this.askProxmox(proxmox, isOff));
-      return isOff && this.isProxmoxDone;
-    }
+    if (proxmox && isOff !== undefined) await this.attempt('Proxmox', () => this.askProxmox(proxmox, isOff));
+    if (answers === true || isOff !== undefined) this.answeredAt = clock.elapsed();
+    if (isOff !== undefined) return isOff && this.isProxmoxDone;
     return answers !== true && this.stoppingAt !== undefined && clock.elapsed() - this.stoppingAt >= LAST_STAGE;
   }
 
@@ -88,8 +101,11 @@ class StoppingMachine {
       return true;
     };
     if (await this.attempt('Proxmox', stop)) return report('it did not shut down in time: Proxmox has cut its power');
-    const found = [...this.troubles].map(([system, why]) => `${system}: ${why}`);
-    throw new PreconditionFailed(`${node.name} to be off`, found.join('; ') || 'it still runs');
+    throw this.failure();
+  }
+
+  failure(): PreconditionFailed {
+    return new PreconditionFailed('its machine to be off', [...this.troubles.values()].join('; ') || 'it still runs');
   }
 
   /** Talos accepts the request while it boots, but ignores it. So it is repeated. @returns whether Talos answers. */
@@ -139,7 +155,12 @@ async function ownVm({ name, vmId, uuid }: NodeTarget, proxmox: Proxmox): Promis
   );
 }
 
-async function expectVm({ vmId }: NodeTarget, proxmox: Proxmox, clock: Clock, state: 'running' | 'stopped'): Promise<void> {
+async function expectVm(
+  { vmId }: NodeTarget,
+  proxmox: Proxmox,
+  clock: Clock,
+  state: 'running' | 'stopped',
+): Promise<void> {
   const end = clock.elapsed() + SWITCHES_WITHIN;
   while ((await proxmox.isOff(vmId)) !== (state === 'stopped')) {
     if (clock.elapsed() >= end)

@@ -1,4 +1,13 @@
-import { type EtcdView, hostsOf, isHealthy, isOnlyMember, memberAt, memberOf, unhealthyMembers, voters } from '../checks/etcdView.js';
+import {
+  type EtcdView,
+  hostsOf,
+  isHealthy,
+  isOnlyMember,
+  memberAt,
+  memberOf,
+  unhealthyMembers,
+  voters,
+} from '../checks/etcdView.js';
 import { assertCanSpare, type Runner } from '../etcd/spare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from './finding.js';

@@ -61,7 +61,11 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
     apiServers: snapshot.apiServers ?? [],
     health: snapshot.health,
   };
-  const intent = { settings: request.settings, runner: { isDirect: false, temporaryHost: undefined }, keeps: () => true };
+  const intent = {
+    settings: request.settings,
+    runner: { isDirect: false, temporaryHost: undefined },
+    keeps: () => true,
+  };
   const findings = distinct([
     ...unreachable(snapshot),
     ...misplaced(nodes, host),
@@ -100,7 +104,8 @@ function inOrder(nodes: NodeTarget[], state: KubernetesState): NodeTarget[] {
 function leaseProblems({ lease }: KubernetesState, now: number, { gone }: HostRequest): Finding[] {
   const findings = leaseFindings(lease, now, gone);
   if (!lease?.inProgress.length) return findings.filter(({ severity }) => severity === 'blocker');
-  return findings.map((finding) => ({ ...finding, severity: 'blocker' }));
+  const isOfOtherRun = findings.some(({ severity }) => severity === 'blocker');
+  return isOfOtherRun ? findings : findings.map((finding) => ({ ...finding, severity: 'blocker', topic: 'node' }));
 }
 
 function misplaced(nodes: NodeTarget[], host: string): Finding[] {

@@ -32,7 +32,13 @@ export interface Drain {
 }
 
 /** @param together all nodes that are away at the same time. */
-export function drainOf(node: string, scene: Scene, settings: Settings, { sets }: Controllers, together = [node]): Drain {
+export function drainOf(
+  node: string,
+  scene: Scene,
+  settings: Settings,
+  { sets }: Controllers,
+  together = [node],
+): Drain {
   // A network probe ends within seconds and is not moved.
   const pods = scene.podsOn(node).filter((pod) => isLiving(pod) && !isProbe(pod));
   const terminating = scene

@@ -224,6 +224,12 @@ export class FakeTalos implements Talos {
     return Promise.resolve();
   }
 
+  async shutdown(address: string): Promise<void> {
+    this.reached(address).stage = 'shutting down';
+    this.writes.push(`shutdown ${address}`);
+    return Promise.resolve();
+  }
+
   /** Called for every upgrade. */
   onUpgrade: (machine: FakeMachine, image: string) => void = () => undefined;
 

@@ -23,7 +23,12 @@ describe('a host reboot and a power cut on real Talos', function () {
     lab = await RealLab.start('test-bad-days', 3, 2);
     lab.set(`nodes.${WORKER}.hardware.dataDisk`, 10);
     await lab.proxOps('up');
-    const claim = { accessModes: ['ReadWriteOnce'], storageClassName: 'data', resources: { requests: { storage: '1Gi' } } };
+    await lab.succeeds('monitor', '--wait');
+    const claim = {
+      accessModes: ['ReadWriteOnce'],
+      storageClassName: 'data',
+      resources: { requests: { storage: '1Gi' } },
+    };
     await lab.apply(
       dataDiskVolume(WORKER),
       { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'photos' }, spec: claim },

@@ -17,7 +17,7 @@ export class ProxmoxTasks {
   }
 
   call(method: string, path: string): Promise<unknown> {
-    if (method === 'POST') return this.task('', method, path);
+    if (method === 'POST') return this.task('', method, path, false);
     return this.ask(
       `${method} ${path}`,
       () => (method === 'PUT' ? this.configure(path) : this.answer(path)),
@@ -30,26 +30,26 @@ export class ProxmoxTasks {
       await this.world.clock.delay(LOOKS_EVERY);
   }
 
-  task(_host: string, method: string, path: string): Promise<void> {
+  task(_host: string, method: string, path: string, waits = true): Promise<void> {
     return this.ask(
       `${method} ${path}`,
       () => {
         const vm = this.guestAt(path);
         if (!vm) throw new ProxmoxError(`${method} ${path}: 500`, 500);
         if (method === 'DELETE') this.world.truth.destroy(this.process, vm.vmId, { name: vm.name, uuid: vm.uuid });
-        else this.switch(vm, path);
+        else this.switch(vm, path, waits);
       },
       true,
     );
   }
 
-  private switch(vm: Vm, path: string): void {
+  private switch(vm: Vm, path: string, waits: boolean): void {
     const { machines } = this.world;
     const timeout = /shutdown\?timeout=(\d+)/.exec(path)?.[1];
     const starts = path.endsWith('/start');
     if (vm.ha) vm.ha = starts ? 'started' : 'stopped';
     if (starts) machines.start(vm);
-    else if (timeout === undefined) machines.stop(vm);
+    else if (waits || timeout === undefined) machines.stop(vm);
     else machines.shutDownWithin(vm, 1000 * Number(timeout));
   }
 

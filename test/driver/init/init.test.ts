@@ -94,6 +94,7 @@ describe('prox-ops init', () => {
     await start();
     const { config } = await init({}, usual());
     assert.equal(questions.length, 5, questions.join('\n'));
+    assert.ok(Object.values(config.nodes).every(({ startup }) => startup.downDelay === 600));
     assert.deepEqual(
       Object.entries(config.nodes).map(([name, { role, host }]) => `${name} ${role} ${host}`),
       [

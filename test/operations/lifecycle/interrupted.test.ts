@@ -23,6 +23,16 @@ describe('operations/interrupted', () => {
     await refuseInterrupted(world.inputs('w1'), runEnvironment({ planOnly: true }), open);
   });
 
+  it('refuses a direct update while a host is drained, and so does the first step of a node', async () => {
+    const { ctx, deps } = world.run('drain');
+    await leave('turn', world.inputs('w1'), { ...ctx, host: 'pve1', batch: ['w1'], keepsVm: true }, deps);
+    const open = () => Promise.resolve({ kubernetes: world.kubernetes });
+    await assert.rejects(refuseInterrupted(world.inputs('w2'), {}, open), /prox-ops host resume pve1/);
+    const other = world.run('roll');
+    for (const node of ['w1', 'w2'])
+      await assert.rejects(leave('turn', world.inputs(node), other.ctx, other.deps), /prox-ops host resume pve1/);
+  });
+
   it('does not refuse to destroy the whole cluster while a node is in progress', async () => {
     const { ctx, deps } = world.run('killed');
     await leave('turn', world.inputs('w1'), ctx, deps);

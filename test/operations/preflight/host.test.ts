@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { DEFAULT_SETTINGS } from '../../../operations/src/index';
+import { planHostDrain } from '../../../operations/src/preflight/host';
+import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { blockers, budget, cluster, CONTROL_PLANES, NODES } from '../support/preflight';
+import type { World } from '../support/world';
+
+describe('the plan for the drain of a host', () => {
+  const web = { metadata: { labels: { app: 'web' } } };
+  let world: World;
+
+  beforeEach(() => {
+    world = cluster();
+  });
+
+  /** @param moved of these, the nodes that the stack file has on another host. */
+  async function plan(names: string[], moved: string[] = []) {
+    const nodes = NODES.map((name) =>
+      world.inputs(name, names.includes(name) && !moved.includes(name) ? { host: 'pve2' } : {}),
+    ).map(({ node }) => node);
+    for (const vm of world.proxmox.vms.values()) if (names.includes(vm.name)) vm.host = 'pve2';
+    const session = await world.run('plan').deps.connect!({} as never, world.clock);
+    const snapshot = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+    return planHostDrain(snapshot, { host: 'pve2', nodes, settings: DEFAULT_SETTINGS, gone: () => true });
+  }
+
+  it('has the workers before the control plane', async () => {
+    const { nodes, findings } = await plan(['c1', 'w1', 'w2']);
+    assert.deepEqual(
+      nodes.map(({ name }) => name),
+      ['w1', 'w2', 'c1'],
+    );
+    assert.deepEqual(blockers(findings), []);
+  });
+
+  it('blocks a budget that allows the drain of each node, but not of all', async () => {
+    world.pod('web-1', 'w1', web);
+    world.pod('web-2', 'w2', web);
+    budget(world, 'web', { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 });
+    assert.deepEqual(blockers((await plan(['w1', 'w2'])).findings), []);
+    assert.match(blockers((await plan(['w1', 'w2', 'w3'])).findings).join(), /default\/web.*would never end/);
+  });
+
+  it('names a workload that no other host can run', async () => {
+    world.pod('zigbee', 'w1');
+    const { findings } = await plan(['w1', 'w2', 'w3']);
+    assert.match(findings.find(({ object }) => object === 'pod default/zigbee')?.remedy ?? '', /stays Pending/);
+  });
+
+  it('blocks a VM that was moved to the host by hand', async () => {
+    assert.match(blockers((await plan(['w1', 'w2'], ['w2'])).findings).join(), /^proxmox VM \d+: it on pve2$/);
+  });
+});

@@ -34,7 +34,10 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
     clusterState(access, config.rollout),
     installedSchematics(access, addresses),
   ]);
-  const stale = stalenessOf(nodes, state, installed, wantedSchematics(resources));
+  // A machine that is off does not show its schematic, and would count as outdated.
+  const drained = state.lease?.host === undefined ? [] : state.lease.inProgress.map(({ node }) => node);
+  const known = Object.fromEntries(Object.entries(installed).filter(([name]) => !drained.includes(name)));
+  const stale = stalenessOf(nodes, state, known, wantedSchematics(resources));
   const proxmox = new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken);
   return { nodes, state, installed, stale, stopped: await stoppedVms(nodes, state, proxmox) };
 }

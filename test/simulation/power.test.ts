@@ -77,6 +77,13 @@ describe('a drained host', function () {
     assert.deepEqual(site.world.truth.violations, []);
   });
 
+  it('is the only finding of a rollout', async () => {
+    const site = await drained();
+    await wait(site, 600_000);
+    await site.expect(2, site.roll());
+    assert.match(site.story, /preflight: 1 blocker\(s\), 0 warning\(s\)/);
+  });
+
   it('may have two workers, and no pod moves from one to the other', async () => {
     const site = await drained({ nodes: ['c2', 'w1', 'w4'], method: 'host' });
     assert.match(site.story, /(drain: cordoned[^]*){3}pods to evict/);

@@ -9,8 +9,8 @@ import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
 import { powerOff, powerOn, type Power } from './machinePower.js';
 
-/** The part of the time that workers get. Their pods need the API and the storage controllers until they have ended. */
-const WORKERS_SHARE = 2 / 3;
+/** The part of the time that workers get. A control plane may need a minute to stop. */
+const WORKERS_SHARE = 1 / 2;
 
 export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
   nodes: NodeTarget[];

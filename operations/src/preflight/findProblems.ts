@@ -66,6 +66,8 @@ export function findProblems(
   const { kubernetes, proxmox, at } = snapshot;
   const { changes, settings, prepare } = request;
   const lease = valueOf(kubernetes)?.lease;
+  // Other findings would be about its nodes, with remedies that do not apply.
+  if (lease?.host !== undefined) return { findings: leaseFindings(lease, at, gone), replicas: {}, storage: {} };
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
   const clusterProblems = clusterFindings(snapshot, request, controlPlanes);
   const interrupted =

@@ -49,7 +49,7 @@ export function decideLease(
   return decideHeld(record, progress, asking, gone);
 }
 
-/** Nodes in progress that the run may not work beside. A drained host and a rollout never share the lease. */
+/** Nodes in progress that keep this run out. A drained host and a rollout never share the lease. */
 function blockingNodes(record: RolloutLease, asking: LeaseRequest, others: NodeInProgress[]): NodeInProgress[] {
   if (record.host !== asking.host) return record.inProgress;
   return record.host !== undefined || mayJoinBatch(record, asking, others) ? [] : others;

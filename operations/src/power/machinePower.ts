@@ -119,7 +119,7 @@ class StoppingMachine {
     return true;
   }
 
-  /** The HA manager would restart a VM that has stopped by itself. A machine without a Talos API needs the request, too. */
+  /** The HA manager would restart a VM that Talos has stopped. A machine without a Talos API needs the request, too. */
   private async askProxmox(proxmox: Proxmox, isOff: boolean): Promise<void> {
     const { node, clock, write, report } = this.power;
     if (this.isProxmoxDone) return;

@@ -107,6 +107,7 @@ export { machines, type ProxmoxRow, type ResourceRow } from './clients/proxmoxGu
 export { idProblem, type IdRules } from './clients/proxmoxIds.js';
 export { canStore, type ProxmoxSite } from './clients/proxmoxSite.js';
 export { resumeKustomizations, suspendKustomizations, type KustomizationName } from './addOns/fluxSuspension.js';
-export { allowDrivers, keepDriversOff, reportRolloutStatus } from './lease/rolloutStatus.js';
+export { allowDrivers, reportRolloutStatus } from './lease/rolloutStatus.js';
+export { keepDriversOff } from './drain/otherRunners.js';
 export { installedExtensions, installedSchematics, type Extensions, type Schematics } from './preflight/installed.js';
 export { runningImages } from './node/runningImages.js';

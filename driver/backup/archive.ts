@@ -43,9 +43,12 @@ export interface Archive {
   /** secrets.yaml of Talos. */
   secrets: string;
   etcd: Buffer;
+  /** YAML with the objects of Flux, for a restore by hand. Absent if there are none. */
+  flux?: string;
   files: ProjectFile[];
 }
 
+const FLUX = 'flux.yaml';
 const PROJECT = 'project/';
 const OUTSIDE = 'outside/';
 
@@ -59,7 +62,7 @@ export function entryName(file: ProjectFile): string {
 }
 
 /** @returns a tar file, compressed with gzip. */
-export async function packArchive({ manifest, access, state, secrets, etcd, files }: Archive): Promise<Buffer> {
+export async function packArchive({ manifest, access, state, secrets, etcd, flux, files }: Archive): Promise<Buffer> {
   const tar = pack();
   const parts = {
     'manifest.json': JSON.stringify({ format: ARCHIVE_FORMAT, ...manifest }, null, 2),
@@ -67,6 +70,7 @@ export async function packArchive({ manifest, access, state, secrets, etcd, file
     'state.json': JSON.stringify(state),
     'secrets.yaml': secrets,
     'etcd.db': etcd,
+    ...(flux !== undefined && { [FLUX]: flux }),
   };
   for (const [part, content] of Object.entries(parts)) tar.entry({ name: part, mode: 0o600 }, content);
   for (const file of files) tar.entry({ name: entryName(file), mode: file.executable ? 0o700 : 0o600 }, file.content);
@@ -108,6 +112,7 @@ export async function unpackArchive(packed: Uint8Array, where: string): Promise<
     state: json('state.json', z.looseObject({ version: z.number(), deployment: z.looseObject({}) })),
     secrets: part('secrets.yaml').toString(),
     etcd: part('etcd.db'),
+    ...(entries.some(({ path }) => path === FLUX) && { flux: part(FLUX).toString() }),
     files: entries.flatMap(projectFile),
   };
 }

@@ -1,8 +1,9 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { firstAnswer, keepSnapshot, TalosCli } from '@prox-ops/operations';
+import { exportFlux, firstAnswer, keepSnapshot, TalosCli } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { proxmoxToken, settingsOfSteps, talosAccess } from '../engine/access';
+import { stringify } from 'yaml';
+import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../engine/access';
 import { requireBackend, shownBackend } from '../engine/backend';
 import { passphraseIn } from '../engine/passphrase';
 import type { Project } from '../engine/project';
@@ -29,7 +30,7 @@ export interface SavedBackup {
   files: string[];
   /** Older archives that were removed. */
   pruned: string[];
-  /** What failed after the archive was saved. */
+  /** What failed, although the archive was saved. */
   warnings: string[];
 }
 
@@ -60,12 +61,15 @@ export async function saveBackup(
   stack: Stack,
   { place, key, keep }: { place: Place; key: EncryptionKey; keep: number | undefined },
 ): Promise<SavedBackup> {
-  const archive = await collect(project, stack);
+  const warnings: string[] = [];
+  const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
+  const collected = await collect(project, stack);
+  // A cluster without an API server needs a backup, too.
+  const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
+  const archive = { ...collected, ...(flux && { flux }) };
   const { store, name = archiveName(archive.manifest) } = place;
   const bytes = await writeArchive(archive, { store, name }, key);
   const last = { address: store.address(name), created: archive.manifest.created };
-  const warnings: string[] = [];
-  const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
   await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
   const pruned = keep === undefined ? [] : await prune(store, name, keep).catch(warn('Old archives were not removed'));
   return { ...last, bytes, files: archive.files.map(({ path }) => path), pruned: pruned ?? [], warnings };
@@ -127,6 +131,12 @@ async function collect(project: Project, stack: Stack): Promise<Archive> {
     files: projectFiles(project, config),
     etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), settingsOfSteps(stack, config).snapshotDirectory),
   };
+}
+
+/** Empty if the cluster has no objects of Flux. */
+async function fluxText(stack: Stack): Promise<string> {
+  const objects = await exportFlux(await connectKubernetes(stack, await stackConfig(stack)));
+  return objects.map((object) => `---\n${stringify(object)}`).join('');
 }
 
 /** One healthy member is enough: the rollout that repairs another one needs a backup, too. */

@@ -106,6 +106,7 @@ export type { NodeStorage } from './preflight/nodeStorage.js';
 export { machines, type ProxmoxRow, type ResourceRow } from './clients/proxmoxGuests.js';
 export { idProblem, type IdRules } from './clients/proxmoxIds.js';
 export { canStore, type ProxmoxSite } from './clients/proxmoxSite.js';
+export { exportFlux } from './addOns/fluxExport.js';
 export { resumeKustomizations, suspendKustomizations, type KustomizationName } from './addOns/fluxSuspension.js';
 export { allowDrivers, reportRolloutStatus } from './lease/rolloutStatus.js';
 export { keepDriversOff } from './drain/otherRunners.js';

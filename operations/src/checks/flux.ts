@@ -21,6 +21,8 @@ const SOURCES = [
   { kind: 'Bucket', path: `/apis/${SOURCE}/buckets` },
 ] as const;
 
+export const FLUX_KINDS = [...SOURCES, ...WORKLOADS] as const;
+
 type Kind = (typeof WORKLOADS | typeof SOURCES)[number];
 
 /** A Kustomization, a HelmRelease or a source, with the state that Flux reports. */

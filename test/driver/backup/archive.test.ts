@@ -40,6 +40,11 @@ describe('an archive', function () {
     );
   });
 
+  it('keeps the objects of Flux', async () => {
+    const archive = { ...SAMPLE, flux: '---\nkind: Kustomization\n' };
+    assert.deepEqual(await unpackArchive(await packArchive(archive), 'x'), archive);
+  });
+
   it('leaves no file if it reads back wrong, or its folder or recipient is wrong', async () => {
     const { store, name } = place();
     const lossy = { ...store, write: (file: string, content: Buffer) => store.write(file, content.subarray(1)) };

@@ -1,5 +1,5 @@
 # The driver and all programs that it needs. Works with a read-only root file system.
-#   target driver  for workflows in the cluster (docs/automation.md)
+#   target driver  for workflows in the cluster (docs/in-cluster.md)
 #   target runner  for jobs of GitHub's self-hosted runner
 # The image has no stack files: prox-ops-project adds them.
 
@@ -21,7 +21,11 @@ RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: 
 FROM node:22-bookworm-slim@sha256:43ac6c60b8f89723f746e8a92ce91abd5017e627ce1ddfe4238355d3a30b772c AS driver
 ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:$PATH
 ENV PROX_OPS_PLUGINS=/opt/pulumi-home/plugins PULUMI_SKIP_UPDATE_CHECK=true
-COPY --from=build /etc/ssl/certs /etc/ssl/certs
+# npm needs git for a project that has prox-ops from a Git URL. Pulumi needs the name of its user to lock the state.
+RUN apt-get update \
+  && apt-get install --yes --no-install-recommends ca-certificates git \
+  && rm -rf /var/lib/apt/lists/* \
+  && useradd --uid 1001 --user-group --home-dir /work prox-ops
 COPY --from=build /opt /opt
 # The same user as in GitHub's runner image, so that both can use files in a shared volume.
 USER 1001:1001
@@ -29,10 +33,11 @@ WORKDIR /work
 CMD ["prox-ops", "--help"]
 
 FROM ghcr.io/actions/actions-runner:2.336.0@sha256:0cfdcc701ce933c6d243c6b0b2da767366dc9f2e99961d4c3754b0b78084cdda AS runner
-ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:$PATH
+ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:/opt/node/bin:$PATH
 ENV PROX_OPS_PLUGINS=/opt/pulumi-home/plugins PULUMI_SKIP_UPDATE_CHECK=true
 COPY --from=build /opt /opt
-COPY --from=build /usr/local/bin/node /usr/local/bin/node
+# node, npm and npx.
+COPY --from=build /usr/local /opt/node
 USER 1001:1001
-# The engine looks for plugins in this folder.
-RUN mkdir -p /home/runner/.pulumi && ln -s /opt/pulumi-home/plugins /home/runner/.pulumi/plugins
+# The engine looks for plugins in this folder. Only the files are links, so that it can add those of a newer prox-ops.
+RUN mkdir -p /home/runner/.pulumi && cp -Rs /opt/pulumi-home/plugins /home/runner/.pulumi/

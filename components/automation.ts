@@ -5,8 +5,10 @@ import { pinnedImage } from '../config/pins';
 import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, ownedBy } from './ownedObjects';
+import { driverAffinity } from './pods';
 import { ROLLOUT_ACCOUNT, RolloutTrigger } from './rolloutTrigger';
-import { RUNNER_ACCOUNT, RUNNER_NAMESPACE, Runners } from './runners';
+import { runnerPorts } from './runnerNetwork';
+import { Runners } from './runners';
 
 export interface AutomationArgs extends OwnedArgs {
   config: StackConfig;
@@ -22,7 +24,13 @@ export class Automation extends pulumi.ComponentResource {
     if (runners)
       new Runners(
         `${name}-runners`,
-        { config: runners, controllerImage: pinnedImage('arc-controller'), object },
+        {
+          config: runners,
+          controllerImage: pinnedImage('arc-controller'),
+          affinity: driverAffinity(config),
+          ports: runnerPorts(config),
+          object,
+        },
         below,
       );
     if (trigger) new RolloutTrigger(`${name}-trigger`, { config, trigger, object }, below);
@@ -31,12 +39,9 @@ export class Automation extends pulumi.ComponentResource {
   }
 }
 
-/** Service accounts of the pods that run rollouts. */
-export function driverAccounts({ runners, trigger }: StackConfig['automation']): { name: string; namespace: string }[] {
-  return [
-    ...(runners ? [{ name: RUNNER_ACCOUNT, namespace: RUNNER_NAMESPACE }] : []),
-    ...(trigger ? [{ name: ROLLOUT_ACCOUNT, namespace: trigger.namespace }] : []),
-  ];
+/** Service accounts that get the driver's roles. Not that of the runners, which also run jobs of pull requests. */
+export function driverAccounts({ trigger }: StackConfig['automation']): { name: string; namespace: string }[] {
+  return trigger ? [{ name: ROLLOUT_ACCOUNT, namespace: trigger.namespace }] : [];
 }
 
 /** Name of the ConfigMap, for `postBuild.substituteFrom` of a Kustomization. */

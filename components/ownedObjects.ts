@@ -19,8 +19,8 @@ export function ownedBy(labels: Record<string, string> = {}): {
 
 /** Where External Secrets finds a secret. */
 interface StoredSecret {
-  secretStore: { name: string; kind: string };
-  secretKey: string;
+  secretStore?: { name: string; kind: string } | undefined;
+  secretKey?: string | undefined;
 }
 
 export interface OwnedArgs {
@@ -51,12 +51,13 @@ export abstract class OwnedObjects<Args extends OwnedArgs> extends Component<Arg
     return new k8s.apiextensions.CustomResource(`${this.prefix}-${resource}`, args, this.options(after));
   }
 
-  /** External Secrets fetches all properties of the key, so the stack does not have them. */
+  /** External Secrets fetches all properties of the key, so the stack does not have them. Nothing without a store. */
   protected credentials(
     name: string,
     { secretStore, secretKey: key }: StoredSecret,
     after?: pulumi.Resource[],
-  ): pulumi.Resource {
+  ): pulumi.Resource[] {
+    if (!secretStore) return [];
     const type = { apiVersion: 'external-secrets.io/v1', kind: 'ExternalSecret' };
     const spec = {
       refreshInterval: '1h',
@@ -64,7 +65,7 @@ export abstract class OwnedObjects<Args extends OwnedArgs> extends Component<Arg
       target: { name },
       dataFrom: [{ extract: { key } }],
     };
-    return this.custom('credentials', type, this.metadata(name), spec, after);
+    return [this.custom('credentials', type, this.metadata(name), spec, after)];
   }
 
   /** Pods that need the token request it. */

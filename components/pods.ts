@@ -1,4 +1,6 @@
 import { AWAITS_REPLACEMENT } from '@prox-ops/operations/lease/rolloutStatus';
+import { driverHosts } from '../config/driverHosts';
+import type { StackConfig } from '../config/schema';
 
 /** User of all containers. GitHub's runner image defines it, and the driver's image uses the same. */
 const USER = 1001;
@@ -29,26 +31,19 @@ export function resources(cpu: string, memory: string, limits: { cpu: string; me
 }
 
 /**
- * Keeps the driver's pods off nodes that await their replacement, and off control planes, which are replaced first.
- * Required, not preferred: on such a node the run would have to stop again.
+ * Keeps the driver's pods on the nodes of one role, and off those that await their replacement. Required, not preferred:
+ * on such a node the run would have to stop again.
  */
-export const OFF_NODES_IN_TURN = {
-  nodeAffinity: {
-    requiredDuringSchedulingIgnoredDuringExecution: {
-      nodeSelectorTerms: [
-        {
-          matchExpressions: [
-            { key: AWAITS_REPLACEMENT, operator: 'DoesNotExist' },
-            { key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' },
-          ],
-        },
-      ],
-    },
-  },
-};
+export function driverAffinity(config: StackConfig): object {
+  const onControlPlanes = driverHosts(config).role === 'controlplane';
+  const matchExpressions = [
+    { key: AWAITS_REPLACEMENT, operator: 'DoesNotExist' },
+    { key: 'node-role.kubernetes.io/control-plane', operator: onControlPlanes ? 'Exists' : 'DoesNotExist' },
+  ];
+  return {
+    nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions }] } },
+  };
+}
 
-/** Environment of the driver in a pod. It must not replace the node that it runs on. */
-export const DRIVER_ENVIRONMENT = [
-  { name: 'PROX_OPS_KUBECONFIG', value: 'in-cluster' },
-  { name: 'PROX_OPS_NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
-];
+/** The driver must not replace the node that it runs on. */
+export const NODE_NAME = { name: 'PROX_OPS_NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } };

@@ -4,7 +4,7 @@ import { TEMPLATE_LABEL } from '../config/releaseTemplates';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
-import { DRIVER_SECRET, rolloutWorkflow, WORKFLOW } from './rolloutWorkflow';
+import { DRIVER_SECRET, rolloutWorkflow, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
 export const ROLLOUT_ACCOUNT = 'prox-ops-rollout';
@@ -14,7 +14,11 @@ const WATCHER = 'prox-ops-release-watcher';
 const SUBMITTER = 'prox-ops-rollout-submitter';
 
 const EVENT_SOURCE = 'prox-ops-releases';
-const EVENT = 'control-plane-upsert';
+const ADDED = 'added';
+const UPDATED = 'updated';
+
+/** Spec of a Workflow that no person has started. */
+const UNATTENDED_RUN = { workflowTemplateRef: { name: WORKFLOW }, entrypoint: UNATTENDED };
 
 export interface RolloutTriggerArgs extends OwnedArgs {
   config: StackConfig;
@@ -57,18 +61,14 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
 
   private createEventSource(): pulumi.Resource {
     const labels = [{ key: TEMPLATE_LABEL, operation: '==', value: 'controlplane' }];
+    const configMaps = { namespace: this.args.trigger.namespace, group: '', version: 'v1', resource: 'configmaps' };
     return this.argo('releases', 'EventSource', EVENT_SOURCE, {
       template: podTemplate(WATCHER),
       resource: {
-        [EVENT]: {
-          namespace: this.args.trigger.namespace,
-          group: '',
-          version: 'v1',
-          resource: 'configmaps',
-          eventTypes: ['ADD', 'UPDATE'],
-          // Without it, each restart of the event source would start a rollout for the existing ConfigMap.
-          filter: { afterStart: true, labels },
-        },
+        // Without afterStart, each restart of the event source would start a rollout for the existing ConfigMap.
+        [ADDED]: { ...configMaps, eventTypes: ['ADD'], filter: { afterStart: true, labels } },
+        // With it, a server-side apply, as by Flux, would count as old as the ConfigMap.
+        [UPDATED]: { ...configMaps, eventTypes: ['UPDATE'], filter: { labels } },
       },
     });
   }
@@ -79,12 +79,20 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
       apiVersion: ARGO,
       kind: 'Workflow',
       metadata: { generateName: `${WORKFLOW}-` },
-      spec: { workflowTemplateRef: { name: WORKFLOW } },
+      spec: UNATTENDED_RUN,
     };
     const spec = {
       template: podTemplate(SUBMITTER),
-      dependencies: [{ name: EVENT, eventSourceName: EVENT_SOURCE, eventName: EVENT }],
-      triggers: [{ template: { name: 'rollout', k8s: { operation: 'create', source: { resource: workflow } } } }],
+      dependencies: [ADDED, UPDATED].map((name) => ({ name, eventSourceName: EVENT_SOURCE, eventName: name })),
+      triggers: [
+        {
+          template: {
+            name: 'rollout',
+            conditions: `${ADDED} || ${UPDATED}`,
+            k8s: { operation: 'create', source: { resource: workflow } },
+          },
+        },
+      ],
     };
     this.argo('sensor', 'Sensor', WORKFLOW, spec, after);
   }

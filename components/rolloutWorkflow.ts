@@ -1,10 +1,18 @@
 import type { StackConfig } from '../config/schema';
-import { CONTAINER_SECURITY, DRIVER_ENVIRONMENT, OFF_NODES_IN_TURN, POD_SECURITY, resources, scratch } from './pods';
+import { CONTAINER_SECURITY, driverAffinity, NODE_NAME, POD_SECURITY, resources, scratch } from './pods';
 
 type Trigger = NonNullable<StackConfig['automation']['trigger']>;
 
 export const WORKFLOW = 'prox-ops-rollout';
 export const DRIVER_SECRET = 'prox-ops-driver';
+/** Entrypoint for runs that no person has started. */
+export const UNATTENDED = 'unattended';
+
+const MINUTES_PER_NODE = 15;
+/** Seconds from SIGTERM to SIGKILL. The driver first restores or finishes its node, which may wait for storage. */
+const GRACE_PERIOD = 6 * 3600;
+/** Argo cannot leave out an argument. This flag may be repeated. */
+const NO_FLAG = '--yes';
 
 interface Parameter {
   name: string;
@@ -16,7 +24,9 @@ interface Parameter {
  * Parameters of a submission, with the names of the orchestrator that prox-ops replaced. Defaults come from
  * the stack file, so that this rollout does the same as one from elsewhere.
  */
-export function rolloutParameters({ cluster, linstor, rollout }: StackConfig): Parameter[] {
+export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackConfig): Parameter[] {
+  const timeFor = (role: string, least: number): string =>
+    `${Math.max(least, MINUTES_PER_NODE * Object.values(nodes).filter((node) => node.role === role).length)}m`;
   const settings: [string, string, string][] = [
     ['clusterName', cluster.name, 'Name of the cluster. Only one rollout per cluster runs at a time.'],
     ['clusterNamespace', 'default', 'Part of the mutex, with the name.'],
@@ -25,8 +35,8 @@ export function rolloutParameters({ cluster, linstor, rollout }: StackConfig): P
       '30s',
       'Pause before a run resumes after a handover, or retries while another run holds the lease.',
     ],
-    ['controlPlaneTimeout', '45m', 'Timeout for all control planes.'],
-    ['workersTimeout', '60m', 'Timeout for all workers.'],
+    ['controlPlaneTimeout', timeFor('controlplane', 45), 'Time limit for the control planes. No node is interrupted.'],
+    ['workersTimeout', timeFor('worker', 60), 'Time limit for the workers. No node is interrupted.'],
     ['maxRemediations', `${rollout.maxRemediations}`, 'Most reboots of a node that does not become healthy.'],
     ['rebootMode', rollout.rebootMode, 'Reboot mode of Talos.'],
   ];
@@ -82,20 +92,22 @@ export function rolloutWorkflow(config: StackConfig, trigger: Trigger, account: 
     ttlStrategy: { secondsAfterCompletion: 7 * 24 * 3600 },
     podGC: { strategy: 'OnPodSuccess' },
     securityContext: POD_SECURITY,
-    affinity: OFF_NODES_IN_TURN,
+    affinity: driverAffinity(config),
+    podSpecPatch: JSON.stringify({ terminationGracePeriodSeconds: GRACE_PERIOD }),
     volumes: [scratch('work', '4Gi'), scratch('tmp', '2Gi')],
-    templates: [steps(), roll(parameters, trigger)],
+    templates: [steps('rollout', NO_FLAG), steps(UNATTENDED, '--unattended'), roll(parameters, trigger)],
   };
 }
 
-function steps() {
-  const part = (name: string, role: string, timeout: string) => [
+function steps(entrypoint: string, mode: string) {
+  const part = (name: string, nodes: string, timeout: string) => [
     {
       name,
       template: 'roll',
       arguments: {
         parameters: [
-          { name: 'role', value: role },
+          { name: 'nodes', value: nodes },
+          { name: 'mode', value: mode },
           { name: 'timeout', value: `{{workflow.parameters.${timeout}}}` },
         ],
       },
@@ -103,8 +115,12 @@ function steps() {
   ];
   const both = ['control-planes', 'workers'].map((name) => `steps['${name}'].outputs.parameters.summary`);
   return {
-    name: 'rollout',
-    steps: [part('control-planes', 'controlplane', 'controlPlaneTimeout'), part('workers', 'worker', 'workersTimeout')],
+    name: entrypoint,
+    steps: [
+      part('control-planes', '--role=controlplane', 'controlPlaneTimeout'),
+      // Not only workers: they must not overtake a control plane for which the first step had no time.
+      part('workers', NO_FLAG, 'workersTimeout'),
+    ],
     outputs: { parameters: [{ name: 'summary', valueFrom: { expression: both.join(" + '\\n' + ") } }] },
   };
 }
@@ -115,9 +131,8 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
   const secret = (key: string) => ({ name: DRIVER_SECRET, key });
   return {
     name: 'roll',
-    timeout: '{{inputs.parameters.timeout}}',
     inputs: {
-      parameters: [{ name: 'role' }, { name: 'timeout' }],
+      parameters: [{ name: 'nodes' }, { name: 'mode' }, { name: 'timeout' }],
       artifacts: [
         {
           name: 'checkout',
@@ -144,12 +159,14 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
       image,
       command: ['prox-ops-project', '/work/checkout', '/work/project'],
       args: [
-        ...['prox-ops', 'roll', '--yes', '--stack', stack, '--role', '{{inputs.parameters.role}}'],
+        ...['prox-ops', 'roll', '--yes', '--stack', stack, '{{inputs.parameters.nodes}}', '{{inputs.parameters.mode}}'],
+        // Argo's own timeout would stop the run within a node.
+        ...['--time-limit', '{{inputs.parameters.timeout}}'],
         ...['--reason', 'workflow {{workflow.name}}', '--summary-file', '/work/summary.txt'],
         ...settings,
       ],
       workingDir: '/work',
-      env: [...DRIVER_ENVIRONMENT, { name: 'HOME', value: '/work' }],
+      env: [{ name: 'PROX_OPS_KUBECONFIG', value: 'in-cluster' }, NODE_NAME, { name: 'HOME', value: '/work' }],
       envFrom: [{ secretRef: { name: DRIVER_SECRET } }],
       securityContext: CONTAINER_SECURITY,
       resources: resources('500m', '1Gi', { cpu: '2', memory: '4Gi' }),

@@ -1,11 +1,12 @@
 import type { StackConfig } from '../config/schema';
-import { CONTAINER_SECURITY, DRIVER_ENVIRONMENT, OFF_NODES_IN_TURN, POD_SECURITY, resources, scratch } from './pods';
+import { CONTAINER_SECURITY, NODE_NAME, POD_SECURITY, resources, scratch } from './pods';
 
 interface RunnerSetContext {
   namespace: string;
   account: string;
   secret: string;
   controllerImage: string;
+  affinity: object;
 }
 
 /** GitHub's runner writes into the folder of its programs. */
@@ -14,7 +15,7 @@ const RUNNER_HOME = '/home/runner';
 /** Labels and spec of an AutoscalingRunnerSet. Each pod runs one job. */
 export function runnerSet(
   config: NonNullable<StackConfig['automation']['runners']>,
-  { namespace, account, secret, controllerImage }: RunnerSetContext,
+  { namespace, account, secret, controllerImage, affinity }: RunnerSetContext,
 ) {
   return {
     labels: {
@@ -32,7 +33,7 @@ export function runnerSet(
       minRunners: config.minimum,
       maxRunners: config.maximum,
       listenerTemplate: { spec: listenerPod() },
-      template: { spec: runnerPod(config.image, account) },
+      template: { spec: runnerPod(config.image, account, affinity) },
     },
   };
 }
@@ -43,20 +44,22 @@ function tagOf(image: string): string {
   return tag;
 }
 
-function runnerPod(image: string, account: string) {
+function runnerPod(image: string, account: string, affinity: object) {
   const home = { name: 'home', mountPath: RUNNER_HOME };
   const tmp = { name: 'tmp', mountPath: '/tmp' };
   return {
     restartPolicy: 'Never',
     serviceAccountName: account,
-    automountServiceAccountToken: true,
+    // Whoever can start a workflow can run code here. A rollout gets its access from the state, with the job's secrets.
+    automountServiceAccountToken: false,
     securityContext: POD_SECURITY,
-    affinity: OFF_NODES_IN_TURN,
+    affinity,
     initContainers: [
       {
         name: 'home',
         image,
-        command: ['cp', '-a', `${RUNNER_HOME}/.`, '/copy/'],
+        // Not -a: the volume belongs to root, so its times cannot be set.
+        command: ['cp', '-R', `${RUNNER_HOME}/.`, '/copy/'],
         securityContext: CONTAINER_SECURITY,
         resources: resources('100m', '128Mi', { cpu: '1', memory: '512Mi' }),
         volumeMounts: [{ name: 'home', mountPath: '/copy' }],
@@ -68,7 +71,7 @@ function runnerPod(image: string, account: string) {
         image,
         command: [`${RUNNER_HOME}/run.sh`],
         env: [
-          ...DRIVER_ENVIRONMENT,
+          NODE_NAME,
           // On SIGTERM, the runner cancels its job, so that the driver can stop cleanly.
           { name: 'RUNNER_MANUALLY_TRAP_SIG', value: '1' },
         ],

@@ -3,12 +3,13 @@ import type * as pulumi from '@pulumi/pulumi';
 import type { StackConfig } from '../config/schema';
 import { ownedBy, type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { RunnerController } from './runnerController';
+import { runnerPolicies } from './runnerNetwork';
 import { runnerSet } from './runnerSet';
 
 /** Namespace of the runners. */
-export const RUNNER_NAMESPACE = 'github-actions';
-/** Service account of the runners, with only the driver's roles. */
-export const RUNNER_ACCOUNT = 'prox-ops-runner';
+const RUNNER_NAMESPACE = 'github-actions';
+/** Service account of the runners, without any role. */
+const RUNNER_ACCOUNT = 'prox-ops-runner';
 /** Secret with the GitHub App's credentials. ARC defines its keys. */
 const APP_SECRET = 'prox-ops-github-app';
 
@@ -16,6 +17,10 @@ export interface RunnersArgs extends OwnedArgs {
   config: NonNullable<StackConfig['automation']['runners']>;
   /** Image of ARC's controller. */
   controllerImage: string;
+  /** Of the runners' pods. */
+  affinity: object;
+  /** TCP ports that runners may connect to, besides those of GitHub and the API server. */
+  ports: number[];
 }
 
 /** Self-hosted runners of GitHub Actions in the cluster, ephemeral and unprivileged. Rollouts can run on them. */
@@ -29,7 +34,7 @@ export class Runners extends OwnedObjects<RunnersArgs> {
     const account = this.account('account', RUNNER_ACCOUNT, [home]);
     this.createNetworkPolicies(home);
     const controller = this.createController(home);
-    this.createSet([credentials, account, controller]);
+    this.createSet([...credentials, account, controller]);
     this.createBudget(home);
     this.registerOutputs({});
   }
@@ -43,7 +48,7 @@ export class Runners extends OwnedObjects<RunnersArgs> {
   }
 
   private createNetworkPolicies(home: pulumi.Resource): void {
-    for (const { name: policy, spec } of runnerPolicies())
+    for (const { name: policy, spec } of runnerPolicies(this.args.ports))
       new k8s.networking.v1.NetworkPolicy(
         `${this.prefix}-${policy}`,
         { metadata: this.metadata(policy), spec },
@@ -58,13 +63,14 @@ export class Runners extends OwnedObjects<RunnersArgs> {
   }
 
   private createSet(dependsOn: pulumi.Resource[]): void {
-    const { config, controllerImage } = this.args;
+    const { config, controllerImage, affinity } = this.args;
     const { scaleSet } = config;
     const { labels, spec } = runnerSet(config, {
       namespace: RUNNER_NAMESPACE,
       account: RUNNER_ACCOUNT,
       secret: APP_SECRET,
       controllerImage,
+      affinity,
     });
     const type = { apiVersion: 'actions.github.com/v1alpha1', kind: 'AutoscalingRunnerSet' };
     this.custom('set', type, this.metadata(scaleSet, labels), spec, dependsOn);
@@ -81,53 +87,4 @@ export class Runners extends OwnedObjects<RunnersArgs> {
     };
     this.budget('prox-ops-runners', matchLabels, { minAvailable: 1 }, [home]);
   }
-}
-
-const DNS = {
-  to: [
-    {
-      namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'kube-system' } },
-      podSelector: { matchLabels: { 'k8s-app': 'kube-dns' } },
-    },
-  ],
-  ports: [
-    { protocol: 'UDP', port: 53 },
-    { protocol: 'TCP', port: 53 },
-  ],
-};
-
-/**
- * Allows ports to any address. The API server, the nodes and Proxmox are no pods, and in Cilium an ipBlock matches only
- * addresses outside the cluster, so it would block the API server and the nodes.
- */
-function toPorts(...ports: number[]): object {
-  return { ports: ports.map((port) => ({ protocol: 'TCP', port })) };
-}
-
-const HTTPS = 443;
-const KUBERNETES = 6443;
-const TALOS = 50_000;
-const PROXMOX = 8006;
-const LINSTOR = [3370, 3371];
-
-/** No ingress. Egress to DNS, GitHub and the API server; for runners also to Talos, Proxmox and LINSTOR. */
-function runnerPolicies(): { name: string; spec: k8s.types.input.networking.v1.NetworkPolicySpec }[] {
-  return [
-    {
-      name: 'default',
-      spec: {
-        podSelector: {},
-        policyTypes: ['Ingress', 'Egress'],
-        egress: [DNS, toPorts(HTTPS, KUBERNETES)],
-      },
-    },
-    {
-      name: 'runners',
-      spec: {
-        podSelector: { matchLabels: { 'app.kubernetes.io/component': 'runner' } },
-        policyTypes: ['Egress'],
-        egress: [toPorts(TALOS, PROXMOX, ...LINSTOR)],
-      },
-    },
-  ];
 }

@@ -1,3 +1,4 @@
+import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
 import { overwrittenSettings } from './patches/overwritten';
 import { Problem } from './problem';
 import { nodesOf } from './rules/rule';
@@ -7,7 +8,25 @@ import { extensionsOf, hasNvidiaGpu } from './variants';
 
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
-  return [...controlPlaneSpread(config), ...mixedGpus(config), ...overwrittenSettings(config)];
+  return [
+    ...controlPlaneSpread(config),
+    ...mixedGpus(config),
+    ...overwrittenSettings(config),
+    ...tooFewDriverHosts(config),
+  ];
+}
+
+/** Not an error: a cluster that has lost a worker must still be able to remove it. */
+function tooFewDriverHosts(config: StackConfig): Problem[] {
+  const { names } = driverHosts(config);
+  if (names.length >= HOSTS_FOR_HANDOVER) return [];
+  const expected = 'two workers without a taint, or three control planes with cluster.allowSchedulingOnControlPlanes';
+  const found =
+    names.length === 0
+      ? 'no node for its pods: they stay Pending'
+      : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run prox-ops roll outside the cluster`;
+  const features = (['runners', 'trigger'] as const).filter((name) => config.automation[name] !== undefined);
+  return features.map((name) => new Problem(['automation', name], expected, found));
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */

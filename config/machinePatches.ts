@@ -78,7 +78,7 @@ function apiNames({ cluster: { vip, endpoint } }: StackConfig): string[] {
   return [...new Set([vip, endpoint && hostOf(endpoint)])].filter((name) => name !== undefined);
 }
 
-function runsPodsOnControlPlanes({ cluster, nodes }: StackConfig): boolean {
+export function runsPodsOnControlPlanes({ cluster, nodes }: StackConfig): boolean {
   return cluster.allowSchedulingOnControlPlanes ?? Object.values(nodes).every(({ role }) => role === 'controlplane');
 }
 

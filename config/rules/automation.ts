@@ -9,7 +9,16 @@ export const AUTOMATION_RULES: Rule[] = [
     return [new Problem(['automation', 'runners', 'maximum'], expected, `${runners.maximum}`)];
   }),
 
-  // Their service accounts need the driver's roles, which this add-on creates.
+  rule(['automation'], ({ automation }) =>
+    (['runners', 'trigger'] as const).flatMap((feature) => {
+      const { secretStore, secretKey } = automation[feature] ?? {};
+      if ((secretStore === undefined) === (secretKey === undefined)) return [];
+      const [given, missing] = secretStore ? ['secretStore', 'secretKey'] : ['secretKey', 'secretStore'];
+      return [new Problem(['automation', feature, given], `${missing} with it, or neither`, `no ${missing}`)];
+    }),
+  ),
+
+  // This add-on creates the roles of Argo's pods, and the namespace that shows a rollout and its handover.
   rule(['automation', 'addons'], ({ automation, addons }) => {
     const feature = (['runners', 'trigger'] as const).find((name) => automation[name] !== undefined);
     if (feature === undefined || addons.driverAccess) return [];

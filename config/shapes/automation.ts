@@ -12,7 +12,8 @@ const secretStore = z
     name: dnsLabel.describe('Name of the store.'),
     kind: oneOf('ClusterSecretStore', 'SecretStore').default('ClusterSecretStore').describe('Kind of the store.'),
   })
-  .describe('Store of External Secrets that holds the credentials.');
+  .optional()
+  .describe('Store of External Secrets 0.16 or later that holds the credentials. Absent: you create the Secret.');
 
 export const runners = z
   .strictObject({
@@ -25,12 +26,18 @@ export const runners = z
         'Idle runners. At least two, because their PodDisruptionBudget keeps one running while a node is drained.',
       ),
     maximum: whole(2, 5).default(5).describe('Most runners at the same time.'),
+    ports: z
+      .array(whole(1, 65_535))
+      .default([])
+      .describe('Further TCP ports that runners may connect to, like that of your S3 server. 443 is always open.'),
     secretStore,
-    secretKey: text.describe(
-      "Key of the GitHub App's credentials in the store: github_app_id, github_app_installation_id, github_app_private_key.",
-    ),
+    secretKey: text
+      .optional()
+      .describe(
+        "Key of the GitHub App's credentials in the store: github_app_id, github_app_installation_id, github_app_private_key.",
+      ),
   })
-  .describe('Self-hosted runners in the cluster (ARC). Needs the definitions of ARC and External Secrets.');
+  .describe('Self-hosted runners in the cluster (ARC). Needs the CustomResourceDefinitions of ARC.');
 
 export const trigger = z
   .strictObject({
@@ -43,12 +50,14 @@ export const trigger = z
       .describe('Whether it needs GIT_USERNAME and GIT_PASSWORD. Add them to the properties of secretKey.'),
     stack: dnsLabel.describe('Name of the stack: its file is Pulumi.NAME.yaml.'),
     secretStore,
-    secretKey: text.describe(
-      'Key in the store with environment variables of the driver: PULUMI_BACKEND_URL, PULUMI_CONFIG_PASSPHRASE, ' +
-        'PROXMOX_VE_API_TOKEN and credentials of the state bucket.',
-    ),
+    secretKey: text
+      .optional()
+      .describe(
+        'Key in the store with environment variables of the driver: PULUMI_BACKEND_URL, PULUMI_CONFIG_PASSPHRASE, ' +
+          'PROXMOX_VE_API_TOKEN and credentials of the state bucket.',
+      ),
   })
-  .describe('Rollouts that start in the cluster (Argo). Needs the definitions of Argo and External Secrets.');
+  .describe('Rollouts that start in the cluster (Argo). Needs Argo Workflows, Argo Events and an EventBus.');
 
 export const flux = z
   .strictObject({
@@ -59,4 +68,4 @@ export const flux = z
 
 export const automation = z
   .strictObject({ runners: runners.optional(), trigger: trigger.optional(), flux: flux.optional() })
-  .describe('Rollouts that start automatically. See docs/automation.md.');
+  .describe('Rollouts that start automatically. See docs/in-cluster.md.');

@@ -4,6 +4,7 @@ import { pinnedImage } from '../../config/pins';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { POLICIES } from '../../policies/pack';
+import { containerOfStep, type WorkflowSpec } from '../support/argo';
 import { runPolicies } from '../support/policies';
 import { cluster, configureStack } from '../support/policy-cluster';
 import { production, rawStack, REPOSITORY } from '../support/stack-files';
@@ -24,6 +25,7 @@ interface Pod {
   containers: Container[];
   initContainers?: Container[];
   serviceAccountName?: string;
+  automountServiceAccountToken?: boolean;
   affinity?: { nodeAffinity: object };
   volumes?: { emptyDir?: { sizeLimit?: string } }[];
 }
@@ -98,7 +100,7 @@ describe('Automation', () => {
     ]);
   });
 
-  it('binds the driver’s roles only to the service accounts of runners and workflows', () => {
+  it('binds the driver’s roles to the service account of workflows, but not to that of runners', () => {
     const bindings = found.filter(
       ({ type, inputs }) => type.endsWith('Binding') && inputs.metadata?.name === 'prox-ops',
     );
@@ -106,7 +108,7 @@ describe('Automation', () => {
     for (const { inputs } of bindings)
       assert.deepEqual(
         (inputs.subjects as { name: string; namespace: string }[]).map(({ name, namespace }) => `${namespace}/${name}`),
-        ['prox-ops/prox-ops', 'github-actions/prox-ops-runner', 'argo/prox-ops-rollout'],
+        ['prox-ops/prox-ops', 'argo/prox-ops-rollout'],
       );
   });
 
@@ -151,9 +153,56 @@ describe('Automation', () => {
     it('passes a runner the name of its node, and keeps it off nodes that await their replacement', () => {
       const { containers, affinity, serviceAccountName } = set().template.spec;
       const names = containers[0]?.env?.map(({ name }) => name) ?? [];
-      for (const name of ['PROX_OPS_NODE_NAME', 'PROX_OPS_KUBECONFIG']) assert.ok(names.includes(name), name);
+      assert.ok(names.includes('PROX_OPS_NODE_NAME'));
       assert.match(JSON.stringify(affinity), /"prox-ops.io\/awaits-turn","operator":"DoesNotExist"/);
       assert.equal(serviceAccountName, 'prox-ops-runner');
+    });
+
+    it('gives a runner no token, so that its job uses the kubeconfig of the state', () => {
+      const { containers, automountServiceAccountToken } = set().template.spec;
+      assert.equal(automountServiceAccountToken, false);
+      assert.ok(!containers[0]?.env?.some(({ name }) => name === 'PROX_OPS_KUBECONFIG'));
+    });
+
+    it('lets runners reach the ports of the stack file, and no others', async () => {
+      const changed = await build((config) => {
+        config.automation = { runners: { ...AUTOMATION.runners!, ports: [3900, 8006] } };
+        config.proxmox.endpoint = 'https://pve.example.net:8443';
+        config.talos.imageFactory = 'http://factory.example.net';
+      });
+      const ports = (objects: Registration[]) =>
+        spec<{ egress: { ports: { port: number }[] }[] }>(only(objects, 'NetworkPolicy', 'runners'))
+          .egress.flatMap((rule) => rule.ports.map(({ port }) => port))
+          .sort((a, b) => a - b);
+      assert.deepEqual(ports(found), [3370, 3371, 8006, 50_000]);
+      assert.deepEqual(ports(changed), [80, 3370, 3371, 3900, 8006, 8443, 50_000]);
+    });
+
+    it('needs no External Secrets without a store', async () => {
+      const without = { secretStore: undefined, secretKey: undefined };
+      const changed = await build((config) => {
+        config.automation = {
+          runners: { ...AUTOMATION.runners!, ...without },
+          trigger: { ...AUTOMATION.trigger!, ...without },
+        };
+      });
+      only(changed, 'AutoscalingRunnerSet', 'prox-ops');
+      assert.ok(!changed.some(({ type }) => type.includes('external-secrets')));
+    });
+
+    it('runs on control planes in a cluster without workers, as Argo’s pods do', async () => {
+      const changed = await build((config) => {
+        config.nodes = Object.fromEntries(Object.entries(config.nodes).filter(([, { role }]) => role !== 'worker'));
+      });
+      for (const [objects, operator] of [
+        [found, 'DoesNotExist'],
+        [changed, 'Exists'],
+      ] as const)
+        for (const { inputs } of [
+          only(objects, 'AutoscalingRunnerSet', 'prox-ops'),
+          only(objects, 'WorkflowTemplate', 'prox-ops-rollout'),
+        ])
+          assert.ok(JSON.stringify(inputs).includes(`control-plane","operator":"${operator}"`));
     });
 
     it('labels the set with its controller’s version, because the controller deletes others', () => {
@@ -206,6 +255,8 @@ describe('Automation', () => {
       templates: { name: string; container?: Container & { args: string[] }; steps?: { name: string }[][] }[];
     }
     const workflow = () => spec<Workflow>(only(found, 'WorkflowTemplate', 'prox-ops-rollout'));
+    const argsOf = (step: string, entrypoint?: string) =>
+      containerOfStep(spec<WorkflowSpec>(only(found, 'WorkflowTemplate', 'prox-ops-rollout')), step, entrypoint).args;
 
     it('keeps the parameters and defaults that users submit workflows with', () => {
       const parameters = workflow().arguments.parameters.map(({ name, value }) => [name, value]);
@@ -214,7 +265,7 @@ describe('Automation', () => {
         clusterNamespace: 'default',
         pollInterval: '30s',
         controlPlaneTimeout: '45m',
-        workersTimeout: '60m',
+        workersTimeout: '180m',
         maxRemediations: '2',
         rebootMode: 'powercycle',
         linstorGuardEnabled: 'true',
@@ -244,6 +295,36 @@ describe('Automation', () => {
       );
     });
 
+    it('leaves the time limit to the driver, which also gets hours to end after SIGTERM', () => {
+      const template = spec<WorkflowSpec & { podSpecPatch: string }>(
+        only(found, 'WorkflowTemplate', 'prox-ops-rollout'),
+      );
+      const limit = (step: string) =>
+        containerOfStep(template, step)
+          .args.join(' ')
+          .match(/--time-limit (\S+)/)?.[1];
+      assert.deepEqual([limit('control-planes'), limit('workers')], ['45m', '180m']);
+      for (const one of [template, ...template.templates])
+        assert.ok(!('timeout' in one) && !('activeDeadlineSeconds' in one));
+      assert.deepEqual(JSON.parse(template.podSpecPatch), { terminationGracePeriodSeconds: 21_600 });
+    });
+
+    it('lets the second step finish control planes for which the first had no time', () => {
+      const roles = (step: string) => argsOf(step).filter((arg) => arg.startsWith('--role'));
+      assert.deepEqual([roles('control-planes'), roles('workers')], [['--role=controlplane'], []]);
+    });
+
+    it('runs unattended when the sensor starts it, but not when a person does', () => {
+      type Sensor = { triggers: { template: { k8s: { source: { resource: { spec: { entrypoint: string } } } } } }[] };
+      const [trigger] = spec<Sensor>(only(found, 'Sensor', 'prox-ops-rollout')).triggers;
+      const { entrypoint } = trigger!.template.k8s.source.resource.spec;
+      for (const step of ['control-planes', 'workers'])
+        assert.deepEqual(
+          [argsOf(step, entrypoint), argsOf(step)].map((args) => args.includes('--unattended')),
+          [true, false],
+        );
+    });
+
     it('uses every parameter', () => {
       const { arguments: given, ...rest } = workflow();
       const text = JSON.stringify(rest);
@@ -260,20 +341,24 @@ describe('Automation', () => {
       );
     });
 
-    it('submits a rollout only when the control planes’ ConfigMap changes', () => {
-      const sensor = spec<{ dependencies: { eventSourceName: string; eventName: string }[] }>(
-        only(found, 'Sensor', 'prox-ops-rollout'),
-      );
-      const source = spec<{ resource: Record<string, { filter: { labels: object[] } }> }>(
-        only(found, 'EventSource', 'prox-ops-releases'),
-      );
+    it('submits a rollout when the control planes’ ConfigMap is new or changes, whichever way it was applied', () => {
+      type Sensor = {
+        dependencies: { name: string; eventName: string }[];
+        triggers: { template: { conditions: string } }[];
+      };
+      type Source = { resource: Record<string, { eventTypes: string[]; filter: object }> };
+      const { dependencies, triggers } = spec<Sensor>(only(found, 'Sensor', 'prox-ops-rollout'));
+      const { resource } = spec<Source>(only(found, 'EventSource', 'prox-ops-releases'));
+      const events = triggers[0]?.template.conditions
+        .split(' || ')
+        .map((name) => resource[dependencies.find((one) => one.name === name)?.eventName ?? '']);
+      const labels = [{ key: 'prox-ops.io/template', operation: '==', value: 'controlplane' }];
       assert.deepEqual(
-        sensor.dependencies.map(({ eventName }) => eventName),
-        Object.keys(source.resource),
-      );
-      assert.deepEqual(
-        Object.values(source.resource).map(({ filter }) => filter.labels),
-        [[{ key: 'prox-ops.io/template', operation: '==', value: 'controlplane' }]],
+        events?.map((event) => [event?.eventTypes, event?.filter]),
+        [
+          [['ADD'], { afterStart: true, labels }],
+          [['UPDATE'], { labels }],
+        ],
       );
     });
   });

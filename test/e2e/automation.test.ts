@@ -8,6 +8,7 @@ import Ajv from 'ajv';
 import { parseDocument } from 'yaml';
 import { Connection } from '../../lab/kubernetes/connection';
 import { AUTOMATION } from '../components/support/automation';
+import { containerOfStep, type WorkflowSpec } from '../support/argo';
 import { definitions, eventsSchema } from '../support/definitions';
 import { writeKubeconfigOf } from '../support/driver-identity';
 import { EngineLab } from '../support/engine-lab';
@@ -202,7 +203,7 @@ describe('automation in the cluster', () => {
   it('replaces the control planes with the workflow’s command and service account', async () => {
     const released = await engine.proxOps('release', 'v1.12.4');
     assert.equal(released.code, 0, released.output);
-    const { command, args } = await workflowCommand({ role: 'controlplane' }, join(folder, 'first'));
+    const { command, args } = await workflowCommand('control-planes', join(folder, 'first'));
     const finished = await run(command, args, 'k8s-work-1');
     assert.equal(finished.code, 0, finished.output);
     assert.match(readFileSync(join(folder, 'first', 'summary.txt'), 'utf8'), /k8s-ctrl-3/);
@@ -210,7 +211,7 @@ describe('automation in the cluster', () => {
   });
 
   it('stops a run before the node that it runs on, and refuses to start again there', async () => {
-    const { command, args } = await workflowCommand({ role: 'worker' }, join(folder, 'second'));
+    const { command, args } = await workflowCommand('workers', join(folder, 'second'));
     const first = await run(command, args, 'k8s-work-1');
     assert.equal(first.code, 6, first.output);
     assert.match(first.output, /stopped before k8s-work-1, on which this run itself runs/);
@@ -258,29 +259,19 @@ describe('automation in the cluster', () => {
   }
 
   async function commandIn(name: string): Promise<[string[], string[]]> {
-    const { command, args } = await workflowCommand({ role: 'worker' }, join(folder, name));
+    const { command, args } = await workflowCommand('workers', join(folder, name));
     return [command, args];
   }
 
   /** The command that Argo would run, with its parameters filled in and /work moved into a folder of this test. */
-  async function workflowCommand(inputs: Record<string, string>, work: string) {
-    const { spec } = await api.get<Kube>(`${ARGO}/workflowtemplates/prox-ops-rollout`);
-    const { arguments: given, templates } = spec as unknown as {
-      arguments: { parameters: { name: string; value: string }[] };
-      templates: { name: string; container: { command: string[]; args: string[] } }[];
-    };
-    const values = Object.fromEntries([
-      ...given.parameters.map(({ name, value }) => [`workflow.parameters.${name}`, value]),
-      ...Object.entries(inputs).map(([name, value]) => [`inputs.parameters.${name}`, value]),
-      ['workflow.name', 'prox-ops-rollout-test'],
-    ]) as Record<string, string>;
+  async function workflowCommand(step: string, work: string) {
+    const { spec } = await api.get<{ spec: WorkflowSpec }>(`${ARGO}/workflowtemplates/prox-ops-rollout`);
     const filled = (text: string) =>
       text
-        .replace(/\{\{([^}]+)\}\}/g, (_, name: string) => values[name] ?? assert.fail(`no value of ${name}`))
         .replace(/^\/work(?=\/)/, work)
         // The stack is called lab here.
         .replace(/^prod$/, 'lab');
-    const { container } = templates.find(({ name }) => name === 'roll')!;
+    const container = containerOfStep(spec, step, 'unattended');
     mkdirSync(work);
     await promisify(execFile)('cp', ['-r', engine.project, join(work, 'checkout')]);
     return { command: container.command.map(filled), args: container.args.map(filled) };

@@ -10,6 +10,7 @@ export const AUTOMATION: Required<StackConfig['automation']> = {
     scaleSet: 'prox-ops',
     minimum: 2,
     maximum: 5,
+    ports: [],
     secretStore: { name: 'vault', kind: 'ClusterSecretStore' },
     secretKey: 'prox-ops/app',
   },

@@ -4,6 +4,7 @@ import { TEMPLATE_LABEL } from '../config/releaseTemplates';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
+import { scheduleOf } from './rolloutSchedule';
 import { DRIVER_SECRET, rolloutWorkflow, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
@@ -26,7 +27,7 @@ export interface RolloutTriggerArgs extends OwnedArgs {
 }
 
 /**
- * Starts a rollout in the cluster when the desired control planes change, or by hand with
+ * Starts a rollout in the cluster when the desired control planes change, when a maintenance window opens, or by hand with
  * `argo submit --from workflowtemplate/prox-ops-rollout`. Requires the namespace, Argo's controllers and an EventBus.
  */
 export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
@@ -42,6 +43,7 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
     const workflow = this.createWorkflow();
     const source = this.createEventSource();
     this.createSensor([workflow, source]);
+    this.createSchedules(workflow);
     this.registerOutputs({});
   }
 
@@ -57,6 +59,15 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
     const { config, trigger } = this.args;
     const spec = rolloutWorkflow(config, trigger, ROLLOUT_ACCOUNT);
     return this.argo('workflow', 'WorkflowTemplate', WORKFLOW, spec);
+  }
+
+  /** A change usually arrives outside the maintenance windows, where its run ends at once. */
+  private createSchedules(workflow: pulumi.Resource): void {
+    for (const [index, window] of this.args.config.rollout.windows.entries()) {
+      const name = `window-${index + 1}`;
+      const spec = { ...scheduleOf(window), workflowSpec: UNATTENDED_RUN };
+      this.argo(name, 'CronWorkflow', `${WORKFLOW}-${name}`, spec, [workflow]);
+    }
   }
 
   private createEventSource(): pulumi.Resource {

@@ -95,24 +95,23 @@ export function rolloutWorkflow(config: StackConfig, trigger: Trigger, account: 
     affinity: driverAffinity(config),
     podSpecPatch: JSON.stringify({ terminationGracePeriodSeconds: GRACE_PERIOD }),
     volumes: [scratch('work', '4Gi'), scratch('tmp', '2Gi')],
-    templates: [steps('rollout', NO_FLAG), steps(UNATTENDED, '--unattended'), roll(parameters, trigger)],
+    templates: [steps('rollout'), steps(UNATTENDED), roll(parameters, trigger)],
   };
 }
 
-function steps(entrypoint: string, mode: string) {
-  const part = (name: string, nodes: string, timeout: string) => [
-    {
-      name,
-      template: 'roll',
-      arguments: {
-        parameters: [
-          { name: 'nodes', value: nodes },
-          { name: 'mode', value: mode },
-          { name: 'timeout', value: `{{workflow.parameters.${timeout}}}` },
-        ],
-      },
-    },
-  ];
+/**
+ * Argo's own timeout would stop a run within a node, so the driver keeps the time. An unattended run has no limit but its
+ * maintenance window: without one, no later run would continue it.
+ */
+function steps(entrypoint: string) {
+  const part = (name: string, nodes: string, limit: string) => {
+    const time = entrypoint === UNATTENDED ? '--unattended' : `--time-limit={{workflow.parameters.${limit}}}`;
+    const parameters = [
+      { name: 'nodes', value: nodes },
+      { name: 'time', value: time },
+    ];
+    return [{ name, template: 'roll', arguments: { parameters } }];
+  };
   const both = ['control-planes', 'workers'].map((name) => `steps['${name}'].outputs.parameters.summary`);
   return {
     name: entrypoint,
@@ -132,7 +131,7 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
   return {
     name: 'roll',
     inputs: {
-      parameters: [{ name: 'nodes' }, { name: 'mode' }, { name: 'timeout' }],
+      parameters: [{ name: 'nodes' }, { name: 'time' }],
       artifacts: [
         {
           name: 'checkout',
@@ -159,9 +158,7 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
       image,
       command: ['prox-ops-project', '/work/checkout', '/work/project'],
       args: [
-        ...['prox-ops', 'roll', '--yes', '--stack', stack, '{{inputs.parameters.nodes}}', '{{inputs.parameters.mode}}'],
-        // Argo's own timeout would stop the run within a node.
-        ...['--time-limit', '{{inputs.parameters.timeout}}'],
+        ...['prox-ops', 'roll', '--yes', '--stack', stack, '{{inputs.parameters.nodes}}', '{{inputs.parameters.time}}'],
         ...['--reason', 'workflow {{workflow.name}}', '--summary-file', '/work/summary.txt'],
         ...settings,
       ],

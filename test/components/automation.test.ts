@@ -302,7 +302,7 @@ describe('Automation', () => {
       const limit = (step: string) =>
         containerOfStep(template, step)
           .args.join(' ')
-          .match(/--time-limit (\S+)/)?.[1];
+          .match(/--time-limit=(\S+)/)?.[1];
       assert.deepEqual([limit('control-planes'), limit('workers')], ['45m', '180m']);
       for (const one of [template, ...template.templates])
         assert.ok(!('timeout' in one) && !('activeDeadlineSeconds' in one));
@@ -323,6 +323,20 @@ describe('Automation', () => {
           [argsOf(step, entrypoint), argsOf(step)].map((args) => args.includes('--unattended')),
           [true, false],
         );
+    });
+
+    it('starts an unattended run when a maintenance window opens, with a schedule that Argo can read', async () => {
+      const crons = ['0 2 * * WED,SUN', '@weekly', '30 1 * * SUN#1', '0 3 L * *', '0 4 * * 7'];
+      const changed = await build(({ rollout }) => {
+        rollout.windows = crons.map((cron) => ({ cron, duration: 7200, timeZone: 'Europe/Berlin' }));
+      });
+      const schedules = (objects: Registration[]) =>
+        objects.filter(({ type }) => type.endsWith(':CronWorkflow')).map(spec<{ schedules: string[] }>);
+      assert.deepEqual(schedules(found), []);
+      assert.deepEqual(
+        schedules(changed).flatMap((one) => one.schedules),
+        ['0 2 * * WED,SUN', '@weekly', '30 1 * * *', '0 3 * * *', '0 4 * * *'],
+      );
     });
 
     it('uses every parameter', () => {

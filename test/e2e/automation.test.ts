@@ -92,6 +92,9 @@ describe('automation in the cluster', () => {
   it('is applied when the stack file enables it, and a refresh then shows no difference', async () => {
     const document = parseDocument(readFileSync(engine.stackFile, 'utf8'));
     document.setIn(['config', 'prox-ops:automation'], document.createNode(AUTOMATION));
+    // Always open.
+    const windows = [{ cron: '0 * * * *', duration: '4h', timeZone: 'Europe/Berlin' }];
+    document.setIn(['config', 'prox-ops:rollout', 'windows'], document.createNode(windows));
     writeFileSync(engine.stackFile, document.toString({ lineWidth: 0 }));
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
@@ -102,6 +105,7 @@ describe('automation in the cluster', () => {
   it('has only fields that the real CustomResourceDefinitions know', async () => {
     const collections = [
       `${ARGO}/workflowtemplates/prox-ops-rollout`,
+      `${ARGO}/cronworkflows/prox-ops-rollout-window-1`,
       `${ARGO}/eventsources/prox-ops-releases`,
       `${ARGO}/sensors/prox-ops-rollout`,
       '/apis/actions.github.com/v1alpha1/namespaces/github-actions/autoscalingrunnersets/prox-ops',
@@ -271,7 +275,7 @@ describe('automation in the cluster', () => {
         .replace(/^\/work(?=\/)/, work)
         // The stack is called lab here.
         .replace(/^prod$/, 'lab');
-    const container = containerOfStep(spec, step, 'unattended');
+    const container = containerOfStep(spec, step, step === 'workers' ? 'unattended' : 'rollout');
     mkdirSync(work);
     await promisify(execFile)('cp', ['-r', engine.project, join(work, 'checkout')]);
     return { command: container.command.map(filled), args: container.args.map(filled) };

@@ -24,7 +24,9 @@ const SOURCES: Source[] = [
   {
     module: 'github.com/argoproj/argo-workflows/v3@v3.7.6',
     sum: 'h1:w38ykeCH2QH6/n77sx3BmhZyai2tB+rD2qCZfFPRHyQ=',
-    files: ['workflowtemplates', 'workflows'].map((kind) => `manifests/base/crds/full/argoproj.io_${kind}.yaml`),
+    files: ['workflowtemplates', 'workflows', 'cronworkflows'].map(
+      (kind) => `manifests/base/crds/full/argoproj.io_${kind}.yaml`,
+    ),
   },
   {
     module: 'github.com/argoproj/argo-events@v1.9.7',

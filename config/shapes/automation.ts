@@ -13,7 +13,7 @@ const secretStore = z
     kind: oneOf('ClusterSecretStore', 'SecretStore').default('ClusterSecretStore').describe('Kind of the store.'),
   })
   .optional()
-  .describe('Store of External Secrets 0.16 or later that holds the credentials. Absent: you create the Secret.');
+  .describe('Store of External Secrets 0.16.2 or later that holds the credentials. Absent: you create the Secret.');
 
 export const runners = z
   .strictObject({

@@ -2,12 +2,25 @@ import { join } from 'node:path';
 import { type Layout, script } from './layout.js';
 import { KUBERNETES_PODS, type Parts } from './parts/index.js';
 
+/** A folder of the host at another place in an image. */
+export interface MovedFolder {
+  from: string;
+  /** Without a leading slash. */
+  to: string;
+  /** Patterns of tar, from the folder. */
+  without?: string[];
+}
+
+export type Layer = string | MovedFolder | Layout;
+
 /** A container image. */
 export interface Image {
   /** Folders of the host, or what to put into an empty one. */
-  layers: (string | Layout)[];
+  layers: Layer[];
   entrypoint?: string;
   user?: string;
+  /** NAME=VALUE. Replaces the default, which has only PATH. */
+  env?: string[];
 }
 
 /**

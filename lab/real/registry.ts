@@ -5,8 +5,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { command } from './command.js';
-import type { Image } from './images.js';
-import { type Layout, layOut } from './layout.js';
+import type { Image, Layer, MovedFolder } from './images.js';
+import { layOut } from './layout.js';
 
 interface Blob {
   mediaType: string;
@@ -55,7 +55,7 @@ export class Registry {
       os: 'linux',
       architecture: 'amd64',
       config: {
-        Env: ['PATH=/usr/local/bin:/usr/bin'],
+        Env: image.env ?? ['PATH=/usr/local/bin:/usr/bin'],
         Entrypoint: image.entrypoint && [image.entrypoint],
         User: image.user,
       },
@@ -64,12 +64,11 @@ export class Registry {
     return this.json('manifest', { schemaVersion: 2, config, layers });
   }
 
-  private layer(content: string | Layout): Promise<Blob> {
+  private layer(content: Layer): Promise<Blob> {
     const key = JSON.stringify(content);
     const pack = async (file: string): Promise<void> => {
-      const root = typeof content === 'string' ? content : `${file}.d`;
-      if (typeof content !== 'string') layOut(root, content);
-      await command('tar', ['--create', '--file', file, '--owner=0', '--group=0', '--mode=a+rX', '-C', root, '.']);
+      const source = sourceOf(content, `${file}.d`);
+      await command('tar', ['--create', '--file', file, '--owner=0', '--group=0', '--mode=a+rX', ...source, '.']);
     };
     if (!this.layers.has(key)) this.layers.set(key, this.store('layer.v1.tar', pack));
     return this.layers.get(key)!;
@@ -92,4 +91,17 @@ export class Registry {
     this.blobs.set(digest, blob);
     return blob;
   }
+}
+
+/** Options of tar that select the files of a layer. @param scratch where a layout is created. */
+function sourceOf(content: Layer, scratch: string): string[] {
+  if (typeof content === 'string') return ['-C', content];
+  if ('from' in content) return movedSource(content);
+  layOut(scratch, content);
+  return ['-C', scratch];
+}
+
+function movedSource({ from, to, without = [] }: MovedFolder): string[] {
+  // S: the targets of symbolic links stay as they are.
+  return [`--transform=s,^[.],${to},S`, '--anchored', ...without.map((path) => `--exclude=./${path}`), '-C', from];
 }

@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { scaffold } from '../../../driver/init/scaffold';
+import { clientOf } from '../../../lab/cli/context';
+import type { Image, Layer } from '../../../lab/real/images';
+import { ensurePart } from '../../../lab/real/parts/cache';
+import { debianFiles } from '../../../lab/real/parts/packages';
+import { ensureTools } from '../../../tools/index';
+import { REPOSITORY } from '../../support/stack-files';
+import type { RealLab } from '../harness';
+
+export const IMAGES = { driver: 'lab.test/driver:1', runner: 'lab.test/runner:1' };
+/** Stands in for the user's Git repository. */
+export const CHECKOUT = '/repository';
+export const PROXMOX_CA = '/etc/proxmox.crt';
+
+const IDLE = '#!/bin/sh\ntrap exit TERM\nsleep 7200 & wait\n';
+const UNUSED = ['.git', '.prox-ops', 'Pulumi.*.yaml', 'test', 'node_modules/@pulumi/aws', 'node_modules/@typescript'];
+/** With the lab's language host and provider plugins. */
+const PATH = '/usr/local/bin:/usr/bin:/opt/prox-ops/lab/launchers:/opt/prox-ops/lab/plugins/bin';
+
+/** The stage of the Containerfile, from its FROM line on. */
+function stage(name: string): string {
+  const stages = readFileSync(join(REPOSITORY, 'Containerfile'), 'utf8').split(/^FROM /m);
+  return stages.find((text) => text.split('\n')[0]?.endsWith(` AS ${name}`)) ?? assert.fail(name);
+}
+
+function environmentOf(name: string): string[] {
+  return [...stage(name).matchAll(/^ENV (.*)/gm)].flatMap(([, line = '']) => line.replace('$PATH', PATH).split(' '));
+}
+
+/** The user that the Containerfile adds. */
+function accountOf(name: string): string {
+  const [, uid, user] = /useradd --uid (\d+) .* (\S+)$/m.exec(stage(name)) ?? [];
+  return uid === undefined ? '' : `${user}:x:${uid}:${uid}::/work:/bin/sh\n`;
+}
+
+function idleProgram({ target }: RealLab): string {
+  const file = join(target.directory.path, 'idle');
+  writeFileSync(file, IDLE);
+  return file;
+}
+
+function debian(): Promise<string> {
+  return ensurePart(debianFiles('shell', ['bash', 'dash', 'coreutils', 'findutils', 'libstdc++6']), console.log);
+}
+
+async function add(lab: RealLab, name: string, image: Image): Promise<void> {
+  await clientOf(lab.target).ask('POST', '/images', { name, image });
+}
+
+/** ARC's controller needs GitHub. This one only runs. */
+export async function addIdleController(lab: RealLab): Promise<void> {
+  const layers = [await debian(), { programs: { manager: idleProgram(lab) } }];
+  await add(lab, 'gha-runner-scale-set-controller', { layers });
+}
+
+/** What `init` writes for an installed package, with the lab's stack file as it is now. */
+function userProject({ target: { directory } }: RealLab): string {
+  const folder = join(directory.path, 'repository');
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ dependencies: { 'prox-ops': '*' } }));
+  scaffold(folder);
+  copyFileSync(join(directory.project, 'Pulumi.lab.yaml'), join(folder, 'Pulumi.lab.yaml'));
+  return folder;
+}
+
+/** Adds `IMAGES`. There is no container engine to build them, so the files of this machine take the same places. */
+export async function addDriverImages(lab: RealLab): Promise<void> {
+  const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
+  const programs = {
+    'usr/local/bin/node': process.execPath,
+    'opt/pulumi/bin/pulumi': pulumi,
+    'opt/bin/talosctl': talosctl,
+  };
+  const texts = { [PROXMOX_CA]: readFileSync(lab.target.directory.authority, 'utf8') };
+  const shared: Layer[] = [
+    await debian(),
+    { programs, texts, folders: ['opt/pulumi-home/plugins'] },
+    { from: REPOSITORY, to: 'opt/prox-ops', without: UNUSED },
+    { from: userProject(lab), to: CHECKOUT.slice(1) },
+  ];
+  const runner = {
+    programs: { 'home/runner/run.sh': idleProgram(lab) },
+    texts: { 'etc/passwd': 'runner:x:1001:1001::/home/runner:/bin/sh\n' },
+  };
+  const driver = { texts: { 'etc/passwd': accountOf('driver') } };
+  await add(lab, 'runner', { layers: [...shared, runner], env: environmentOf('runner') });
+  await add(lab, 'driver', { layers: [...shared, driver], env: environmentOf('driver') });
+}

@@ -50,7 +50,7 @@ function runnerPod(image: string, account: string, affinity: object) {
   return {
     restartPolicy: 'Never',
     serviceAccountName: account,
-    // Whoever can start a workflow can run code here. A rollout gets its access from the state, with the job's secrets.
+    // Any workflow can run code here, also that of a fork. A rollout gets its access from the state, with the job's secrets.
     automountServiceAccountToken: false,
     securityContext: POD_SECURITY,
     affinity,

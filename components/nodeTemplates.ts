@@ -1,14 +1,13 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
-import { stringify } from 'yaml';
 import { describeImage, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { DELETES_ONLY_ITSELF } from './nodeVm';
 import { placeOf } from '../config/placement';
-import { BUILT_IN_VARIANTS, extensionsOf } from '../config/variants';
+import { BUILT_IN_VARIANTS, schematicText } from '../config/variants';
 import { templateDiskSlot } from '../config/vmArguments';
 
 export interface NodeTemplatesArgs {
@@ -151,14 +150,4 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
       },
     );
   }
-}
-
-/** Extensions are sorted, so that their order in the stack file does not change the schematic. */
-function schematicText(config: StackConfig, variant: Variant): string {
-  const officialExtensions = [...extensionsOf(config, variant)].sort();
-  // Not sorted: of two kernel arguments for the same setting, the later one wins.
-  const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
-  return stringify({
-    customization: { ...(extraKernelArgs.length > 0 && { extraKernelArgs }), systemExtensions: { officialExtensions } },
-  });
 }

@@ -1,3 +1,4 @@
+import { stringify } from 'yaml';
 import { hasGpuDrivers, hasNvidia } from './conditions';
 import type { NodeConfig, Slot, StackConfig, Variant } from './schema';
 
@@ -9,6 +10,16 @@ export const BUILT_IN_VARIANTS: readonly Variant[] = ['standard', 'gpu'];
 
 export function extensionsOf({ talos: { extensions } }: Talos, variant: Variant): string[] {
   return (Object.hasOwn(extensions, variant) ? extensions[variant] : undefined) ?? [];
+}
+
+/** Extensions are sorted, so that their order in the stack file does not change the schematic. */
+export function schematicText(config: Talos, variant: Variant): string {
+  const officialExtensions = [...extensionsOf(config, variant)].sort();
+  // Not sorted: of two kernel arguments for the same setting, the later one wins.
+  const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
+  return stringify({
+    customization: { ...(extraKernelArgs.length > 0 && { extraKernelArgs }), systemExtensions: { officialExtensions } },
+  });
 }
 
 /** The variant `standard` may have drivers for nodes that do not use them. */

@@ -1,4 +1,6 @@
-import { pins, PinsError, type Pins } from '../../config/pins';
+import { realpathSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { pins, PinsError, pinsFile, type Pins } from '../../config/pins';
 import { CommandError } from '../run/exit';
 
 /** The pinned versions. @throws CommandError that lists all problems of versions.yaml. */
@@ -8,4 +10,9 @@ export function knownPins(): Pins {
   } catch (error) {
     throw error instanceof PinsError ? new CommandError(error.message) : error;
   }
+}
+
+/** Whether versions.yaml belongs to the project, which is then a clone of prox-ops. */
+export function hasOwnPins(project: string): boolean {
+  return dirname(pinsFile()) === realpathSync(project);
 }

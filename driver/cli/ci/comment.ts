@@ -19,17 +19,19 @@ export async function upsertComment(
   const own = marker(name);
   const body = shortened(`${own}\n${text.trimEnd()}\n`, 'the summary of the job');
   const about = { owner, repo, issue_number: pullRequest };
-  const comments = await callGitHub('reading the comments', 'pull-requests', () =>
+  const comments = await callGitHub('reading the comments', 'pull-requests: write', () =>
     api.paginate(api.rest.issues.listComments, { ...about, per_page: 100 }),
   );
   const found = comments.find((comment) => comment.body?.startsWith(own));
   if (!found) {
-    await callGitHub('writing a comment', 'pull-requests', () => api.rest.issues.createComment({ ...about, body }));
+    await callGitHub('writing a comment', 'pull-requests: write', () =>
+      api.rest.issues.createComment({ ...about, body }),
+    );
     return 'created';
   }
   // GitHub trims the text of a comment.
   if (found.body?.trim() === body.trim()) return 'unchanged';
-  await callGitHub('changing a comment', 'pull-requests', () =>
+  await callGitHub('changing a comment', 'pull-requests: write', () =>
     api.rest.issues.updateComment({ owner, repo, comment_id: found.id, body }),
   );
   return 'updated';

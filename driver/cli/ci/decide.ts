@@ -1,7 +1,7 @@
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { differenceBetween, type Difference } from '../../../config/upgradePath';
-import { extensionsOf } from '../../../config/variants';
+import { schematicText } from '../../../config/variants';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */
 export interface Decision {
@@ -45,12 +45,6 @@ function changesOf(previous: NodePlan, now: NodePlan, before: StackConfig, after
   const changes = [];
   if (old.talos !== wanted.talos) changes.push(`Talos ${old.talos} -> ${wanted.talos}`);
   if (old.kubernetes !== wanted.kubernetes) changes.push(`Kubernetes ${old.kubernetes} -> ${wanted.kubernetes}`);
-  if (schematicOf(before, previous) !== schematicOf(after, now)) changes.push('new schematic');
+  if (schematicText(before, previous.variant) !== schematicText(after, now.variant)) changes.push('new schematic');
   return changes;
-}
-
-/** The inputs of the image factory. It ignores the order of extensions. */
-function schematicOf({ talos }: StackConfig, { variant }: NodePlan): string {
-  const extensions = [...extensionsOf({ talos }, variant)].sort();
-  return JSON.stringify([extensions, talos.kernelArgs[variant] ?? []]);
 }

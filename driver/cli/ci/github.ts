@@ -38,7 +38,7 @@ export async function callGitHub<T>(what: string, permission: string, call: () =
   } catch (error) {
     const { status, message } = error as { status?: number; message: string };
     if (status === undefined || status === 500) throw new CommandError(`GitHub: ${what}: ${message}`);
-    const hint = [401, 403, 404].includes(status) ? ` The job's token needs ${permission}: write.` : '';
+    const hint = [401, 403, 404].includes(status) ? ` The job's token needs ${permission}.` : '';
     throw new CommandError(`GitHub: ${what}: expected success, found ${status} ${message}.${hint}`);
   }
 }

@@ -38,13 +38,13 @@ export async function syncIssue(to: Repository, check: Finding, job: string | un
   const { api, owner, repo } = to;
   if (first === undefined) {
     const { title } = check;
-    await callGitHub('opening an issue', 'issues', () =>
+    await callGitHub('opening an issue', 'issues: write', () =>
       api.rest.issues.create({ owner, repo, title, body, labels: [LABEL] }),
     );
     return 'opened';
   }
   // No comment, which would send a notification each time.
-  await callGitHub('changing an issue', 'issues', () =>
+  await callGitHub('changing an issue', 'issues: write', () =>
     api.rest.issues.update({ owner, repo, issue_number: first, title: check.title, body }),
   );
   return 'updated';
@@ -63,7 +63,7 @@ function textOf({ id, text }: Finding, job: string | undefined): string {
 /** Oldest first. GitHub also lists pull requests as issues. */
 async function openIssues({ api, owner, repo }: Repository, id: string): Promise<number[]> {
   const own = marker(`check ${id}`);
-  const found = await callGitHub('reading the issues', 'issues', () =>
+  const found = await callGitHub('reading the issues', 'issues: write', () =>
     api.paginate(api.rest.issues.listForRepo, { owner, repo, state: 'open', labels: LABEL, per_page: 100 }),
   );
   return found
@@ -74,8 +74,10 @@ async function openIssues({ api, owner, repo }: Repository, id: string): Promise
 
 async function close({ api, owner, repo }: Repository, issue: number, why: string): Promise<void> {
   const about = { owner, repo, issue_number: issue };
-  await callGitHub('commenting on an issue', 'issues', () => api.rest.issues.createComment({ ...about, body: why }));
-  await callGitHub('closing an issue', 'issues', () =>
+  await callGitHub('commenting on an issue', 'issues: write', () =>
+    api.rest.issues.createComment({ ...about, body: why }),
+  );
+  await callGitHub('closing an issue', 'issues: write', () =>
     api.rest.issues.update({ ...about, state: 'closed', state_reason: 'completed' }),
   );
 }

@@ -1,3 +1,4 @@
+import { amountIn } from '../../../config/reading/typed';
 import type { RollCommandOptions } from '../commands/roll';
 import { CommandError } from '../../run/exit';
 import { STRATEGIES } from '../../run/choices';
@@ -21,6 +22,8 @@ export function rollInputs(environment: Environment = process.env): RollCommandO
     .filter((name) => name !== '');
   const maxNodes = Number(value('ROLL_MAX_NODES'));
   const approved = value('ROLL_APPROVE_MAJOR');
+  const unattended = value('ROLL_UNATTENDED');
+  const timeLimit = amountIn('seconds', value('ROLL_TIME_LIMIT')) ?? Number(value('ROLL_TIME_LIMIT'));
   expect('ROLL_STRATEGY', `one of ${STRATEGIES.join(', ')}`, strategy !== undefined);
   expect(
     'ROLL_NODES',
@@ -29,6 +32,8 @@ export function rollInputs(environment: Environment = process.env): RollCommandO
   );
   expect('ROLL_MAX_NODES', 'a whole number above 0', Number.isInteger(maxNodes) && maxNodes > 0);
   expect('ROLL_APPROVE_MAJOR', 'true or false', ['true', 'false'].includes(approved));
+  expect('ROLL_UNATTENDED', 'true or false', ['true', 'false'].includes(unattended));
+  expect('ROLL_TIME_LIMIT', 'seconds, or a duration like 4h', Number.isInteger(timeLimit) && timeLimit > 0);
   if (problems.length > 0) throw new CommandError(`${problems.join('\n')}\nNothing was changed.`);
   return {
     yes: true,
@@ -36,6 +41,8 @@ export function rollInputs(environment: Environment = process.env): RollCommandO
     ...(nodes.length > 0 && { nodes }),
     ...(value('ROLL_MAX_NODES') !== '' && { maxNodes }),
     ...(approved === 'true' && { approveMajor: true }),
+    ...(unattended === 'true' && { unattended: true }),
+    ...(value('ROLL_TIME_LIMIT') !== '' && { timeLimit }),
     ...(value('ROLL_REASON') !== '' && { reason: value('ROLL_REASON') }),
   };
 }

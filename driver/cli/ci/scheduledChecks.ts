@@ -7,7 +7,7 @@ import { secrets } from '../../run/secretFilter';
 import { agesOf, type SecretAge } from '../../secrets/ages';
 import { checksText } from '../../show/checks';
 import { markdownBlock, markdownText } from '../../show/markdown';
-import { knownPins } from '../../stack/pins';
+import { hasOwnPins, knownPins } from '../../stack/pins';
 import { stackConfig } from '../../stack/stackFile';
 import { compareVersions, type Versions } from '../../stack/versions';
 import { healthOf } from '../commands/health';
@@ -42,7 +42,11 @@ async function attempt<T>(check: () => Promise<T>): Promise<CheckResult<T>> {
 
 async function versionsOf(stack: Stack) {
   const config = await stackConfig(stack);
-  return compareVersions(knownPins(), config, planCluster(config).nodes, await installedVersions(stack));
+  const known = knownPins();
+  const release = config.releases[config.releases.active] ?? known.release;
+  // In an installed package, the pins are only defaults for new clusters. The stack file says what should run.
+  const pins = hasOwnPins(stack.workspace.workDir) ? known : { ...known, release, extensions: {}, images: {} };
+  return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(stack));
 }
 
 /** The result of a check, or why it could not run. */
@@ -62,7 +66,7 @@ export function findingsOf(
       ok: report.ok,
       text: markdownBlock(text),
     })),
-    toFinding('stale-versions', `${stack}: some versions differ from versions.yaml`, results.versions, (found) => ({
+    toFinding('stale-versions', `${stack}: some versions are not the wanted ones`, results.versions, (found) => ({
       ok: found.versions.differences.length === 0 && Object.keys(found.stale).length === 0,
       text: versionsText(found),
     })),
@@ -91,6 +95,6 @@ function toFinding<T>(
 function versionsText({ versions, stale }: { versions: Versions; stale: Record<string, string[]> }): string {
   const nodes = Object.entries(stale).map(([name, differs]) => `${name}: ${differs.join('; ')}`);
   const lines = [...versions.differences, ...nodes].map((line) => `- ${markdownText(line)}`);
-  if (lines.length === 0) return 'All versions match versions.yaml and the stack file.';
+  if (lines.length === 0) return 'All versions are the wanted ones.';
   return `${lines.join('\n')}\n\nSee \`npx prox-ops versions\` and \`npx prox-ops plan\`. Next: \`npx prox-ops roll\`.`;
 }

@@ -1,30 +1,78 @@
 import { renamedVariable } from '@prox-ops/operations/migrations/variables';
-import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { z } from 'zod';
 import { PINS_FILE } from '../../../config/pins';
 import { contentOf } from '../../../config/reading/yaml';
 import { marker, upsertComment } from '../ci/comment';
 import { decide } from '../ci/decide';
+import { rollIfDue } from '../ci/dueRollout';
+import { git, requireCommit, stackFileAt } from '../ci/git';
 import { repositoryFrom } from '../ci/github';
+import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
+import { writeFiles } from '../ci/init/files';
+import { instructions } from '../ci/init/instructions';
+import { readSite } from '../ci/init/site';
 import { finding, syncIssue, type Finding } from '../ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
 import { foreignDestinations } from '../ci/proposed';
 import { takePatchFiles } from '../ci/proposedPatches';
+import { moveProposedRelease } from '../ci/proposedRelease';
 import { rollInputs } from '../ci/rollInputs';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { printText } from '../../run/hints';
 import { jobAddress } from '../../run/actor';
 import { tryReadLease } from '../../rollout/lease';
-import { openStack, type Project } from '../../engine/project';
+import { openStack } from '../../engine/project';
+import { hasOwnPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
 import { checkStackFile, readStackFile, requireValid } from '../../stack/stackFile';
 import { markdownText } from '../../show/markdown';
 import { abortCommand } from './abort';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
 import { rollCommand } from './roll';
+
+/** `prox-ops ci init`: writes the workflows and a Renovate preset into the repository, and shows what to set up. */
+export async function ciInitCommand(options: CommonOptions & { overwrite?: boolean }): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const site = await readSite(project);
+  const files = writeFiles(site, options.overwrite === true);
+  const next = instructions(site, project);
+  const text = [
+    `For the stack ${site.stack}, in ${site.root}:`,
+    ...Object.entries(files).map(([path, change]) => `  ${change.padEnd(9)} ${path}`),
+    '\nNext:',
+    ...next.map((step, index) => `${index + 1}. ${step.replaceAll(/\n(?=.)/g, '\n   ')}`),
+  ];
+  printText(`${options.json === true ? JSON.stringify({ root: site.root, files, next }, null, 2) : text.join('\n')}\n`);
+  return ExitCode.ok;
+}
+
+/** `prox-ops ci guard ENVIRONMENT`: fails if a fork or a branch could reach the runner or the secrets of this job. */
+export async function ciGuardCommand(environment: string): Promise<ExitCode> {
+  const trustsBranches = process.env[TRUST_BRANCHES] === 'true';
+  await requireSafeSettings(repositoryFrom(), { ref: process.env.GITHUB_REF ?? '', environment, trustsBranches });
+  const secrets = trustsBranches
+    ? `Every branch can read the secrets (${TRUST_BRANCHES})`
+    : `Only its default branch may use the environment ${environment}`;
+  process.stdout.write(`The repository is private. ${secrets}.\n`);
+  return ExitCode.ok;
+}
+
+/** `prox-ops ci release COMMIT`: moves a release that this branch wrote into the active slot to the other slot. */
+export async function ciReleaseCommand(target: string, options: CommonOptions): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const base = (await git(project.directory, 'merge-base', 'HEAD', requireCommit(target))).trim();
+  const before = requireValid(checkStackText(await stackFileAt(project, base)), `${project.stackFile} of ${base}`);
+  const moved = await moveProposedRelease(project.stackFile, before.releases);
+  setOutputs({ moved: `${moved !== undefined}` });
+  const text = moved
+    ? `Slot ${moved.slot} is now active, with Talos ${moved.talos} and Kubernetes ${moved.kubernetes}.`
+    : 'The active slot was not edited.';
+  process.stdout.write(`${options.json === true ? JSON.stringify({ moved: moved ?? null }, null, 2) : text}\n`);
+  return ExitCode.ok;
+}
 
 /** `prox-ops ci comment NAME FILE`: creates or updates a pull request comment from a file. */
 export async function ciCommentCommand(name: string, file: string): Promise<ExitCode> {
@@ -87,8 +135,9 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
         `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: prox-ops plan`,
     );
   await writeFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory));
-  await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
-  process.stdout.write(`Copied ${name} and ${PINS_FILE} from ${directory}.\n`);
+  const hasPins = hasOwnPins(project.directory);
+  if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
+  process.stdout.write(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.\n`);
   return ExitCode.ok;
 }
 
@@ -97,10 +146,18 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
  * If another job continues (ROLL_CAN_HAND_OVER), it sets the output `handed-over` for that job and succeeds.
  */
 export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
-  const exitCode = await rollCommand({ ...options, ...rollInputs() });
+  const asked = { ...options, ...rollInputs() };
+  const exitCode = await (asked.unattended === true
+    ? rollIfDue(projectFrom(options), (reason) => rollCommand({ reason, ...asked }))
+    : rollCommand(asked));
+  if (exitCode === undefined) {
+    const text = 'No rollout is due: no node needs another release. To apply other changes, run this workflow by hand.';
+    addSummary(text);
+    process.stdout.write(`${options.json === true ? JSON.stringify({ due: false }) : text}\n`);
+  }
   const handedOver = exitCode === ExitCode.handedOver && renamedVariable('ROLL_CAN_HAND_OVER') === 'true';
   setOutputs({ 'handed-over': `${handedOver}` });
-  return handedOver ? ExitCode.ok : exitCode;
+  return handedOver || exitCode === undefined ? ExitCode.ok : exitCode;
 }
 
 /** `prox-ops ci stopped`: after a cancelled job, restores a drained node and shows how to continue. */
@@ -155,19 +212,6 @@ function jobFinding(text: string): Finding[] {
     );
   if (result !== 'success' && result !== 'failure') return [];
   return [{ id, title: `Job ${id} fails`, ok: result === 'success', text: `Last result of ${id}: ${result}.` }];
-}
-
-/** Reads the stack file of a commit. @throws CommandError if git does not have it. */
-async function stackFileAt({ directory, stackName }: Project, revision: string): Promise<string> {
-  if (!/^[0-9a-f]{7,40}$/.test(revision) || /^0+$/.test(revision))
-    throw new CommandError(`Expected a commit to compare with, found '${revision}'. Next: prox-ops roll`);
-  const spec = `${revision}:./Pulumi.${stackName}.yaml`;
-  try {
-    const { stdout } = await promisify(execFile)('git', ['show', spec], { cwd: directory, maxBuffer: 16 << 20 });
-    return stdout;
-  } catch (error) {
-    throw new CommandError(`git show ${spec}: ${(error as Error).message.trim()}`);
-  }
 }
 
 async function readChecked(file: string) {

@@ -1,0 +1,69 @@
+import { z } from 'zod';
+import { schematicText } from '../../../config/variants';
+import type { StackConfig } from '../../../config/schema';
+import { readableStack, type Project } from '../../engine/project';
+import { StackNote } from '../../engine/stackNote';
+import { readState, SCHEMATIC_TYPE, type StackState } from '../../engine/state';
+import { stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { namesInProgress } from '../../rollout/nodesInProgress';
+import { runEvents, runIds } from '../../run/eventLog';
+import { ExitCode } from '../../run/exit';
+import { splitUrn } from '../../run/urn';
+import { readStackFile } from '../../stack/stackFile';
+
+/** The reason of a rollout that has not finished. */
+const shape = z.object({ why: z.string().optional() });
+
+/**
+ * Runs an unattended rollout if one is due, or if an earlier one has not finished: that may have left changes that no node
+ * shows. @returns undefined if there was no reason to roll.
+ */
+export async function rollIfDue(
+  project: Project,
+  roll: (why: string) => Promise<ExitCode>,
+): Promise<ExitCode | undefined> {
+  const note = new StackNote(project, 'workflow', shape);
+  const unfinished = (await note.read())?.why;
+  const why = unfinished ?? (await reasonIn(project));
+  if (why === undefined) return undefined;
+  if (unfinished === undefined) await note.write({ why });
+  const earlier = await runIds(project.directory);
+  const exitCode = await roll(why);
+  // A run outside the maintenance windows has no event log.
+  const run = (await runIds(project.directory)).find((id) => !earlier.includes(id));
+  const events = exitCode === ExitCode.ok && run !== undefined ? await runEvents(project.directory, run) : [];
+  if (events.some((event) => event.type === 'run.finished' && event.outcome !== 'paused')) await note.write({});
+  return exitCode;
+}
+
+async function reasonIn(project: Project): Promise<string | undefined> {
+  const stack = readableStack(project);
+  const [config, state] = await Promise.all([readStackFile(project.stackFile), readState(stack)]);
+  // The rollout can finish a control plane whose API is down.
+  const [halfReplaced] = state.halfReplacedNodes();
+  if (halfReplaced !== undefined) return `${halfReplaced} is out of service`;
+  return reasonToRoll(config, await stackStatus(stack), state);
+}
+
+/**
+ * A rollout is due if a node runs another release or image than the stack file has, or if the control planes get other
+ * extensions or kernel arguments. Other changes, like the size of workers or a new node, wait for it or for a person.
+ */
+export function reasonToRoll(
+  config: StackConfig,
+  { nodes, stale, state: cluster }: Pick<StackStatus, 'nodes' | 'stale' | 'state'>,
+  state: Pick<StackState, 'resources'>,
+): string | undefined {
+  const [inProgress] = namesInProgress(cluster.lease);
+  if (inProgress !== undefined) return `${inProgress} is out of service`;
+  // A node that is down, or not built yet, has unknown versions.
+  const outdated = cluster.nodes.find(({ name, ready }) => ready && name in stale)?.name;
+  if (outdated !== undefined) return `${outdated}: ${stale[outdated]?.join('; ') ?? ''}`;
+  const isBuilt = (variant: string): boolean =>
+    state
+      .resources()
+      .filter(({ type, urn }) => type === SCHEMATIC_TYPE && splitUrn(urn).name === `schematic-${variant}`)
+      .some(({ inputs }) => inputs.schematic === schematicText(config, variant));
+  const changed = nodes.find(({ role, variant }) => role === 'controlplane' && !isBuilt(variant));
+  return changed && `${changed.name}: new schematic`;
+}

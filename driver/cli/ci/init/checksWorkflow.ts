@@ -1,0 +1,72 @@
+import type { Site } from './site';
+import {
+  ACTIONS,
+  clusterJob,
+  credentials,
+  expression,
+  inProject,
+  install,
+  preamble,
+  PROX_OPS,
+  signIn,
+  trusted,
+} from './steps';
+
+const MINUTES = 30;
+
+/** Watches the cluster between rollouts. */
+export function checksWorkflow(site: Site): string {
+  return `# Checks health, versions and the age of secrets. Opens an issue for each failed check, and closes it when it passes.
+name: prox-ops checks
+on:
+  schedule:
+    - cron: '37 */6 * * *'
+  workflow_dispatch:
+concurrency:
+  group: prox-ops-checks
+  cancel-in-progress: false
+${preamble(site)}
+
+  run:
+    name: run
+    if: ${trusted(site)}
+    ${clusterJob(site, 'plan', MINUTES)}
+    steps:
+      ${install(site)}
+      ${signIn(site, 'plan', MINUTES)}
+      - run: ${PROX_OPS} ci checks results.json
+        env:
+          ${credentials(site)}
+      - uses: ${ACTIONS.upload}
+        with:
+          name: results
+          path: ${inProject(site, 'results.json')}
+
+  # A separate job, because its token can write.
+  report:
+    name: report
+    needs: run
+    if: always() && needs.run.result != 'skipped'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      issues: write # To open and close issues.
+    steps:
+      ${install(site)}
+      - if: needs.run.result == 'success'
+        uses: ${ACTIONS.download}
+        with:
+          name: results
+          path: ${inProject(site, '.reports')}
+      - if: needs.run.result == 'success'
+        run: ${PROX_OPS} ci issues .reports/results.json
+        env:
+          GITHUB_TOKEN: ${expression('github.token')}
+      # A check that did not run must not count as passed.
+      - run: ${PROX_OPS} ci issues --job "scheduled-checks=$RESULT"
+        env:
+          GITHUB_TOKEN: ${expression('github.token')}
+          RESULT: ${expression('needs.run.result')}
+`;
+}

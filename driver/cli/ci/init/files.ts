@@ -1,0 +1,89 @@
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Blocked } from '../../../run/exit';
+import { checksWorkflow } from './checksWorkflow';
+import { planWorkflow } from './planWorkflow';
+import { PRESET, presetName, renovatePreset } from './renovatePreset';
+import { rolloutWorkflow } from './rolloutWorkflow';
+import type { Site } from './site';
+
+/** What happened to each file, by its path in the repository. */
+export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced'>;
+
+const FIRST_LINE = /^(?:#|\/\/) Written by `prox-ops ci init` for the stack (\S+)\. Checksum: (\w+)\n/;
+
+/** Where Renovate looks for the configuration of a repository. */
+const RENOVATE_FILES = ['renovate', '.github/renovate', '.gitlab/renovate', '.renovaterc']
+  .flatMap((name) => ['json', 'jsonc', 'json5'].map((ending) => `${name}.${ending}`))
+  .concat('.renovaterc');
+
+/** The workflows and the preset, by their paths in the repository. */
+export function generatedFiles(site: Site): Record<string, string> {
+  const workflows = {
+    '.github/workflows/prox-ops-plan.yaml': planWorkflow(site),
+    '.github/workflows/prox-ops-rollout.yaml': rolloutWorkflow(site),
+    '.github/workflows/prox-ops-checks.yaml': checksWorkflow(site),
+  };
+  const all = { ...workflows, [PRESET]: renovatePreset(site, Object.keys(workflows)) };
+  return Object.fromEntries(
+    Object.entries(all).map(([path, text]) => {
+      const comment = path === PRESET ? '//' : '#';
+      const first = `${comment} Written by \`prox-ops ci init\` for the stack ${site.stack}. Checksum: ${checksum(text)}`;
+      return [path, `${first}\n${text}`];
+    }),
+  );
+}
+
+/** Writes all files or none. @throws Blocked if one has content that would be lost, unless `overwrite` is set. */
+export function writeFiles(site: Site, overwrite: boolean): Written {
+  const files = Object.entries({ ...generatedFiles(site), ...firstRenovateFile(site) }).map(([path, text]) => {
+    const old = textOf(join(site.root, path));
+    return { path, text, old, problem: old === undefined ? undefined : whyKept(old, site.stack) };
+  });
+  const problems = files.flatMap(({ path, problem }) => (problem === undefined ? [] : [`${path}: ${problem}.`]));
+  if (problems.length > 0 && !overwrite)
+    throw new Blocked(
+      `${problems.join('\n')}\nNothing was written. Next: commit these files, pass --overwrite, and compare with git diff`,
+    );
+  const written: Written = {};
+  for (const { path, text, old, problem } of files) {
+    if (old === undefined) written[path] = 'created';
+    else if (old === text) written[path] = 'unchanged';
+    else written[path] = problem === undefined ? 'updated' : 'replaced';
+    mkdirSync(dirname(join(site.root, path)), { recursive: true });
+    if (old !== text) writeFileSync(join(site.root, path), text);
+  }
+  return written;
+}
+
+/** The file with the repository's configuration of Renovate, and its text. It belongs to the user. */
+export function renovateFile({ root }: Site): { path: string; text: string } | undefined {
+  const path = RENOVATE_FILES.find((name) => existsSync(join(root, name)));
+  if (path !== undefined) return { path, text: textOf(join(root, path)) ?? '' };
+  const text = textOf(join(root, 'package.json')) ?? '';
+  return /"renovate":\s*\{/.test(text) ? { path: 'package.json', text } : undefined;
+}
+
+function firstRenovateFile(site: Site): Record<string, string> {
+  if (site.repository === undefined || renovateFile(site)) return {};
+  return { 'renovate.json': `${JSON.stringify({ extends: ['config:recommended', presetName(site)] }, null, 2)}\n` };
+}
+
+function whyKept(text: string, stack: string): string | undefined {
+  const [first, name = '', sum] = FIRST_LINE.exec(text) ?? [];
+  if (first === undefined) return 'expected a file that this command wrote, found another one';
+  if (name !== stack) return `expected a file for the stack ${stack}, found one for ${name}`;
+  return checksum(text.slice(first.length)) === sum
+    ? undefined
+    : 'expected the text that this command wrote, found edits';
+}
+
+function checksum(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12);
+}
+
+/** Git may have changed the line ends. */
+function textOf(file: string): string | undefined {
+  return existsSync(file) ? readFileSync(file, 'utf8').replaceAll('\r\n', '\n') : undefined;
+}

@@ -1,0 +1,84 @@
+import { existsSync } from 'node:fs';
+import { relative } from 'node:path';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import type { Project } from '../../../engine/project';
+import { savedAccess } from '../../../engine/savedAccess';
+import { TRUST_BRANCHES } from '../guard';
+import { renovateFile } from './files';
+import { PRESET, presetName } from './renovatePreset';
+import { NOTIFICATIONS, ROLLOUT_MINUTES } from './rolloutWorkflow';
+import { packageOutside, STATE_CA, type Site } from './site';
+import { ENVIRONMENTS, sessionSeconds } from './steps';
+
+/** What the user must set up, one step each. Names files with secrets, never their content. */
+export function instructions(site: Site, project: Project): string[] {
+  const outside = packageOutside(site);
+  const tarball =
+    outside === undefined
+      ? []
+      : [
+          `Jobs cannot install prox-ops from ${outside}. Copy it into the repository, and run npm install with the copy.`,
+        ];
+  return [
+    ...tarball,
+    'Keep the repository private: a fork of a public one can send its own workflow to your runner.',
+    secretsStep(site, project),
+    ...bucketSteps(site),
+    `Add a self-hosted runner with the label ${site.runner}, which reaches Proxmox, the nodes and the bucket.\n` +
+      'For another label, set the repository variable ROLLOUT_RUNNER.',
+    renovateStep(site),
+    `Commit the files to ${site.branch} and push. To try the setup: gh workflow run prox-ops-checks.yaml\n` +
+      `Maintenance windows and the rest: ${packagePath('docs/automation.md')}`,
+  ];
+}
+
+function secretsStep({ branch }: Site, { directory, stackName }: Project): string {
+  const { passphrase, token } = savedAccess(directory, stackName);
+  const from = (file: string): string => {
+    const path = relative(process.cwd(), file);
+    return existsSync(file) && !path.includes("'") ? ` < '${path}'` : '';
+  };
+  return `Create two environments that only ${branch} may use, and their secrets. With GitHub's CLI:
+
+  for name in ${ENVIRONMENTS.join(' ')}; do
+    gh api --silent -X PUT "repos/{owner}/{repo}/environments/$name" \\
+      -F 'deployment_branch_policy[protected_branches]=false' -F 'deployment_branch_policy[custom_branch_policies]=true'
+    gh api --silent "repos/{owner}/{repo}/environments/$name/deployment-branch-policies" -f name=${branch}
+    gh secret set PULUMI_CONFIG_PASSPHRASE --env "$name"${from(passphrase)}
+    gh secret set PROXMOX_VE_API_TOKEN --env "$name"${from(token)}
+    gh secret set AWS_ACCESS_KEY_ID --env "$name"
+    gh secret set AWS_SECRET_ACCESS_KEY --env "$name"
+  done
+
+Optional, in production: ${NOTIFICATIONS.join(', ')}.
+On GitHub Free, a private repository has no environments. Set the secrets without --env, and accept that everyone
+who can push a branch can read them: gh variable set ${TRUST_BRANCHES} --body true`;
+}
+
+function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: Site): string[] {
+  const regionStep =
+    region === undefined ? ['Set the repository variable STATE_REGION to the region of the bucket.'] : [];
+  if (endpoint === undefined)
+    return [
+      'To use an AWS role instead of the two keys, set the repository variable STATE_ROLE to its ARN. Let it trust only\n' +
+        'the two environments, and allow a session as long as a rollout:\n' +
+        `  aws iam update-role --role-name ROLE --max-session-duration ${sessionSeconds(ROLLOUT_MINUTES)}`,
+      ...regionStep,
+    ];
+  if (hasStateCa || !endpoint.startsWith('https:')) return regionStep;
+  return [
+    `If ${endpoint} has a private certificate authority, save it as ${STATE_CA}, and run this command again.`,
+    ...regionStep,
+  ];
+}
+
+function renovateStep(site: Site): string {
+  const file = renovateFile(site);
+  const install = 'Enable Renovate for the repository.';
+  if (file?.text.includes(PRESET) !== true)
+    return (
+      `${install} In ${file?.path ?? 'renovate.json'}, add this to the end of "extends":\n  "${presetName(site)}"` +
+      (file?.text.includes('enabledManagers') === true ? '\nAdd "custom.jsonata" to "enabledManagers".' : '')
+    );
+  return install;
+}

@@ -1,0 +1,129 @@
+import type { Site } from './site';
+import {
+  ACTIONS,
+  clusterJob,
+  credentials,
+  expression,
+  inProject,
+  install,
+  preamble,
+  PROX_OPS,
+  signIn,
+  trusted,
+} from './steps';
+
+const MINUTES = 30;
+
+/** Author of the commit that moves a release. Renovate must ignore it, or it would stop updating the branch. */
+export const BOT_EMAIL = '41898282+github-actions[bot]@users.noreply.github.com';
+
+/** Plans a pull request against the cluster, and posts the plan as a comment. */
+export function planWorkflow(site: Site): string {
+  const proposed = `"$GITHUB_WORKSPACE/.proposed/${site.folder}"`;
+  const paths = [site.stackFile, ...site.patchFiles].map((path) => JSON.stringify(path));
+  return `# Plans a pull request against the cluster. With pull_request_target, this file and all code come from ${site.branch}, so a
+# branch cannot rewrite the job that has the secrets. Never run anything from .proposed/.
+name: prox-ops plan
+on:
+  pull_request_target: # zizmor: ignore[dangerous-triggers]
+    branches: ['${site.branch}']
+    paths: [${paths.join(', ')}]
+concurrency:
+  group: prox-ops-plan-${expression('github.event.pull_request.number')}
+  cancel-in-progress: true
+${preamble(site)}
+
+  # Renovate edits the active slot. This moves its release to the other one, so that a rollback remains possible.
+  release:
+    name: release
+    if: >-
+      ${trusted(site)} &&
+      github.event.pull_request.head.repo.full_name == github.repository
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write # To add a commit to the pull request.
+    outputs:
+      commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
+    steps:
+      ${install(site)}
+      - uses: ${ACTIONS.checkout}
+        with:
+          ref: ${expression('github.event.pull_request.head.sha')}
+          path: .proposed
+          fetch-depth: 0
+          persist-credentials: true
+      - id: release
+        run: ${PROX_OPS} ci release "$BASE" --cwd ${proposed}
+        env:
+          BASE: ${expression('github.event.pull_request.base.sha')}
+      - id: push
+        if: steps.release.outputs.moved == 'true'
+        run: |
+          git -c user.name='github-actions[bot]' -c user.email='${BOT_EMAIL}' \\
+            commit --message 'Keep the running release for a rollback' -- '${site.stackFile}'
+          git push origin "HEAD:refs/heads/$BRANCH"
+          echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
+        working-directory: .proposed
+        env:
+          BRANCH: ${expression('github.event.pull_request.head.ref')}
+
+  plan:
+    name: plan
+    needs: release
+    ${clusterJob(site, 'plan', MINUTES)}
+    outputs:
+      reports: ${expression('steps.reports.outputs.artifact-id')}
+    steps:
+      ${install(site)}
+      ${signIn(site, 'plan', MINUTES)}
+      - uses: ${ACTIONS.checkout}
+        with:
+          ref: ${expression('needs.release.outputs.commit')}
+          path: .proposed
+          persist-credentials: false
+      - id: take
+        run: |
+          mkdir .reports
+          ${PROX_OPS} ci take ${proposed}
+      # Exit code 2 fails the job: a rollout would be blocked.
+      - run: ${PROX_OPS} plan --out .reports/plan.md
+        env:
+          ${credentials(site)}
+      - if: ${expression("!cancelled() && steps.take.outcome == 'success'")}
+        run: ${PROX_OPS} check --roll --out .reports/policies.md
+        env:
+          ${credentials(site)}
+      - id: reports
+        if: ${expression('!cancelled()')}
+        uses: ${ACTIONS.upload}
+        with:
+          name: reports
+          path: ${inProject(site, '.reports')}
+          include-hidden-files: true
+          if-no-files-found: ignore
+
+  # A separate job, because its token can write.
+  comment:
+    name: comment
+    needs: plan
+    if: ${expression("!cancelled() && needs.plan.outputs.reports != ''")}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      pull-requests: write # To write the comment.
+    steps:
+      ${install(site)}
+      - uses: ${ACTIONS.download}
+        with:
+          name: reports
+          path: ${inProject(site, '.reports')}
+      - run: |
+          for report in .reports/*.md; do
+            ${PROX_OPS} ci comment "$(basename "$report" .md)" "$report"
+          done
+        env:
+          GITHUB_TOKEN: ${expression('github.token')}
+`;
+}

@@ -1,0 +1,108 @@
+import type { Site } from './site';
+import {
+  ACTIONS,
+  clusterJob,
+  credentials,
+  expression,
+  inProject,
+  install,
+  preamble,
+  PROX_OPS,
+  signIn,
+  trusted,
+} from './steps';
+
+/** No node starts after the time limit. The rest of the job is for one that takes longer than expected. */
+const TIME_LIMIT = '4h';
+export const ROLLOUT_MINUTES = 350;
+
+/** Optional secrets with the addresses that a run reports to. */
+export const NOTIFICATIONS = [
+  'PROX_OPS_DISCORD_WEBHOOK',
+  'PROX_OPS_SLACK_WEBHOOK',
+  'PROX_OPS_NTFY_TOPIC',
+  'PROX_OPS_WEBHOOK',
+];
+
+/** Rolls out what was merged. */
+export function rolloutWorkflow(site: Site): string {
+  return `# Rolls out a merged release, inside the maintenance windows of the stack file. The schedule starts or continues it when a
+# window opens. A run by hand applies every change at once. To stop all rollouts, disable this workflow.
+name: prox-ops rollout
+on:
+  push:
+    branches: ['${site.branch}']
+    paths: ['${site.stackFile}']
+  schedule:
+    - cron: '7 * * * *'
+  workflow_dispatch:
+    inputs:
+      nodes:
+        description: Replace only these nodes (separated by spaces)
+      max-nodes:
+        description: Stop after this number of nodes
+      strategy:
+        description: Replace nodes, or upgrade them in place
+        type: choice
+        options: [as in the stack file, auto, replace, in-place]
+      approve-major:
+        description: Allow a new major release of Talos
+        type: boolean
+        default: false
+      reason:
+        description: Reason, for the audit log
+        required: true
+concurrency:
+  group: prox-ops-rollout
+  cancel-in-progress: false
+${preamble(site)}
+
+  roll:
+    name: roll
+    if: ${trusted(site)}
+    outputs:
+      handed-over: ${expression('steps.roll.outputs.handed-over')}
+    ${rollJob(site, true)}
+
+  # Continues on another runner if the first one is on the node that is replaced next.
+  continue:
+    name: continue
+    needs: roll
+    if: needs.roll.outputs.handed-over == 'true'
+    ${rollJob(site, false)}
+`;
+}
+
+function rollJob(site: Site, canHandOver: boolean): string {
+  return `${clusterJob(site, 'production', ROLLOUT_MINUTES)}
+    steps:
+      ${install(site)}
+      ${signIn(site, 'production', ROLLOUT_MINUTES)}
+      # With exec, prox-ops gets the signal when the job is cancelled.
+      - id: roll
+        run: exec ${PROX_OPS} ci roll
+        env:
+          ROLL_UNATTENDED: ${expression("github.event_name != 'workflow_dispatch'")}
+          # Keep it well below timeout-minutes, which kills the job in the middle of a node.
+          ROLL_TIME_LIMIT: ${TIME_LIMIT}
+          ROLL_CAN_HAND_OVER: '${canHandOver}'
+          ROLL_NODES: ${expression('inputs.nodes')}
+          ROLL_MAX_NODES: ${expression('inputs.max-nodes')}
+          ROLL_STRATEGY: ${expression("inputs.strategy != 'as in the stack file' && inputs.strategy || ''")}
+          ROLL_APPROVE_MAJOR: ${expression('inputs.approve-major')}
+          ROLL_REASON: ${expression('inputs.reason')}
+          ${credentials(site, ...NOTIFICATIONS)}
+      # GitHub kills a cancelled step after ten seconds, which is too short to restore a node. So this step does it.
+      - if: cancelled() && steps.roll.outcome != 'skipped'
+        run: exec ${PROX_OPS} ci stopped
+        env:
+          ${credentials(site)}
+      # Event log and reports. etcd snapshots are in another folder.
+      - if: always()
+        uses: ${ACTIONS.upload}
+        with:
+          name: report-${expression('github.job')}
+          path: ${inProject(site, '.prox-ops/runs')}
+          include-hidden-files: true
+          if-no-files-found: ignore`;
+}

@@ -1,0 +1,114 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join, posix, resolve, sep } from 'node:path';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { namedBackend, projectBackend, shownBackend } from '../../../engine/backend';
+import { stateLocation } from '../../../engine/locks/location';
+import type { Project } from '../../../engine/project';
+import { Blocked } from '../../../run/exit';
+import { patchFilesOf, readStackFile } from '../../../stack/stackFile';
+import { git } from '../git';
+
+/** The certificate authority of an S3 server, if the user has put it there. */
+export const STATE_CA = '.github/state-ca.pem';
+
+/** Everything that the generated files depend on. Paths are relative to `root`. */
+export interface Site {
+  /** Of the Git repository. */
+  root: string;
+  /** Of the project: `.` or `clusters/home`. */
+  folder: string;
+  /** OWNER/NAME, if the repository has a remote. */
+  repository: string | undefined;
+  branch: string;
+  stack: string;
+  stackFile: string;
+  patchFiles: string[];
+  /** Label of the self-hosted runner. */
+  runner: string;
+  bucket: Bucket;
+  hasStateCa: boolean;
+}
+
+interface Bucket {
+  /** Undefined if Pulumi.yaml has it: a second copy would keep the jobs on the old state after a move. */
+  url: string | undefined;
+  region: string | undefined;
+  /** Undefined on AWS. */
+  endpoint: string | undefined;
+}
+
+/** Reads the project and its repository. @throws Blocked if workflows could not run there. */
+export async function readSite(project: Project): Promise<Site> {
+  const { directory, stackName } = project;
+  const config = await readStackFile(project.stackFile);
+  const bucket = bucketOf(directory);
+  const ask = (...args: string[]): Promise<string | undefined> =>
+    git(directory, ...args).then(
+      (text) => text.trim(),
+      () => undefined,
+    );
+  const root = await ask('rev-parse', '--show-toplevel');
+  if (root === undefined) throw refused(directory, 'a Git repository, found none', 'git init --initial-branch main');
+  if (!existsSync(join(directory, 'package-lock.json')))
+    throw refused(directory, 'package-lock.json, which the jobs install from, found none', 'npm install');
+  const folder = plain('folder of the project', posix.join((await ask('rev-parse', '--show-prefix')) ?? '', '.'));
+  const remote = await ask('remote', 'get-url', 'origin');
+  const usual = (await ask('branch', '--list', '--format=%(refname:short)', 'main', 'master'))?.split('\n')[0];
+  const branch =
+    (await ask('symbolic-ref', '--short', 'refs/remotes/origin/HEAD'))?.replace(/^origin\//, '') ||
+    usual ||
+    (await ask('branch', '--show-current'));
+  return {
+    root,
+    folder: folder.replace(/\/$/, ''),
+    repository: /^(?!file:)[^/]+:(?:\/\/[^/]+\/)?([\w.-]+\/[\w.-]+?)(?:\.git)?\/?$/.exec(remote ?? '')?.[1],
+    branch: plain('default branch', branch ?? ''),
+    stack: plain('stack', stackName),
+    stackFile: posix.join(folder, `Pulumi.${stackName}.yaml`),
+    patchFiles: patchFilesOf(project.stackFile).map((file) => posix.join(folder, file)),
+    runner: config.automation?.runners?.scaleSet ?? 'prox-ops',
+    bucket,
+    hasStateCa: existsSync(join(root, STATE_CA)),
+  };
+}
+
+/** The file that prox-ops was installed from, if a checkout of the repository would not have it. */
+export function packageOutside({ root, folder }: Site): string | undefined {
+  const manifest = readFileSync(join(root, folder, 'package.json'), 'utf8');
+  const file = /"prox-ops":\s*"file:([^"]+)"/.exec(manifest)?.[1];
+  return file === undefined || resolve(root, folder, file).startsWith(root + sep) ? undefined : file;
+}
+
+function bucketOf(directory: string): Bucket {
+  const backend = namedBackend(directory);
+  const location = backend && stateLocation(backend.url, directory);
+  if (!backend || location?.kind !== 's3')
+    throw refused(
+      'State backend',
+      `an S3 bucket, which a job can reach, found ${backend ? shownBackend(backend.url) : 'none'}`,
+      `move the state as ${packagePath('docs/runbooks/move-state.md')} describes`,
+    );
+  if (/[@{}]/.test(`${backend.url}${location.endpoint ?? ''}`))
+    throw refused(
+      `State backend (${backend.source})`,
+      'an address without credentials and braces, because it is committed, found one with them',
+      'use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    );
+  // A runner has no AWS profiles.
+  const url = backend.url.replace(/(?<=[?&])profile=[^&]*&?/, '').replace(/[?&]$/, '');
+  return {
+    url: url === projectBackend(directory) ? undefined : url,
+    region: location.region,
+    endpoint: location.endpoint,
+  };
+}
+
+/** These names become part of expressions, patterns and commands, each with other rules for quotes. */
+function plain(what: string, name: string): string {
+  if (/^[\w.][\w./-]*$/.test(name)) return name;
+  throw refused(`Name of the ${what}`, `letters, digits and _./-, found '${name}'`, 'rename it');
+}
+
+function refused(where: string, expected: string, next: string): Blocked {
+  return new Blocked(`${where}: expected ${expected}. Nothing was written. Next: ${next}`);
+}

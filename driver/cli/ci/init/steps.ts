@@ -1,0 +1,127 @@
+import { posix } from 'node:path';
+import { PUBLIC_REPOSITORY, TRUST_BRANCHES } from '../guard';
+import { STATE_CA, type Site } from './site';
+
+/* The parts that the generated workflows share. */
+
+/** Renovate updates these (renovate.json5). */
+export const ACTIONS = {
+  checkout: 'actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2',
+  node: 'actions/setup-node@39370e3970a6d050c480ffad4ff0ed4d3fdee5af # v4.1.0',
+  upload: 'actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2',
+  download: 'actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0',
+  aws: 'aws-actions/configure-aws-credentials@e6de054238d6b7531b4efff3b6587d9aade6a06c # v6.2.3',
+};
+
+/** Not npx, which would download a package of that name if the project had none. */
+export const PROX_OPS = 'node_modules/.bin/prox-ops';
+
+export const ENVIRONMENTS = ['plan', 'production'] as const;
+type Environment = (typeof ENVIRONMENTS)[number];
+
+export function expression(text: string): string {
+  return `\${{ ${text} }}`;
+}
+
+/** Joins the lines that are not false, and indents all but the first. */
+export function lines(indent: number, ...all: (string | false)[]): string {
+  return all.filter((line) => line !== false).join(`\n${' '.repeat(indent)}`);
+}
+
+/** A path of the project as actions need it: from the root of the repository. */
+export function inProject({ folder }: Site, path: string): string {
+  return posix.join(folder, path);
+}
+
+/** What follows the triggers of each workflow, up to the first job. */
+export function preamble(site: Site): string {
+  const { stack, bucket, folder } = site;
+  return `permissions: {}
+defaults:
+  run:
+    shell: bash
+    working-directory: '${folder}'
+env:
+  ${lines(2, `PULUMI_STACK: '${stack}'`, bucket.url !== undefined && `PULUMI_BACKEND_URL: ${JSON.stringify(bucket.url)}`)}
+
+jobs:
+  public:
+    name: refuse a public repository
+    if: ${expression('!github.event.repository.private')}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - run: |
+          echo '::error::${PUBLIC_REPOSITORY}.'
+          exit 1
+        working-directory: .`;
+}
+
+/** The condition of each job that a trigger starts directly. */
+export function trusted({ branch }: Site): string {
+  return `github.event.repository.private && github.ref == 'refs/heads/${branch}'`;
+}
+
+/** The keys of a job that reaches the cluster. It cannot write to GitHub. */
+export function clusterJob(site: Site, environment: Environment, minutes: number): string {
+  return lines(
+    4,
+    `runs-on: ${expression(`vars.ROLLOUT_RUNNER || '${site.runner}'`)}`,
+    `environment: ${environment}`,
+    `timeout-minutes: ${minutes}`,
+    'permissions:',
+    '  contents: read',
+    '  actions: read # To check the settings of the environment.',
+    site.bucket.endpoint === undefined && '  id-token: write # To access the state bucket without a key.',
+  );
+}
+
+/** Steps that install the default branch. A self-hosted runner need not have Node. */
+export function install({ branch }: Site): string {
+  // The newest commit: a run that waited, or is repeated later, must not bring back an older release.
+  return `- uses: ${ACTIONS.checkout}
+        with:
+          ref: refs/heads/${branch}
+          persist-credentials: false
+      - uses: ${ACTIONS.node}
+        with:
+          node-version: 22
+      - run: npm ci --no-audit --no-fund`;
+}
+
+/** Steps that precede the first use of credentials. @param minutes of the job: the AWS session must outlast it. */
+export function signIn({ bucket }: Site, environment: Environment, minutes: number): string {
+  const guard = `- run: ${PROX_OPS} ci guard ${environment}
+        env:
+          GITHUB_TOKEN: ${expression('github.token')}
+          ${TRUST_BRANCHES}: ${expression(`vars.${TRUST_BRANCHES}`)}`;
+  if (bucket.endpoint !== undefined) return guard;
+  return `${guard}
+      - if: vars.STATE_ROLE != ''
+        uses: ${ACTIONS.aws}
+        with:
+          role-to-assume: ${expression('vars.STATE_ROLE')}
+          aws-region: ${bucket.region === undefined ? expression('vars.STATE_REGION') : JSON.stringify(bucket.region)}
+          role-duration-seconds: ${sessionSeconds(minutes)}`;
+}
+
+export function sessionSeconds(jobMinutes: number): number {
+  return (Math.floor(jobMinutes / 60) + 1) * 3600;
+}
+
+/** The variables of a step that reaches the cluster. Only such steps get them, and `npm ci` does not. */
+export function credentials({ bucket, hasStateCa }: Site, ...others: string[]): string {
+  const secret = (name: string): string => `${name}: ${expression(`secrets.${name}`)}`;
+  // The login has set these if there is a role.
+  const key = (name: string): string =>
+    bucket.endpoint === undefined ? `${name}: ${expression(`env.${name} || secrets.${name}`)}` : secret(name);
+  const authority = `${expression('github.workspace')}/${STATE_CA}`;
+  return lines(
+    10,
+    ...['PULUMI_CONFIG_PASSPHRASE', 'PROXMOX_VE_API_TOKEN', ...others].map(secret),
+    ...['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].map(key),
+    bucket.region === undefined && `AWS_REGION: ${expression("vars.STATE_REGION || 'us-east-1'")}`,
+    hasStateCa && `AWS_CA_BUNDLE: ${authority}`,
+    hasStateCa && `NODE_EXTRA_CA_CERTS: ${authority}`,
+  );
+}

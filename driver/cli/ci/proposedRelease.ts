@@ -1,0 +1,51 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { valueAt } from '../../../config/reading/values';
+import { yamlValue } from '../../../config/reading/yaml';
+import type { Release, StackConfig } from '../../../config/schema';
+import { readStackFile, setRelease } from '../../stack/stackFile';
+import { withValue } from '../../stack/yamlEdit';
+
+const RELEASES = ['config', 'prox-ops:releases'];
+const release = z.object({ talos: z.string(), kubernetes: z.string() });
+
+/**
+ * Renovate can only replace a version where it is, in the active slot. That would delete the templates that a rollback needs.
+ * So this restores the active slot, and sets the new release as `prox-ops release` does.
+ * @param before the releases before the change.
+ * @returns the new release and its slot; undefined if the active slot was not edited.
+ * @throws CommandError if the result would be invalid; the file is not changed then.
+ */
+export async function moveProposedRelease(
+  stackFile: string,
+  before: StackConfig['releases'],
+): Promise<(Release & { slot: string }) | undefined> {
+  const text = await readFile(stackFile, 'utf8');
+  const { active, [before.active]: running } = before;
+  // Not checked as a whole yet: the new release may be too far from the one in the slot that it is about to take.
+  const edited = await releasesIn(stackFile, text);
+  const proposed = release.safeParse(valueAt(edited, [active])).data;
+  if (!running || !proposed || valueAt(edited, ['active']) !== active || isDeepStrictEqual(proposed, running))
+    return undefined;
+  const restored = (['talos', 'kubernetes'] as const).reduce(
+    (result, key) => withValue(result, [...RELEASES, active, key], running[key]),
+    text,
+  );
+  await writeFile(stackFile, restored);
+  try {
+    return { ...proposed, slot: await setRelease(stackFile, proposed) };
+  } catch (error) {
+    await writeFile(stackFile, text);
+    throw error;
+  }
+}
+
+async function releasesIn(stackFile: string, text: string): Promise<unknown> {
+  try {
+    return valueAt(yamlValue(text), RELEASES);
+  } catch {
+    // This reports the problem with its line.
+    return (await readStackFile(stackFile)).releases;
+  }
+}

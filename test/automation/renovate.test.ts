@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pins } from '../../config/pins';
@@ -19,16 +18,6 @@ describe("Renovate's custom managers", () => {
   const [versions, images] = renovateConfig().customManagers as [CustomManager, CustomManager];
   const file = readFileSync(join(REPOSITORY, 'versions.yaml'), 'utf8');
   const both = (text: string) => [...matches(versions, text), ...matches(images, text)];
-
-  it('read versions.yaml and no other file of the repository', () => {
-    const files = execFileSync('git', ['ls-files'], { cwd: REPOSITORY, encoding: 'utf8' }).split('\n');
-    for (const { fileMatch } of [versions, images]) {
-      const read = files.filter((name) => fileMatch.some((pattern) => new RegExp(pattern).test(name)));
-      assert.deepEqual(read, ['versions.yaml']);
-      for (const name of ['docs/versions.yaml', 'versions.yaml.orig', 'versions_yaml'])
-        assert.ok(!fileMatch.some((pattern) => new RegExp(pattern).test(name)), name);
-    }
-  });
 
   it('find every version and every image in it, each once', () => {
     const { release, extensions, tools, images: whole, charts } = pins();

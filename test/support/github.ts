@@ -25,7 +25,7 @@ const MAX_LENGTH = 65_536;
 const TOKEN = 'ghs_emulatedtokenofajob0123456789';
 
 /**
- * GitHub's REST API for comments and issues of one repository. Like GitHub, it pages, lists pull requests as issues, trims
+ * GitHub's REST API for settings, comments and issues of one repository. Like GitHub, it pages, lists pull requests as issues, trims
  * texts, refuses long texts (422), unknown tokens (401) and missing permissions (403), and answers 404 for a private
  * repository that the token may not see.
  */
@@ -37,6 +37,9 @@ export class GitHub {
   /** Every request that would change something, like `POST /repos/...`. */
   readonly writes: string[] = [];
   permissions: Permission[] = ['pull-requests', 'issues'];
+  isPrivate = true;
+  /** Which branches and tags may use each environment. */
+  readonly environments = new Map<string, 'all' | 'protected' | { type: string; name: string }[]>();
   private readonly server: Server;
   private last = 1000;
 
@@ -113,6 +116,8 @@ export class GitHub {
     const path = url.pathname.split('/').slice(1).map(decodeURIComponent);
     if (path.slice(0, 3).join('/') !== `repos/${this.repository}`) return notFound(response);
     const [what, number, inner] = path.slice(3);
+    if (what === undefined) return send(response, 200, { private: this.isPrivate, default_branch: 'main' });
+    if (what === 'environments') return this.showEnvironment(number ?? '', inner, response);
     if (what !== 'issues') return notFound(response);
     if (method !== 'GET') this.writes.push(`${method} ${url.pathname}`);
     const sent = text === '' ? {} : (JSON.parse(text) as Record<string, unknown>);
@@ -122,6 +127,16 @@ export class GitHub {
     if (!found) return notFound(response);
     if (inner !== 'comments') return this.change(found, sent, response);
     return method === 'GET' ? this.listComments(found, url, response) : this.comment(found, sent, response);
+  }
+
+  private showEnvironment(name: string, part: string | undefined, response: ServerResponse): void {
+    const allowed = this.environments.get(name);
+    if (allowed === undefined) return notFound(response);
+    const custom = Array.isArray(allowed);
+    const policy = allowed === 'all' ? null : { protected_branches: !custom, custom_branch_policies: custom };
+    if (part === undefined) return send(response, 200, { name, deployment_branch_policy: policy });
+    if (part !== 'deployment-branch-policies' || !custom) return notFound(response);
+    send(response, 200, { total_count: allowed.length, branch_policies: allowed });
   }
 
   private list(url: URL, response: ServerResponse): void {

@@ -5,7 +5,6 @@ import { REPOSITORY } from './stack-files';
 
 export interface CustomManager {
   description: string;
-  fileMatch: string[];
   matchStrings: string[];
 }
 

@@ -10,6 +10,7 @@ export interface Step {
   uses?: string;
   with?: Record<string, string | number | boolean>;
   run?: string;
+  'working-directory'?: string;
   env?: Record<string, string>;
 }
 
@@ -18,10 +19,10 @@ export interface Job {
   needs?: string | string[];
   environment?: string;
   'runs-on': string;
+  'timeout-minutes': number;
   permissions?: Record<string, string>;
   outputs?: Record<string, string>;
   env?: Record<string, string>;
-  concurrency?: { group: string; 'cancel-in-progress': boolean };
   strategy?: { matrix: Record<string, string[]> };
   steps: Step[];
 }
@@ -31,6 +32,7 @@ export interface Workflow {
   on: Record<string, unknown>;
   permissions?: Record<string, string>;
   env?: Record<string, string>;
+  defaults?: { run: { 'working-directory'?: string } };
   jobs: Record<string, Job>;
 }
 
@@ -46,31 +48,10 @@ export function workflows(): Record<string, Workflow> {
   return known;
 }
 
-export function workflowFiles(): string[] {
+function workflowFiles(): string[] {
   return readdirSync(FOLDER)
     .filter((name) => name.endsWith('.yaml'))
     .map((name) => join(FOLDER, name));
-}
-
-/** A job's steps, with actions of this repository replaced by their steps. */
-export function stepsOf({ steps }: Pick<Job, 'steps'>): Step[] {
-  return steps.flatMap((step) => {
-    if (!step.uses?.startsWith('./')) return [step];
-    const { inputs = {}, runs } = parse(readFileSync(join(REPOSITORY, step.uses, 'action.yaml'), 'utf8')) as {
-      inputs?: Record<string, { default?: string }>;
-      runs: { steps: Step[] };
-    };
-    const given = Object.fromEntries(
-      Object.entries(inputs).map(([name, { default: value = '' }]) => [name, String(step.with?.[name] ?? value)]),
-    );
-    return runs.steps.map((inner) => withInputs(inner, given));
-  });
-}
-
-/** Fills in an action's inputs. This repository's actions use them only in conditions. */
-function withInputs(step: Step, inputs: Record<string, string>): Step {
-  if (step.if === undefined) return step;
-  return { ...step, if: step.if.replaceAll(/inputs\.(\w+)/g, (_, name: string) => `'${inputs[name] ?? ''}'`) };
 }
 
 export type Context = Record<string, unknown>;
@@ -88,7 +69,7 @@ export interface Expressions {
   condition: (condition: string | undefined, context: Context, status?: Status) => boolean;
 }
 
-const CONTEXTS = ['github', 'vars', 'secrets', 'needs', 'inputs', 'steps', 'runner'];
+const CONTEXTS = ['github', 'vars', 'secrets', 'needs', 'inputs', 'steps', 'runner', 'env'];
 
 /** GitHub's own expression evaluator, imported dynamically because it is an ES module. */
 export async function expressions(): Promise<Expressions> {

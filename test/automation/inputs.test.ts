@@ -32,6 +32,11 @@ describe("a job's inputs of a rollout", () => {
     );
   });
 
+  it('refuse a time limit without a number, instead of running without one', () => {
+    assert.deepEqual(rollInputs({ ROLL_TIME_LIMIT: '90m' }), { yes: true, timeLimit: 5400 });
+    assert.throws(() => rollInputs({ ROLL_TIME_LIMIT: 'long' }), /ROLL_TIME_LIMIT: expected seconds, .* found 'long'/);
+  });
+
   it('are all checked at once, with a message for each that says what was expected and found', () => {
     const wrong = { ROLL_NODES: 'a;rm', ROLL_STRATEGY: 'fast', ROLL_MAX_NODES: '0', ROLL_APPROVE_MAJOR: 'yes' };
     assert.throws(() => rollInputs(wrong), {

@@ -1,140 +1,37 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { parse } from 'yaml';
+import { generatedFiles } from '../../driver/cli/ci/init/files';
+import { rollInputs } from '../../driver/cli/ci/rollInputs';
 import { REPOSITORY } from '../support/stack-files';
-import {
-  type Context,
-  expressions,
-  type Expressions,
-  type Job,
-  type Step,
-  stepsOf,
-  workflowFiles,
-  workflows,
-} from '../support/workflows';
+import { type Context, expressions, type Expressions, type Job, type Workflow, workflows } from '../support/workflows';
 
 const OURS = 'example/cluster';
 
-/** A pull request from a branch of a repository. */
-function pullRequest(from: string): Context {
-  const event = { pull_request: { base: { sha: 'b' }, head: { sha: 'h', repo: { full_name: from } } } };
-  return {
-    github: { event_name: 'pull_request', repository: OURS, event },
-    vars: { PULUMI_BACKEND_URL: 's3://state' },
-    needs: { plan: { result: 'success' } },
-  };
-}
+const site = { root: '/', folder: '.', repository: OURS, branch: 'main', stack: 'home', runner: 'prox-ops' };
+const bucket = { url: undefined, region: 'eu-central-1', endpoint: undefined };
+const files = generatedFiles({ ...site, stackFile: 'Pulumi.home.yaml', patchFiles: [], bucket, hasStateCa: false });
 
-/** Every job with the names of its workflow and its own. */
-function jobs(): [where: string, job: Job][] {
-  return Object.entries(workflows()).flatMap(([file, { jobs: all }]) =>
-    Object.entries(all).map(([name, job]): [string, Job] => [`${file} ${name}`, job]),
+/** The workflows of `ci init` for AWS. test/e2e/workflows.test.ts runs those for another server. */
+const generated: Record<string, Workflow> = Object.fromEntries(
+  Object.entries(files)
+    .filter(([path]) => path.endsWith('.yaml'))
+    .map(([path, text]) => [basename(path, '.yaml').replace('prox-ops-', ''), parse(text)]),
+);
+
+function jobsOf(all: Record<string, Workflow>): [where: string, job: Job][] {
+  return Object.entries(all).flatMap(([file, { jobs }]) =>
+    Object.entries(jobs).map(([name, job]): [string, Job] => [`${file} ${name}`, job]),
   );
 }
 
-const steps = () => jobs().flatMap(([where, job]) => stepsOf(job).map((step): [string, Step] => [where, step]));
 const usesSecret = (job: Job) => JSON.stringify(job).includes('secrets.');
-const checkouts = (job: Job) => job.steps.filter(({ uses }) => uses?.startsWith('actions/checkout@'));
 
-describe('workflows', () => {
-  let evaluate: Expressions;
-
-  before(async () => {
-    evaluate = await expressions();
-  });
-
-  it('run only one of our commands in each step', () => {
-    for (const [where, { run }] of steps()) {
-      if (run === undefined) continue;
-      assert.match(
-        run,
-        /^(npm (ci|test|start|run)|npx prox-ops|exec node driver\/bin\/prox-ops\.js)\b[^;&|`\n]*$/,
-        where,
-      );
-      assert.doesNotMatch(run, /\$\{\{/, `${where}: an expression in a script`);
-      assert.doesNotMatch(run.replaceAll(/"[^"]*"/g, ''), /\$/, `${where}: a variable without quotes`);
-    }
-  });
-
-  it('use only local actions, or those pinned by commit with their version in a comment', () => {
-    for (const [where, { uses }] of steps())
-      if (uses !== undefined) assert.match(uses, /^[\w-]+\/[\w-]+@[0-9a-f]{40}$/, where);
-    for (const file of [...workflowFiles(), join(REPOSITORY, '.github/actions/setup/action.yaml')])
-      for (const [line] of readFileSync(file, 'utf8').matchAll(/^.*\buses: [^.].*$/gm))
-        assert.match(line, /@[0-9a-f]{40} # v\d+\.\d+\.\d+$/, file);
-  });
-
-  it('give each job only the permissions that it names, and few may write', () => {
-    for (const [name, { permissions }] of Object.entries(workflows())) assert.deepEqual(permissions, {}, name);
-    const writing = jobs().flatMap(([where, { permissions = {} }]) =>
-      Object.entries(permissions).flatMap(([right, level]) => (level === 'write' ? [`${where}: ${right}`] : [])),
-    );
-    assert.deepEqual(writing.sort(), [
-      'checks report: issues',
-      'checks run: id-token',
-      'ci comment: pull-requests',
-      'ci plan: id-token',
-      'nightly report: issues',
-      'nightly simulate: issues',
-      'rollout continue: id-token',
-      'rollout roll: id-token',
-    ]);
-  });
-
-  it('give no job both cluster credentials and write access to GitHub', () => {
-    for (const [where, job] of jobs()) {
-      const writes = Object.entries(job.permissions ?? {}).some(
-        ([right, level]) => level === 'write' && right !== 'id-token',
-      );
-      assert.ok(!(writes && usesSecret(job)), where);
-    }
-  });
-
-  it('keep no token after a checkout, and give forks no credentials', () => {
-    for (const [where, job] of jobs())
-      for (const { with: inputs } of checkouts(job)) assert.equal(inputs?.['persist-credentials'], false, where);
-    for (const [name, { on }] of Object.entries(workflows()))
-      for (const event of ['pull_request_target', 'workflow_run', 'issue_comment']) assert.ok(!(event in on), name);
-  });
-
-  it("run no job with secrets, write access or an environment for a fork's pull request", () => {
-    const fork = pullRequest('someone/cluster');
-    for (const [name, job] of Object.entries(workflows().ci?.jobs ?? {})) {
-      if (!evaluate.condition(job.if, fork)) continue;
-      assert.ok(!usesSecret(job), name);
-      assert.equal(job.environment, undefined, name);
-      assert.deepEqual(job.permissions, { contents: 'read' }, name);
-    }
-    for (const name of ['plan', 'comment']) {
-      const job = workflows().ci?.jobs[name];
-      assert.equal(evaluate.condition(job?.if, fork), false, name);
-      assert.equal(evaluate.condition(job?.if, pullRequest(OURS)), true, name);
-    }
-  });
-
-  it('run only code of the target branch in jobs with secrets or write access', () => {
-    const context = pullRequest(OURS);
-    for (const name of ['plan', 'comment']) {
-      const job = workflows().ci?.jobs[name];
-      assert.ok(job);
-      const where = checkouts(job).map(({ with: inputs = {} }) => [
-        inputs.path ?? '.',
-        evaluate.text(String(inputs.ref), context),
-      ]);
-      assert.deepEqual(where, [['.', 'b'], ...(name === 'plan' ? [['proposed', 'h']] : [])], name);
-    }
-  });
-
-  it('unpack reports of a pull request where they cannot replace code', () => {
-    for (const [where, { uses, with: inputs }] of steps())
-      if (uses?.startsWith('actions/download-artifact@')) assert.equal(inputs?.path, 'reports', where);
-  });
-
-  it('plan a pull request only if a cluster is configured', () => {
-    const without = { ...pullRequest(OURS), vars: {} };
-    assert.equal(evaluate.condition(workflows().ci?.jobs.plan?.if, without), false);
-    assert.equal(evaluate.condition(workflows().rollout?.jobs.decide?.if, without), false);
-    assert.equal(evaluate.condition(workflows().checks?.jobs.run?.if, without), false);
+describe('the workflows of this repository', () => {
+  it('use no secret, no environment and no self-hosted runner, so they are safe in a public repository', () => {
+    for (const [where, job] of jobsOf(workflows()))
+      assert.deepEqual([usesSecret(job), job.environment, job['runs-on']], [false, undefined, 'ubuntu-24.04'], where);
   });
 
   it('run each slow test suite every night in a separate job', () => {
@@ -145,75 +42,105 @@ describe('workflows', () => {
       'the matrix of .github/workflows/nightly.yaml',
     );
   });
+});
 
-  describe('rollout', () => {
-    const job = (name: string): Job => {
-      const found = workflows().rollout?.jobs[name];
-      assert.ok(found, name);
-      return found;
+describe('the workflows of `ci init`', () => {
+  let evaluate: Expressions;
+  const { roll, continue: second } = generated.rollout!.jobs as Record<'roll' | 'continue', Job>;
+
+  before(async () => {
+    evaluate = await expressions();
+  });
+
+  /** The jobs of all workflows that start, if each of them succeeds. */
+  function started({ isPrivate = true, ref = 'refs/heads/main', from = OURS, outputs = {} }): string[] {
+    const event = { repository: { private: isPrivate }, pull_request: { head: { repo: { full_name: from } } } };
+    return Object.entries(generated).flatMap(([file, { jobs }]) => {
+      const needs: Record<string, { result: string; outputs: object }> = {};
+      return Object.entries(jobs).flatMap(([name, job]) => {
+        const failed = [job.needs ?? []].flat().some((other) => needs[other]?.result !== 'success');
+        const starts = evaluate.condition(job.if, { github: { ref, repository: OURS, event }, needs }, { failed });
+        needs[name] = starts ? { result: 'success', outputs } : { result: 'skipped', outputs: {} };
+        return starts ? [`${file} ${name}`] : [];
+      });
+    });
+  }
+
+  function variables(job: Job, context: Context): Record<string, string> {
+    const { env = {} } = job.steps.find(({ id }) => id === 'roll') ?? {};
+    return Object.fromEntries(Object.entries(env).map(([name, text]) => [name, evaluate.text(text, context)]));
+  }
+
+  it('start only the refusal in a public repository, nothing on another branch, and no plan for a fork', () => {
+    const others = ['rollout roll', 'checks run', 'checks report'];
+    assert.deepEqual(started({}), ['plan release', 'plan plan', ...others]);
+    assert.deepEqual(started({ isPrivate: false }), ['plan public', 'rollout public', 'checks public']);
+    assert.deepEqual(started({ ref: 'refs/heads/other' }), []);
+    assert.deepEqual(started({ from: 'someone/cluster' }), others);
+  });
+
+  it('take their own text and all code from the default branch', () => {
+    for (const [name, { on }] of Object.entries(generated)) assert.ok(!('pull_request' in on), name);
+    for (const [where, { steps }] of jobsOf(generated))
+      for (const { uses = '', with: inputs = {}, run = '' } of steps) {
+        if (uses.startsWith('actions/checkout@') && inputs.path !== '.proposed')
+          assert.deepEqual(inputs, { ref: 'refs/heads/main', 'persist-credentials': false }, where);
+        assert.doesNotMatch(run, /\$\{\{/, `${where}: an expression in a script`);
+      }
+  });
+
+  it('give a job with secrets an environment, check that first, and give it no write access', () => {
+    const jobs = jobsOf(generated).filter(([, job]) => usesSecret(job));
+    assert.equal(jobs.length, 4);
+    for (const [where, { steps, environment, permissions = {} }] of jobs) {
+      const guard = steps.findIndex(({ run }) => run?.endsWith(`ci guard ${environment}`));
+      assert.ok(guard >= 0 && !JSON.stringify(steps.slice(0, guard + 1)).includes('secrets.'), where);
+      const writes = Object.keys(permissions).filter((name) => permissions[name] === 'write');
+      assert.deepEqual(writes, ['id-token'], where);
+    }
+  });
+
+  it('log in to AWS only with a role, and use the keys otherwise', () => {
+    const login = roll.steps.find(({ uses }) => uses?.startsWith('aws-actions/'));
+    const logsIn = (STATE_ROLE: string) => evaluate.condition(login?.if, { vars: { STATE_ROLE } });
+    assert.deepEqual([logsIn(''), logsIn('arn:aws:iam::1:role/state')], [false, true]);
+    const secrets = { AWS_ACCESS_KEY_ID: 'key' };
+    assert.equal(variables(roll, { secrets }).AWS_ACCESS_KEY_ID, 'key');
+    assert.equal(variables(roll, { secrets, env: { AWS_ACCESS_KEY_ID: 'session' } }).AWS_ACCESS_KEY_ID, 'session');
+  });
+
+  it('end a rollout an hour before its job, and each job before its AWS session', () => {
+    for (const job of [roll, second])
+      assert.ok(rollInputs(variables(job, {})).timeLimit! + 3600 < job['timeout-minutes'] * 60);
+    for (const [where, job] of jobsOf(generated))
+      for (const { with: inputs = {} } of job.steps.filter(({ uses }) => uses?.startsWith('aws-actions/')))
+        assert.ok(Number(inputs['role-duration-seconds']) > job['timeout-minutes'] * 60, where);
+  });
+
+  it('approve a major release and ignore the windows only in a run by hand', () => {
+    const asked = (event_name: string, inputs?: object) => {
+      const { unattended, approveMajor, strategy } = rollInputs(variables(roll, { github: { event_name }, inputs }));
+      return [unattended, approveMajor, strategy];
     };
-    const outputs = (context: Context) =>
-      Object.fromEntries(
-        Object.entries(job('decide').outputs ?? {}).map(([name, text]) => [name, evaluate.text(text, context)]),
-      );
-    const pushed = (decided: Record<string, string>): Context => ({
-      github: { event_name: 'push' },
-      steps: { decide: { outputs: decided } },
-    });
+    for (const event of ['push', 'schedule']) assert.deepEqual(asked(event), [true, undefined, undefined]);
+    const inputs = { 'approve-major': true, strategy: 'replace' };
+    assert.deepEqual(asked('workflow_dispatch', inputs), [undefined, true, 'replace']);
+  });
 
-    it('starts automatically after a merge that needs it, and always by hand', () => {
-      for (const roll of ['true', 'false']) {
-        const decided = outputs(pushed({ roll, major: 'false', why: 'Talos' }));
-        const context = { needs: { decide: { outputs: decided } } };
-        assert.equal(evaluate.condition(job('roll').if, context), roll === 'true');
-        assert.deepEqual(decided, { roll, major: 'false', why: 'Talos' });
-      }
-      const byHand = { github: { event_name: 'workflow_dispatch' }, inputs: { 'approve-major': false, reason: 'CVE' } };
-      assert.deepEqual(outputs(byHand), { roll: 'true', major: 'false', why: 'CVE' });
-    });
+  it('continue in a second job after a handover, which cannot hand over again', () => {
+    assert.ok(started({ outputs: { 'handed-over': 'true' } }).includes('rollout continue'));
+    assert.deepEqual(
+      [roll, second].map((job) => variables(job, {}).ROLL_CAN_HAND_OVER),
+      ['true', 'false'],
+    );
+  });
 
-    it('needs approval through another environment before a major upgrade', () => {
-      const environment = (decided: Record<string, string>) =>
-        evaluate.text(job('roll').environment ?? '', { needs: { decide: { outputs: decided } } });
-      assert.equal(environment(outputs(pushed({ roll: 'true', major: 'true', why: '' }))), 'production-major');
-      assert.equal(environment(outputs(pushed({ roll: 'true', major: 'false', why: '' }))), 'production');
-      const byHand = { github: { event_name: 'workflow_dispatch' }, inputs: { 'approve-major': true, reason: 'x' } };
-      assert.equal(environment(outputs(byHand)), 'production-major');
-    });
-
-    it('runs once per cluster at a time, and cancels no other run', () => {
-      for (const name of ['roll', 'continue'])
-        assert.deepEqual(job(name).concurrency, { group: 'rollout-prod', 'cancel-in-progress': false });
-    });
-
-    it("continues in a second job on another runner before it replaces the first runner's node", () => {
-      for (const handedOver of ['true', 'false', '']) {
-        const context = { needs: { roll: { outputs: { 'handed-over': handedOver } } } };
-        assert.equal(evaluate.condition(job('continue').if, context), handedOver === 'true');
-      }
-      assert.deepEqual(job('continue').steps, job('roll').steps);
-      for (const part of ['environment', 'runs-on', 'permissions'] as const)
-        assert.deepEqual(job('continue')[part], job('roll')[part], part);
-      // No job follows it, so it ends with the exit code of a handover.
-      assert.deepEqual(
-        [job('roll').env?.ROLL_CAN_HAND_OVER, job('continue').env?.ROLL_CAN_HAND_OVER],
-        ['true', undefined],
-      );
-      const names = ['roll', 'continue'].map((name) =>
-        job(name).steps.map(({ with: inputs = {} }) => evaluate.text(`${inputs.name}`, { github: { job: name } })),
-      );
-      assert.deepEqual([names[0]?.at(-1), names[1]?.at(-1)], ['report-roll', 'report-continue']);
-    });
-
-    it('restores the node after it was cancelled, and always keeps its report', () => {
-      const runs = (status: { failed?: boolean; cancelled?: boolean }) =>
-        job('roll')
-          .steps.filter((step) => evaluate.condition(step.if, {}, status))
-          .map(({ run, uses = '' }) => run ?? uses.replace(/@.*/, ''));
-      const stopped = 'exec node driver/bin/prox-ops.js ci stopped';
-      assert.ok(!runs({}).includes(stopped));
-      assert.deepEqual(runs({ failed: true }), ['actions/upload-artifact']);
-      assert.deepEqual(runs({ cancelled: true }), [stopped, 'actions/upload-artifact']);
-    });
+  it('restore the node only if the rollout itself was cancelled', () => {
+    const stopped = roll.steps.find(({ run }) => run?.endsWith('ci stopped'));
+    const runs = (outcome: string, status: object) =>
+      evaluate.condition(stopped?.if, { steps: { roll: { outcome } } }, status);
+    assert.equal(runs('cancelled', { cancelled: true }), true);
+    assert.equal(runs('skipped', { cancelled: true }), false);
+    assert.equal(runs('failure', { failed: true }), false);
   });
 });

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { planCluster } from '../../config/plan';
+import { schematicText } from '../../config/variants';
+import { reasonToRoll } from '../../driver/cli/ci/dueRollout';
+import { repositoryFrom } from '../../driver/cli/ci/github';
+import { requireSafeSettings } from '../../driver/cli/ci/guard';
+import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
+import { SCHEMATIC_TYPE } from '../../driver/engine/state';
+import { readStackFile, setRelease } from '../../driver/stack/stackFile';
+import { AWS, ciProject } from '../support/ciProject';
+import { GitHub } from '../support/github';
+import { production } from '../support/stack-files';
+
+describe("the check of a repository's settings", () => {
+  let github: GitHub;
+  const MAIN = { type: 'branch', name: 'main' };
+  const job = { ref: 'refs/heads/main', environment: 'production', trustsBranches: false };
+  const check = (other = {}) => requireSafeSettings(repositoryFrom(github.environment()), { ...job, ...other });
+
+  beforeEach(async () => {
+    github = await GitHub.start();
+    github.environments.set('production', [MAIN]);
+  });
+
+  afterEach(() => github.close());
+
+  it('passes only for the default branch of a private repository, even if all branches are trusted', async () => {
+    await check();
+    const ref = 'refs/pull/1/merge';
+    await assert.rejects(
+      check({ ref, trustsBranches: true }),
+      /expected a workflow of the branch main, found 'refs\/pull/,
+    );
+    github.isPrivate = false;
+    await assert.rejects(check({ trustsBranches: true }), { exitCode: 2, message: /found a public one/ });
+  });
+
+  it('fails if another branch or a tag may use the environment, unless all branches are trusted', async () => {
+    const policies: [Parameters<GitHub['environments']['set']>[1], RegExp][] = [
+      ['all', /found all branches/],
+      ['protected', /found all protected branches/],
+      [[MAIN, { type: 'branch', name: 'renovate/*' }], /found branch main, branch renovate\/\*/],
+      [[{ type: 'tag', name: 'main' }], /found tag main/],
+    ];
+    for (const [policy, message] of policies) {
+      github.environments.set('production', policy);
+      await assert.rejects(check(), { exitCode: 2, message });
+    }
+    github.environments.clear();
+    await assert.rejects(check(), /found no such environment.* set the repository variable TRUST_ALL_BRANCHES/);
+    await check({ trustsBranches: true });
+  });
+});
+
+describe('a release that a pull request writes into the active slot', () => {
+  let project: ReturnType<typeof ciProject>;
+  const text = () => readFileSync(project.stackFile, 'utf8');
+  const releases = async () => (await readStackFile(project.stackFile)).releases;
+  const edit = (from: string, to: string) => writeFileSync(project.stackFile, text().replace(from, to));
+
+  beforeEach(() => {
+    project = ciProject(AWS);
+  });
+
+  afterEach(() => rmSync(project.root, { recursive: true, force: true }));
+
+  it('gives the same file as `release`, and is moved only once', async () => {
+    const [before, original] = [await releases(), text()];
+    await setRelease(project.stackFile, { talos: 'v1.14.8' });
+    const expected = text();
+    writeFileSync(project.stackFile, original);
+    assert.equal(await moveProposedRelease(project.stackFile, before), undefined);
+    edit('talos: v1.13.9', 'talos: v1.14.8');
+    assert.equal((await moveProposedRelease(project.stackFile, before))?.slot, 'b');
+    assert.equal(await moveProposedRelease(project.stackFile, before), undefined);
+    assert.equal(text(), expected);
+  });
+
+  it('may be two minor releases of Kubernetes after the one that it replaces', async () => {
+    edit('kubernetes: v1.36.3', 'kubernetes: v1.34.1');
+    await setRelease(project.stackFile, { talos: 'v1.13.9', kubernetes: 'v1.35.2' });
+    const before = await releases();
+    edit('v1.35.2', 'v1.36.3');
+    await moveProposedRelease(project.stackFile, before);
+    const { active, a, b } = await releases();
+    assert.deepEqual([active, a?.kubernetes, b?.kubernetes], ['a', 'v1.36.3', 'v1.35.2']);
+  });
+
+  it('is refused if Talos does not support it, and the file stays as it is', async () => {
+    const before = await releases();
+    edit('kubernetes: v1.36.3', 'kubernetes: v1.37.0');
+    const edited = text();
+    await assert.rejects(moveProposedRelease(project.stackFile, before), /expected Kubernetes v1\.31 to v1\.36/);
+    assert.equal(text(), edited);
+  });
+});
+
+describe('an unattended rollout', () => {
+  const built = ['standard', 'gpu'].map((variant) => ({
+    type: SCHEMATIC_TYPE,
+    urn: `urn:pulumi:prod::prox-ops::${SCHEMATIC_TYPE}::schematic-${variant}`,
+    inputs: { schematic: schematicText(production(), variant) },
+  }));
+
+  function reason({ config = production(), stale = {}, down = '', lease = undefined as object | undefined }) {
+    const { nodes } = planCluster(config);
+    const state = { lease, nodes: nodes.map(({ name }) => ({ name, ready: name !== down })) };
+    return reasonToRoll(config, { nodes, stale, state } as never, { resources: () => built } as never);
+  }
+
+  it('is due while a node has another release or is in progress, but not because one is down', () => {
+    const stale = { 'k8s-work-1': ['Talos v1.11.2, wanted v1.11.3'] };
+    assert.equal(reason({ stale }), 'k8s-work-1: Talos v1.11.2, wanted v1.11.3');
+    assert.equal(reason({ stale, down: 'k8s-work-1' }), undefined);
+    const lease = { inProgress: [{ node: 'k8s-work-1', step: 'drain' }] };
+    assert.equal(reason({ lease }), 'k8s-work-1 is out of service');
+  });
+
+  it('is due for new extensions of the control planes, but not for changes of only the workers', () => {
+    const config = production();
+    config.roles.worker.memory = 65_536;
+    config.talos.extensions.gpu.push('siderolabs/zfs');
+    assert.equal(reason({ config }), undefined);
+    config.talos.extensions.standard.push('siderolabs/zfs');
+    assert.equal(reason({ config }), 'k8s-ctrl-1: new schematic');
+  });
+});

@@ -112,8 +112,8 @@ async function checkUpdates(renovate: Renovate, found: Found, root: string): Pro
 }
 
 async function checkEdit(renovate: Renovate, found: Found, { root, stackFile }: ReturnType<typeof ciProject>) {
-  renovate.load('config/global').GlobalConfig.set({ localDir: root });
-  const { doAutoReplace } = renovate.load('workers/repository/update/branch/auto-replace');
+  (await renovate.load('config/global')).GlobalConfig.set({ localDir: root });
+  const { doAutoReplace } = await renovate.load('workers/repository/update/branch/auto-replace');
   const update = updatesOf(found, 'jsonata').find(({ newValue }) => newValue === 'v1.36.4');
   const before = (await readStackFile(stackFile)).releases;
   writeFileSync(stackFile, await doAutoReplace(update, readFileSync(stackFile, 'utf8'), false));

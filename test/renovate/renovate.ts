@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
 export interface Dependency {
@@ -41,13 +41,13 @@ export class Renovate {
   }
 
   /** A module of Renovate, for what a dry run does not reach. */
-  load(path: string): any {
-    return createRequire(join(this.home, 'index.js'))(`renovate/dist/${path}.js`);
+  load(path: string): Promise<any> {
+    return import(pathToFileURL(join(this.home, `node_modules/renovate/dist/${path}.js`)).href);
   }
 
   /** The options of an update after the rules of a configuration. */
-  ruled(update: object): Promise<any> {
-    return this.load('util/package-rules/index').applyPackageRules(update, 'lookup');
+  async ruled(update: object): Promise<any> {
+    return (await this.load('util/package-rules/index')).applyPackageRules(update, 'lookup');
   }
 
   private async run(program: string, args: string[], cwd: string): Promise<string> {

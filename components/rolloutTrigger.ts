@@ -4,7 +4,8 @@ import { TEMPLATE_LABEL } from '../config/releaseTemplates';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
-import { DRIVER_SECRET, rolloutWorkflow, WORKFLOW } from './rolloutWorkflow';
+import { scheduleOf } from './rolloutSchedule';
+import { DRIVER_SECRET, rolloutWorkflow, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
 export const ROLLOUT_ACCOUNT = 'prox-ops-rollout';
@@ -14,7 +15,11 @@ const WATCHER = 'prox-ops-release-watcher';
 const SUBMITTER = 'prox-ops-rollout-submitter';
 
 const EVENT_SOURCE = 'prox-ops-releases';
-const EVENT = 'control-plane-upsert';
+const ADDED = 'added';
+const UPDATED = 'updated';
+
+/** Spec of a Workflow that no person has started. */
+const UNATTENDED_RUN = { workflowTemplateRef: { name: WORKFLOW }, entrypoint: UNATTENDED };
 
 export interface RolloutTriggerArgs extends OwnedArgs {
   config: StackConfig;
@@ -22,7 +27,7 @@ export interface RolloutTriggerArgs extends OwnedArgs {
 }
 
 /**
- * Starts a rollout in the cluster when the desired control planes change, or by hand with
+ * Starts a rollout in the cluster when the desired control planes change, when a maintenance window opens, or by hand with
  * `argo submit --from workflowtemplate/prox-ops-rollout`. Requires the namespace, Argo's controllers and an EventBus.
  */
 export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
@@ -38,6 +43,7 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
     const workflow = this.createWorkflow();
     const source = this.createEventSource();
     this.createSensor([workflow, source]);
+    this.createSchedules(workflow);
     this.registerOutputs({});
   }
 
@@ -55,20 +61,25 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
     return this.argo('workflow', 'WorkflowTemplate', WORKFLOW, spec);
   }
 
+  /** A change usually arrives outside the maintenance windows, where its run ends at once. */
+  private createSchedules(workflow: pulumi.Resource): void {
+    for (const [index, window] of this.args.config.rollout.windows.entries()) {
+      const name = `window-${index + 1}`;
+      const spec = { ...scheduleOf(window), workflowSpec: UNATTENDED_RUN };
+      this.argo(name, 'CronWorkflow', `${WORKFLOW}-${name}`, spec, [workflow]);
+    }
+  }
+
   private createEventSource(): pulumi.Resource {
     const labels = [{ key: TEMPLATE_LABEL, operation: '==', value: 'controlplane' }];
+    const configMaps = { namespace: this.args.trigger.namespace, group: '', version: 'v1', resource: 'configmaps' };
     return this.argo('releases', 'EventSource', EVENT_SOURCE, {
       template: podTemplate(WATCHER),
       resource: {
-        [EVENT]: {
-          namespace: this.args.trigger.namespace,
-          group: '',
-          version: 'v1',
-          resource: 'configmaps',
-          eventTypes: ['ADD', 'UPDATE'],
-          // Without it, each restart of the event source would start a rollout for the existing ConfigMap.
-          filter: { afterStart: true, labels },
-        },
+        // Without afterStart, each restart of the event source would start a rollout for the existing ConfigMap.
+        [ADDED]: { ...configMaps, eventTypes: ['ADD'], filter: { afterStart: true, labels } },
+        // With it, a server-side apply, as by Flux, would count as old as the ConfigMap.
+        [UPDATED]: { ...configMaps, eventTypes: ['UPDATE'], filter: { labels } },
       },
     });
   }
@@ -79,12 +90,20 @@ export class RolloutTrigger extends OwnedObjects<RolloutTriggerArgs> {
       apiVersion: ARGO,
       kind: 'Workflow',
       metadata: { generateName: `${WORKFLOW}-` },
-      spec: { workflowTemplateRef: { name: WORKFLOW } },
+      spec: UNATTENDED_RUN,
     };
     const spec = {
       template: podTemplate(SUBMITTER),
-      dependencies: [{ name: EVENT, eventSourceName: EVENT_SOURCE, eventName: EVENT }],
-      triggers: [{ template: { name: 'rollout', k8s: { operation: 'create', source: { resource: workflow } } } }],
+      dependencies: [ADDED, UPDATED].map((name) => ({ name, eventSourceName: EVENT_SOURCE, eventName: name })),
+      triggers: [
+        {
+          template: {
+            name: 'rollout',
+            conditions: `${ADDED} || ${UPDATED}`,
+            k8s: { operation: 'create', source: { resource: workflow } },
+          },
+        },
+      ],
     };
     this.argo('sensor', 'Sensor', WORKFLOW, spec, after);
   }

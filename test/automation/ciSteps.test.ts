@@ -106,7 +106,7 @@ describe('an unattended rollout', () => {
   function reason({ config = production(), stale = {}, down = '', lease = undefined as object | undefined }) {
     const { nodes } = planCluster(config);
     const state = { lease, nodes: nodes.map(({ name }) => ({ name, ready: name !== down })) };
-    return reasonToRoll(config, { nodes, stale, state } as never, { resources: () => built } as never);
+    return reasonToRoll(config, { nodes, stale, state } as never, { resources: () => built });
   }
 
   it('is due while a node has another release or is in progress, but not because one is down', () => {

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { parse } from 'yaml';
 import { readCertificate } from '../../driver/init/certificate';
 import { withValue } from '../../driver/stack/yamlEdit';
 import { productionInventory } from '../../lab/inventory/production';
@@ -16,7 +17,7 @@ import { EngineLab } from '../support/engine-lab';
 import { GitHub } from '../support/github';
 import { testAddress, testNetwork } from '../support/network';
 import { blocksOf } from '../support/runbooks';
-import { rawText, REPOSITORY } from '../support/stack-files';
+import { REPOSITORY } from '../support/stack-files';
 import { expressions } from '../support/workflows';
 
 const BASE = 193;
@@ -153,7 +154,7 @@ describe('the workflows of `ci init`, in a project that `init` made', function (
     github.addPullRequest(1);
     const trigger = { name: 'pull_request_target', event: { pull_request: { number: 1, base, head } } };
     await run('plan', trigger, { release: 'success', plan: 'success', comment: 'success' });
-    const releases = rawText(git(origin, 'show', `renovate/talos:${STACK_FILE}`)).releases as any;
+    const releases = parse(git(origin, 'show', `renovate/talos:${STACK_FILE}`)).config['prox-ops:releases'];
     assert.deepEqual([releases.active, releases.a.talos, releases.b.talos], ['b', OLD, NEW]);
     const [plan, policies] = github.comments.get(1) ?? [];
     assert.match(plan?.body ?? '', /home-ctrl-1.*v1\.13\.9[^]*home-work-1/);

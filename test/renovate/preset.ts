@@ -105,10 +105,8 @@ async function checkUpdates(renovate: Renovate, found: Found, root: string): Pro
     [['1.1.0', true]],
   );
   const actions = found['github-actions']?.flatMap(({ deps }) => deps) ?? [];
-  assert.ok(
-    actions.length > 0 && actions.every((dep) => 'skipReason' in dep),
-    'the generated workflows are left alone',
-  );
+  const checkouts = actions.filter(({ depName }) => depName === 'actions/checkout');
+  assert.deepEqual(new Set(checkouts.map(({ skipReason }) => skipReason)), new Set(['disabled']));
 }
 
 async function checkEdit(renovate: Renovate, found: Found, { root, stackFile }: ReturnType<typeof ciProject>) {

@@ -12,6 +12,7 @@ export interface Dependency {
   datasource?: string;
   currentValue?: string;
   currentDigest?: string;
+  skipReason?: string;
   updates?: { newValue: string; updateType: string; branchName: string; pendingChecks?: boolean }[];
 }
 
@@ -41,19 +42,27 @@ export class Renovate {
   }
 
   /** A module of Renovate, for what a dry run does not reach. */
-  load(path: string): Promise<any> {
+  load(path: string) {
     return import(pathToFileURL(join(this.home, `node_modules/renovate/dist/${path}.js`)).href);
   }
 
   /** The options of an update after the rules of a configuration. */
-  async ruled(update: object): Promise<any> {
+  async ruled(update: object) {
     return (await this.load('util/package-rules/index')).applyPackageRules(update, 'lookup');
   }
 
   private async run(program: string, args: string[], cwd: string): Promise<string> {
     const base = mkdtempSync(join(tmpdir(), 'prox-ops-renovate-'));
     const { PATH, HOME } = process.env;
-    const env = { PATH, HOME, RENOVATE_BASE_DIR: base, LOG_LEVEL: 'debug', LOG_FORMAT: 'json' };
+    // With the warning, Renovate skips every release of GitHub unless it has a token.
+    const env = {
+      PATH,
+      HOME,
+      RENOVATE_BASE_DIR: base,
+      RENOVATE_GITHUB_TOKEN_WARN: 'false',
+      LOG_LEVEL: 'debug',
+      LOG_FORMAT: 'json',
+    };
     const command = [join(this.home, 'node_modules/.bin', program), ...args];
     try {
       return (await promisify(execFile)(process.execPath, command, { cwd, env, maxBuffer: 1 << 28 })).stdout;

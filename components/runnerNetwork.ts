@@ -30,9 +30,11 @@ const PROXMOX = 8006;
 const LINSTOR = [3370, 3371];
 
 /** The TCP ports that a rollout needs, besides those of GitHub and the API server. */
-export function runnerPorts({ proxmox, talos, linstor, automation }: StackConfig): number[] {
-  const urls = [proxmox.endpoint, talos.imageFactory, linstor?.url].filter((url) => url !== undefined);
-  const ports = [TALOS, PROXMOX, ...LINSTOR, ...urls.map(portOf), ...(automation.runners?.ports ?? [])];
+export function runnerPorts({ proxmox, talos, linstor, rollout, automation }: StackConfig): number[] {
+  const { silences } = rollout;
+  const urls = [proxmox.endpoint, talos.imageFactory, linstor?.url, silences?.url].filter((url) => url !== undefined);
+  const service = silences?.service === undefined ? [] : [silences.port];
+  const ports = [TALOS, PROXMOX, ...LINSTOR, ...urls.map(portOf), ...service, ...(automation.runners?.ports ?? [])];
   return [...new Set(ports)].filter((port) => port !== HTTPS);
 }
 

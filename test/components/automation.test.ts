@@ -169,13 +169,14 @@ describe('Automation', () => {
         config.automation = { runners: { ...AUTOMATION.runners!, ports: [3900, 8006] } };
         config.proxmox.endpoint = 'https://pve.example.net:8443';
         config.talos.imageFactory = 'http://factory.example.net';
+        config.rollout.silences = { service: 'monitoring/alerts', port: 9093, labels: ['node'], alerts: [], match: {} };
       });
       const ports = (objects: Registration[]) =>
         spec<{ egress: { ports: { port: number }[] }[] }>(only(objects, 'NetworkPolicy', 'runners'))
           .egress.flatMap((rule) => rule.ports.map(({ port }) => port))
           .sort((a, b) => a - b);
       assert.deepEqual(ports(found), [3370, 3371, 8006, 50_000]);
-      assert.deepEqual(ports(changed), [80, 3370, 3371, 3900, 8006, 8443, 50_000]);
+      assert.deepEqual(ports(changed), [80, 3370, 3371, 3900, 8006, 8443, 9093, 50_000]);
     });
 
     it('needs no External Secrets without a store', async () => {

@@ -124,7 +124,7 @@ const TABLE = [
   ['everywhere', '/apis/batch/v1', 'cronjobs', 'list'],
   ['everywhere', '/apis/batch/v1', 'jobs', 'list'],
   // The LINSTOR controller, if no URL is configured. A WebSocket starts with a GET request. Since Kubernetes 1.35, that
-  // also needs `create`.
+  // also needs `create`. Alertmanager is reached this way only from outside the cluster, as the administrator.
   ['linstor', '/api/v1', 'pods/portforward', 'get create'],
 ] as const satisfies readonly Row[];
 

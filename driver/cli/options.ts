@@ -27,15 +27,14 @@ export function withPolicies(command: Command): Command {
 }
 
 /** For runs that a timer or a workflow starts. */
-function withDeadline(command: Command): Command {
+export function withDeadline(command: Command): Command {
   return command
     .option('--unattended', 'like --yes, but only in rollout.windows, and never with a release that was rolled back')
     .option('--time-limit <duration>', 'start a node only if it should finish within this time, e.g. 3h', seconds);
 }
 
-/** How nodes are changed, and for `roll` also when. */
 export function withStrategy(command: Command): Command {
-  return (command.name() === 'roll' ? withDeadline(command) : command)
+  return command
     .addOption(
       new Option('--strategy <how>', 'replace VMs or upgrade in place (default: rollout.strategy)').choices(STRATEGIES),
     )

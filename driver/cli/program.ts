@@ -13,6 +13,7 @@ import {
   positive,
   repeated,
   wholeNumber,
+  withDeadline,
   withPolicies,
   withStrategy,
 } from './options';
@@ -127,7 +128,7 @@ function build(program: Command): void {
 }
 
 function rollouts(program: Command): void {
-  confirmable(withStrategy(withPolicies(audited(program.command('roll').alias('resume')))))
+  confirmable(withStrategy(withDeadline(withPolicies(audited(program.command('roll').alias('resume'))))))
     .description('replace every node that needs it, one by one; continues an interrupted rollout')
     .option('--nodes <names...>', 'only these nodes', names)
     .addOption(

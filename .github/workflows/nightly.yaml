@@ -75,6 +75,7 @@ jobs:
           - moveState
           - newcomer
           - newerEtcd
+          - ntfy
           - oneReading
           - onlyControlPlane
           - orphans
@@ -93,8 +94,11 @@ jobs:
           - runbooks
           - secondYear
           - secretsRotate
+          - silences
           - talosMinors
+          - unattended
           - verify
+          - workflows
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
@@ -142,24 +146,9 @@ jobs:
           lab: true
       - run: npm run test:mutations
 
-  workflows:
-    name: workflows
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-        with:
-          lab: true
-      - run: npm run test:workflows
-
   report:
     name: report
-    needs: [rehearse, e2e, mutations, workflows]
+    needs: [rehearse, e2e, mutations]
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -171,10 +160,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "e2e=$E2E" --job "mutations=$MUTATIONS" --job "workflows=$WORKFLOWS"
+      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "e2e=$E2E" --job "mutations=$MUTATIONS"
         env:
           GITHUB_TOKEN: ${{ github.token }}
           REHEARSAL: ${{ needs.rehearse.result }}
           E2E: ${{ needs.e2e.result }}
           MUTATIONS: ${{ needs.mutations.result }}
-          WORKFLOWS: ${{ needs.workflows.result }}

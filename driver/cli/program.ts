@@ -345,6 +345,16 @@ function automation(program: Command): void {
     .option('--namespace <name>', 'namespace (default: automation.trigger.namespace, or argo)')
     .action(run(async () => (await import('./commands/templates.js')).templatesCommand));
   const ci = program.command('ci').description('commands for the GitHub workflows');
+  common(ci.command('init'))
+    .description('write the workflows and a Renovate preset for this stack; show what to set up')
+    .option('--overwrite', 'replace files that were edited, or written for another stack')
+    .action(run(async () => (await import('./commands/ci.js')).ciInitCommand));
+  ci.command('guard <environment>')
+    .description('fail if forks or branches could reach the runner or the secrets of this job')
+    .action(run(async () => (await import('./commands/ci.js')).ciGuardCommand));
+  common(ci.command('release <commit>'))
+    .description('move a release that this branch wrote into the active slot to the other slot')
+    .action(run(async () => (await import('./commands/ci.js')).ciReleaseCommand));
   ci.command('comment <name> <file>')
     .description('create or update a pull request comment from a file')
     .action(run(async () => (await import('./commands/ci.js')).ciCommentCommand));

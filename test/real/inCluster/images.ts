@@ -11,7 +11,7 @@ import { REPOSITORY } from '../../support/stack-files';
 import type { RealLab } from '../harness';
 
 export const IMAGES = { driver: 'lab.test/driver:1', runner: 'lab.test/runner:1' };
-/** Stands in for the user's Git repository. */
+/** The files of the user's Git repository. */
 export const CHECKOUT = '/repository';
 export const PROXMOX_CA = '/etc/proxmox.crt';
 

@@ -137,7 +137,9 @@ async function finishOnly(
   if (unfinished.length === 0 || unfinished.length === planned.length) {
     const others = inProgress.filter((name) => !planned.includes(name));
     if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
-    return stopped(ExitCode.blocked, others.length === 0 ? blocked : `${blocked}\n${adviceFor(others)}`);
+    // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
+    const needsAdvice = others.length > 0 && leaseIn(context)?.host === undefined;
+    return stopped(ExitCode.blocked, needsAdvice ? `${blocked}\n${adviceFor(others)}` : blocked);
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);

@@ -82,6 +82,8 @@ describe('a drained host', function () {
     await wait(site, 600_000);
     await site.expect(2, site.roll());
     assert.match(site.story, /preflight: 1 blocker\(s\), 0 warning\(s\)/);
+    assert.match(site.story, /prox-ops host resume loki/);
+    assert.doesNotMatch(site.story, /prox-ops abort/);
   });
 
   it('may have two workers, and no pod moves from one to the other', async () => {

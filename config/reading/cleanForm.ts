@@ -42,7 +42,8 @@ function otherForms(shape: unknown, value: unknown, unit: Unit | undefined): unk
   if (shape instanceof z.ZodArray)
     return [itemsOf(shape.element, value)?.map((item) => cleanForm(shape.element, item, unit))];
   if (typeof value === 'object') return [];
-  const text = String(value).trim();
+  const scalar = value as string | number | boolean;
+  const text = String(scalar).trim();
   if (shape instanceof z.ZodNumber) return [/^(0|[1-9]\d*)$/.test(text) ? Number(text) : unit && amountIn(unit, text)];
   if (shape instanceof z.ZodBoolean)
     return /^(true|yes|on|1)$/i.test(text) ? [true] : /^(false|no|off|0)$/i.test(text) ? [false] : [];

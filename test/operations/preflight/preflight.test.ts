@@ -242,7 +242,11 @@ describe('preflight of a rollout', () => {
     const added = ['c2', 'c3'].map((name) => change(world, name, { action: 'add' }));
     assert.deepEqual(blockers(await preflight(world, added)), []);
     const found = blockers(await preflight(world, [change(world, 'w1')]));
-    assert.equal(found.filter((text) => text.startsWith('etcd etcd: no etcd member answers at 10.0.0.')).length, 2, found.join('\n'));
+    assert.equal(
+      found.filter((text) => text.startsWith('etcd etcd: no etcd member answers at 10.0.0.')).length,
+      2,
+      found.join('\n'),
+    );
   });
 
   it('blocks the other nodes if prox-ops did not cordon a cordoned node', async () => {

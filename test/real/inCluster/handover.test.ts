@@ -30,7 +30,7 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     const { versitygw } = await ensureTools(['versitygw']);
     const network = `--net=/proc/${clientOf(lab.target).record.pid}/ns/net`;
     const script = [join(__dirname, 'bucket.ts'), versitygw, join(lab.target.directory.path, 's3')];
-    const child = spawn('nsenter', [network, process.execPath, '--require', 'tsx/cjs', ...script], {
+    const child = spawn('nsenter', [network, process.execPath, '--no-warnings', '--require', 'tsx/cjs', ...script], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     bucket = child;
@@ -122,10 +122,10 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
 
   it('replaces the other worker in a job, which stops before its own node and moves the idle runner away', async () => {
     const [runner = ''] = await runnersOn(OWN);
-    const roll = ['prox-ops', 'roll', '--yes', '--stack', 'lab'];
+    const steps = `cp -R ${CHECKOUT} ~/work && cd ~/work && npm ci && node_modules/.bin/prox-ops roll --unattended -s lab`;
 
     const { replaced } = await lab.watching(async () => {
-      const { code, output } = await job(runner, 'prox-ops-project', CHECKOUT, '/home/runner/project', ...roll);
+      const { code, output } = await job(runner, 'sh', '-c', steps);
       assert.equal(code, 6, output);
     });
 

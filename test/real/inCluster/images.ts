@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { scaffold } from '../../../driver/init/scaffold';
 import { clientOf } from '../../../lab/cli/context';
+import { command } from '../../../lab/real/command';
 import type { Image, Layer } from '../../../lab/real/images';
 import { ensurePart } from '../../../lab/real/parts/cache';
 import { debianFiles } from '../../../lab/real/parts/packages';
@@ -56,21 +57,40 @@ export async function addIdleController(lab: RealLab): Promise<void> {
   await add(lab, 'gha-runner-scale-set-controller', { layers });
 }
 
-/** What `init` writes for an installed package, with the lab's stack file as it is now. */
-function userProject({ target: { directory } }: RealLab): string {
-  const folder = join(directory.path, 'repository');
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ dependencies: { 'prox-ops': '*' } }));
-  scaffold(folder);
-  copyFileSync(join(directory.project, 'Pulumi.lab.yaml'), join(folder, 'Pulumi.lab.yaml'));
-  return folder;
+/** What `init` makes of the packed package, with the lab's stack file as it is now. Pods reach no registry: it has npm's cache. */
+async function userProject({ target: { directory } }: RealLab): Promise<string> {
+  const cwd = join(directory.path, 'repository');
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, 'package.json'), '{}');
+  const packed = await command('npm', ['pack', '--silent', '--ignore-scripts', REPOSITORY], { cwd });
+  // Without its address, npm does not find a package in the cache.
+  const cached = ['--cache=.npm', '--omit-lockfile-registry-resolved=false'];
+  await command(
+    'npm',
+    ['install', '--no-audit', '--ignore-scripts', ...cached, `./${packed.trim().split('\n').at(-1)}`],
+    { cwd },
+  );
+  rmSync(join(cwd, 'node_modules'), { recursive: true });
+  writeFileSync(join(cwd, '.npmrc'), 'cache=.npm\noffline=true\nignore-scripts=true\n');
+  scaffold(cwd);
+  copyFileSync(join(directory.project, 'Pulumi.lab.yaml'), join(cwd, 'Pulumi.lab.yaml'));
+  return cwd;
+}
+
+/** Node and npm of this machine. @param prefix where the image has them. */
+async function nodeAt(prefix: string): Promise<Layer[]> {
+  const npm = realpathSync((await command('sh', ['-c', 'command -v npm'])).trim());
+  const links = { [`${prefix}/bin/npm`]: '../lib/node_modules/npm/bin/npm-cli.js' };
+  return [
+    { programs: { [`${prefix}/bin/node`]: process.execPath }, links },
+    { from: dirname(dirname(npm)), to: `${prefix}/lib/node_modules/npm` },
+  ];
 }
 
 /** Adds `IMAGES`. There is no container engine to build them, so the files of this machine take the same places. */
 export async function addDriverImages(lab: RealLab): Promise<void> {
   const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
   const programs = {
-    'usr/local/bin/node': process.execPath,
     'opt/pulumi/bin/pulumi': pulumi,
     'opt/bin/talosctl': talosctl,
   };
@@ -79,13 +99,19 @@ export async function addDriverImages(lab: RealLab): Promise<void> {
     await debian(),
     { programs, texts, folders: ['opt/pulumi-home/plugins'] },
     { from: REPOSITORY, to: 'opt/prox-ops', without: UNUSED },
-    { from: userProject(lab), to: CHECKOUT.slice(1) },
+    { from: await userProject(lab), to: CHECKOUT.slice(1) },
   ];
   const runner = {
     programs: { 'home/runner/run.sh': idleProgram(lab) },
     texts: { 'etc/passwd': 'runner:x:1001:1001::/home/runner:/bin/sh\n' },
   };
   const driver = { texts: { 'etc/passwd': accountOf('driver') } };
-  await add(lab, 'runner', { layers: [...shared, runner], env: environmentOf('runner') });
-  await add(lab, 'driver', { layers: [...shared, driver], env: environmentOf('driver') });
+  await add(lab, 'runner', {
+    layers: [...shared, ...(await nodeAt('opt/node')), runner],
+    env: environmentOf('runner'),
+  });
+  await add(lab, 'driver', {
+    layers: [...shared, ...(await nodeAt('usr/local')), driver],
+    env: environmentOf('driver'),
+  });
 }

@@ -289,7 +289,7 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
   return stopped(
     ExitCode.blocked,
     `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in ${packagePath('docs/automation.md')}, or run elsewhere: prox-ops roll`,
+      `the affinity in ${packagePath('docs/in-cluster.md')}, or run elsewhere: prox-ops roll`,
   );
 }
 

@@ -18,6 +18,7 @@ import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from '.
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
+import { previousReleaseFindings } from './previousRelease';
 import { membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import type { RolloutContext } from './rolloutContext';
 import { usedAddresses } from './usedAddresses';
@@ -66,6 +67,7 @@ export async function preflightReport(
     ...context.locks,
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
+    ...previousReleaseFindings(context.config, plan.nodes),
     ...endpointFindings(request.changes, context.config),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),

@@ -18,6 +18,8 @@ const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
 const BUDGETS = '/apis/policy/v1/poddisruptionbudgets';
 /** A refused eviction is retried when pods or budgets change, and at the latest after this time, in milliseconds. */
 const RETRY_AFTER = 5_000;
+/** Kubernetes notices a dead machine only after about a minute, so a drain asks again this often, in milliseconds. */
+const POWER_CHECK_EVERY = 15_000;
 
 /**
  * Cordons the node and evicts its pods within their PodDisruptionBudgets. Returns when pods and volumes have left the
@@ -73,11 +75,14 @@ class Eviction {
   private readonly refusals = new Map<string, string>();
   private readonly accepted = new Set<string>();
   private held = new Map<string, string>();
+  private powerCheckedAt: number;
 
   constructor(
     private readonly step: Step,
     private readonly order: EvictionOrder,
-  ) {}
+  ) {
+    this.powerCheckedAt = step.ctx.clock.elapsed();
+  }
 
   async run(): Promise<void> {
     const { step } = this;
@@ -99,12 +104,20 @@ class Eviction {
         this.step.report(`returned despite the cordon, and stop with the machine: ${listed(returned.map(fullName))}`);
       return { done: undefined };
     }
+    await this.checkPower();
     this.held = await this.order.held();
     const due = left.filter(
       (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
     );
     await Promise.all(due.map((pod) => this.evict(pod)));
     return { waiting: this.describe(left) };
+  }
+
+  private async checkPower(): Promise<void> {
+    const now = this.step.ctx.clock.elapsed();
+    if (now - this.powerCheckedAt < POWER_CHECK_EVERY) return;
+    this.powerCheckedAt = now;
+    await declareIfOff(this.step, true);
   }
 
   private async evict(pod: Pod): Promise<void> {

@@ -33,15 +33,18 @@ export function isSilent(node: Node): boolean {
  * Sets the out-of-service taint on a node whose kubelet does not report and whose VM is off. While the VM runs, no pod
  * is deleted by force: the drain waits as for any other node. @throws PreconditionFailed when the VM is not the planned
  * one.
+ * @param isRepeat then a VM that runs is not reported again.
  */
-export async function declareIfOff(step: Step): Promise<void> {
+export async function declareIfOff(step: Step, isRepeat = false): Promise<void> {
   const node = await readNode(step);
   if (!node || !isSilent(node) || node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE.key)) return;
-  if (!(await isOff(step)))
+  if (!(await isOff(step))) {
+    if (isRepeat) return;
     return step.report(
       'its kubelet does not report but its VM runs: waiting for its pods, which may still run. If the machine is dead, ' +
         'stop its VM in Proxmox',
     );
+  }
   await changeTaints(step, (taints) => [...taints, OUT_OF_SERVICE], step.ctx.runId);
   step.report(
     'its kubelet does not report and its VM is off: tainted out-of-service, so that Kubernetes removes its pods',

@@ -123,6 +123,26 @@ describe('drain', () => {
       assert.equal(cordoned(), false);
     });
 
+    it('gets the taint within the same attempt if Kubernetes notices the silence only then', async () => {
+      world.proxmox.off.add(world.inputs('w1').node.vmId);
+      const report = (status: string) => {
+        world.kubernetes.at('/api/v1/nodes/w1').status.conditions = [{ type: 'Ready', status }];
+      };
+      report('True');
+      world.clock.after(10_000, () => report('Unknown'));
+      collected();
+      await drain();
+      assert.deepEqual(taints(), ['node.kubernetes.io/unreachable', OUT]);
+    });
+
+    it('gets the taint within the same attempt if its VM is stopped meanwhile', async () => {
+      world.clock.after(20_000, () => world.proxmox.off.add(world.inputs('w1').node.vmId));
+      collected();
+      await drain();
+      assert.equal(world.log.match(/but its VM runs/g)?.length, 1);
+      assert.deepEqual(taints(), ['node.kubernetes.io/unreachable', OUT]);
+    });
+
     it('is not drained by force while its VM runs, and the error says to stop the VM', async () => {
       await expectStepError(drain(), /default\/a \(terminating\)/, /State: node uncordoned/, /stop its VM in Proxmox/);
       assert.match(world.log, /does not report but its VM runs: .*stop its VM in Proxmox/);

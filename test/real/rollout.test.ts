@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import type { V1DaemonSet, V1Node, V1NodeList } from '@kubernetes/client-node';
+import type { V1DaemonSet, V1LeaseList, V1Node, V1NodeList } from '@kubernetes/client-node';
 import { clientOf } from '../../lab/cli/context';
 import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
@@ -44,6 +44,21 @@ describe('a cluster of real Talos nodes', function () {
       await lab.apiServers(),
       planes.map(() => 'ok'),
     );
+  }
+
+  /** Asks at the VIP. A kubelet that has renewed its lease in the last seconds is not about to be marked as lost. */
+  async function assertOnlyDown(name: string) {
+    const { items: nodes } = await lab.get<V1NodeList>('nodes', '--request-timeout=5s');
+    const { items: leases } = await lab.get<V1LeaseList>('leases', '-n', 'kube-node-lease', '--request-timeout=5s');
+    const notReady = nodes.filter(({ status }) =>
+      status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value !== 'True'),
+    );
+    const silent = leases.filter(({ spec }) => Date.now() - new Date(spec?.renewTime ?? 0).getTime() > 20_000);
+    for (const found of [notReady, silent])
+      assert.deepEqual(
+        found.map(({ metadata }) => metadata?.name),
+        [name],
+      );
   }
 
   function dedicateWorker(use: string) {
@@ -172,6 +187,8 @@ describe('a cluster of real Talos nodes', function () {
 
     const { replaced, requests } = await lab.watching(async () => {
       await lab.succeeds('power-cut', holder);
+      // The lab has no discovery, so workers reach the API only at the VIP. Until it has moved, they may be not Ready.
+      await eventually(() => assertOnlyDown(holder), 120);
       await lab.proxOps('roll', '--yes', '--replace', holder);
     });
 

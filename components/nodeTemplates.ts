@@ -8,7 +8,7 @@ import type { VmGuards } from './lifecycle/vmGuards';
 import { DELETES_ONLY_ITSELF } from './nodeVm';
 import { placeOf } from '../config/placement';
 import { BUILT_IN_VARIANTS, schematicText } from '../config/variants';
-import { templateDiskSlot } from '../config/vmArguments';
+import { templateDiskSlot, templateScsiHardware } from '../config/vmArguments';
 
 export interface NodeTemplatesArgs {
   config: StackConfig;
@@ -119,7 +119,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         onBoot: false,
         ...DELETES_ONLY_ITSELF,
         machine: 'q35',
-        scsiHardware: 'virtio-scsi-single',
+        scsiHardware: templateScsiHardware(config, template),
         bootOrders: [disk],
         cpu: { cores: 2, type: config.proxmox.cpuType },
         memory: { dedicated: 2048 },

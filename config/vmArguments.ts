@@ -43,3 +43,16 @@ export function templateDiskSlot(
   const node = Object.values(config.nodes).find((one) => one.host === host && one.variant === variant);
   return systemDiskSlot(node ? vmArgumentsOf(config, node) : {});
 }
+
+/**
+ * The provider does not send its own default, virtio-scsi-pci, to a clone. So the template has it if one of its nodes asks
+ * for it. The other controller is always sent.
+ */
+export function templateScsiHardware(
+  config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>,
+  { host, variant }: Pick<NodeConfig, 'host' | 'variant'>,
+): string {
+  const nodes = Object.values(config.nodes).filter((one) => one.host === host && one.variant === variant);
+  const needsDefault = nodes.some((node) => vmArgumentsOf(config, node).scsiHardware === 'virtio-scsi-pci');
+  return needsDefault ? 'virtio-scsi-pci' : 'virtio-scsi-single';
+}

@@ -4,6 +4,7 @@ import { machinePatches } from '../../config/machinePatches';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { inspect, validate } from '../../config/validate';
+import { templateScsiHardware } from '../../config/vmArguments';
 import { vmHardware } from '../../config/vmHardware';
 import { twoHosts, type Edits } from '../support/two-hosts';
 import { adviceFor } from '../../config/advice';
@@ -154,6 +155,13 @@ describe('config: the machines that people have', () => {
     assert.deepEqual(vm(config).tpmState, { datastoreId: 'ceph', version: 'v2.0' });
     assert.equal(vm(config, 'ctrl-1').cpu?.units, 50);
     assert.match(patches(config), /disk: \/dev\/vda/);
+  });
+
+  it('gives a template the SCSI controller that the provider does not send to a clone', () => {
+    const config = stack({ ...THREE, 'nodes.ctrl-3.vm.scsiHardware': 'virtio-scsi-pci' });
+    const controllers = ['odin', 'thor'].map((host) => templateScsiHardware(config, { host, variant: 'standard' }));
+    assert.deepEqual(controllers, ['virtio-scsi-pci', 'virtio-scsi-single']);
+    assert.equal(vm(config, 'ctrl-2').scsiHardware, 'virtio-scsi-single');
   });
 
   it('replaces an adopted node for a change that needs a restart', () => {

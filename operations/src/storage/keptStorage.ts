@@ -29,7 +29,9 @@ export async function keptPaths(step: Step): Promise<string[]> {
   const { progress } = await requireLease(step);
   if (progress.dataDisk) return progress.dataDisk.paths;
   try {
-    const { paths, contents } = await seenDataDisk(step.session.talos, step.node.address, step.node.dataSlots);
+    // Not the contents of a disk that the next VM gives up: its join would wait for them.
+    const { dataSlots } = step.ctx.successor ?? step.node;
+    const { paths, contents } = await seenDataDisk(step.session.talos, step.node.address, dataSlots);
     const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
     await recordProgress(step, { dataDisk: { paths, contents, ...(boot !== undefined && { boot }) } });
     return paths;

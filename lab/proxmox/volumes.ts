@@ -137,13 +137,15 @@ export class Volumes {
     const storage = this.enabled(base.storage, host);
     const label = this.freeName({ storage: base.storage, host, vmid, bytes: base.bytes });
     const own = imagePath(storage, vmid, label, base.format);
+    // A thin snapshot does not need its origin, and Proxmox does not record it.
+    const needsBase = storage.type !== 'lvmthin';
     return this.add(storage, host, {
-      name: storage.type === 'lvmthin' ? own : `${base.name}/${own}`,
+      name: needsBase ? `${base.name}/${own}` : own,
       type: 'images',
       format: base.format,
       bytes: base.bytes,
       owner: vmid,
-      parent: base.volid,
+      ...(needsBase && { parent: base.volid }),
       content: structuredClone(base.content),
     });
   }

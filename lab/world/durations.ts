@@ -4,6 +4,8 @@
 export interface Durations {
   /** qmclone task of a full clone. */
   clone: number;
+  /** The same of a linked clone, which copies nothing. */
+  linkedClone: number;
   /** download-url task of an image. */
   download: number;
   /** Creation of a VM with import-from; also its conversion to a template. */
@@ -48,6 +50,7 @@ export interface Durations {
 
 export const FASTEST: Durations = {
   clone: 40,
+  linkedClone: 40,
   download: 40,
   templateTask: 20,
   reporting: 10_000,
@@ -71,6 +74,7 @@ export const FASTEST: Durations = {
 
 export const REALISTIC: Durations = {
   clone: 45_000,
+  linkedClone: 1_500,
   download: 60_000,
   templateTask: 15_000,
   reporting: 10_000,

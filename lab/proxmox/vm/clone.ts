@@ -58,7 +58,8 @@ async function copy(site: Site, source: Vm, vm: Vm, order: CloneOrder, task: Tas
       task.log(`create ${isFull(source, order) ? 'full' : 'linked'} clone of drive ${key} (${drive.file})`);
       config[key] = printDrive({ ...drive, file: volume.volid, size: printSize(volume.bytes) });
     }
-    await site.world.clock.delay(site.world.durations.clone, task.signal);
+    const { clone, linkedClone } = site.world.durations;
+    await site.world.clock.delay(isFull(source, order) ? clone : linkedClone, task.signal);
     site.vms.assertPresent(vm);
     if (site.world.faults.occurs('clone-task-fails', config.name))
       throw refusal("copy failed: command '/usr/bin/qemu-img convert -p -n -f raw -O raw' failed: exit code 1");

@@ -98,6 +98,13 @@ describe('Proxmox: errors', () => {
       assert.equal(await lab.task('DELETE', 'nodes/baldar/qemu/201'), 'OK');
       assert.equal(await lab.task('DELETE', `nodes/baldar/qemu/${source}`), 'OK');
     });
+
+    it('removes a template on LVM-thin, and keeps its linked clones', async () => {
+      const source = make('template', { scsi0: 'local-lvm:8', template: '1' });
+      assert.equal(await lab.task('POST', `nodes/baldar/qemu/${source}/clone`, { newid: 201 }), 'OK');
+      assert.equal(await lab.task('DELETE', `nodes/baldar/qemu/${source}`), 'OK');
+      assert.deepEqual(await volids('baldar', 'local-lvm'), ['local-lvm:vm-201-disk-0']);
+    });
   });
 
   describe('power', () => {

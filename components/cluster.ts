@@ -8,6 +8,7 @@ import { targetOf, wantsAddOns, type ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import type { AddOns } from './addOns';
+import { bootWait } from './lifecycle/bootWait';
 import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
 import { ControlPlane, type Bootstrapped } from './controlPlane';
 import { NodeTemplates } from './nodeTemplates';
@@ -96,6 +97,7 @@ export class Cluster extends Component<ClusterArgs> {
       secrets,
       access: this.access(),
       guards,
+      booted: bootWait(config.rollout.nodeReadyTimeout),
       proxmox,
       talos,
     };

@@ -22,6 +22,8 @@ import type { DataDiskPlan } from '../config/placement';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
+  /** See `bootWait`. */
+  booted: pulumi.ResourceHook;
   access: pulumi.Output<LifecycleInputs['access']>;
   proxmox: proxmox.Provider;
 }
@@ -166,9 +168,11 @@ export class TalosNode extends pulumi.ComponentResource {
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm],
-        ...(node.role === 'controlplane' && {
-          hooks: configurationGuards({ node: targetOf(node), settings: stepSettings(config) }, access),
-        }),
+        hooks: {
+          beforeCreate: [this.args.booted],
+          ...(node.role === 'controlplane' &&
+            configurationGuards({ node: targetOf(node), settings: stepSettings(config) }, access)),
+        },
       },
     );
   }

@@ -1,12 +1,10 @@
 import type { Finding, NodeChange } from '@prox-ops/operations';
-import { connect } from 'node:net';
+import { acceptsConnection } from '@prox-ops/operations/clients/tcp';
 
 /** Ports on which other devices often answer, and nodes of another cluster (the last two). A new machine does not. */
 const PORTS = [22, 80, 443, 445, 6443, 50000];
 /** No device answers here. If one seems to, a VPN or proxy answers for every address. */
 const UNUSED_PORT = 9;
-/** Milliseconds. A device in the same network answers within a few. */
-const PATIENCE = 1_000;
 
 type Accepts = (address: string, port: number) => Promise<boolean>;
 
@@ -38,15 +36,4 @@ export async function usedAddresses(
     return [{ ...about, expected: 'no other device', found: `one that answers on port ${port}`, remedy }];
   });
   return (await Promise.all(found)).flat();
-}
-
-function acceptsConnection(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: PATIENCE });
-    const end = (accepted: boolean) => () => {
-      socket.destroy();
-      resolve(accepted);
-    };
-    socket.on('connect', end(true)).on('timeout', end(false)).on('error', end(false));
-  });
 }

@@ -44,7 +44,7 @@ export class Scratch {
       PULUMI_CONFIG_PASSPHRASE_FILE: undefined,
       PULUMI_STACK: stackName,
       // Its first previews would create VMs that already exist.
-      ...runEnvironment({ acceptUsedIds: true }),
+      ...runEnvironment({ acceptUsedIds: true, keepsAccessInInputs: true }),
       PULUMI_DIY_BACKEND_DISABLE_CHECKPOINT_BACKUPS: 'true',
     };
   }

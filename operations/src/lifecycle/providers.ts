@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
-import { StepError, type LifecycleStep, type StepContext } from './contract.js';
+import { accessForInputs, withAccess } from './storedAccess.js';
+import { StepError, type LifecycleInputs, type LifecycleStep, type StepContext } from './contract.js';
 import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
@@ -13,6 +14,7 @@ import type { StepDeps } from './step.js';
  * is a call of one of these functions. So their names and arguments never change, and old nodes leave with current code.
  */
 interface Provider<T> {
+  check: (olds: T, news: T) => Promise<{ inputs: object }>;
   create: (inputs: T) => Promise<{ id: string; outs: object }>;
   diff: (id: string, olds: T, news: T) => Promise<Pick<LifecycleDiff, 'changes'>>;
   update: (id: string, olds: T, news: T) => Promise<{ outs: object }>;
@@ -25,7 +27,7 @@ export function lifecycleProvider(
   ctx?: Partial<StepContext>,
   deps?: Partial<StepDeps>,
 ): Provider<TaintedInputs> {
-  return {
+  return storingAccessOnce(deps?.env, {
     create: async (inputs) => {
       const found = await join(step, inputs, ctx, deps);
       if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
@@ -42,6 +44,20 @@ export function lifecycleProvider(
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
         return leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
       }),
+  });
+}
+
+/** Only the outputs of its resources have the credentials. The provider still gets them with all inputs. */
+function storingAccessOnce<T extends Pick<LifecycleInputs, 'access'>>(
+  env: StepDeps['env'] | undefined,
+  provider: Omit<Provider<T>, 'check'>,
+): Provider<T> {
+  return {
+    check: (_olds, news) => Promise.resolve({ inputs: { ...news, access: accessForInputs(news.access, env) } }),
+    create: async (inputs) => provider.create(withAccess(inputs)),
+    diff: async (id, olds, news) => provider.diff(id, olds, withAccess(news, olds)),
+    update: async (id, olds, news) => provider.update(id, olds, withAccess(news)),
+    delete: provider.delete,
   };
 }
 
@@ -61,7 +77,7 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
 
 /** It is deleted only when the node is removed from the stack, after its VM. */
 export function identityProvider(): Provider<IdentityInputs> {
-  return {
+  return storingAccessOnce(undefined, {
     create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
@@ -73,5 +89,5 @@ export function identityProvider(): Provider<IdentityInputs> {
     update: (_id, olds, news) =>
       Promise.resolve({ outs: { ...news, ...(olds.devices && { formerDevices: describedDevices(olds) }) } }),
     delete: (_id, inputs) => withoutTrace(() => removeNode(inputs)),
-  };
+  });
 }

@@ -11,6 +11,8 @@ export interface RunContext {
   planOnly?: boolean;
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
   acceptUsedIds?: boolean;
+  /** The planned inputs of lifecycle resources keep the credentials, because state entries are made from them. */
+  keepsAccessInInputs?: boolean;
   /** Settings that this run overrides (`--set`): the section, then the key. */
   overrides?: Partial<Record<'rollout' | 'linstor', Record<string, unknown>>> | undefined;
   /** Current settings of the lifecycle steps. Absent: a step uses the ones that its resource was created with. */
@@ -27,6 +29,8 @@ export interface RunContext {
   onlyNodes?: readonly string[];
   /** Nodes whose VMs this update replaces. A VM that owns its data disk gives it to a holder first. */
   replacedVms?: readonly string[];
+  /** Nodes whose new VM, if they get one, is a linked clone of its template. All others get a copy. */
+  linkedClones?: readonly string[];
   /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
   upgradedInPlace?: readonly string[];
   /**
@@ -83,6 +87,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   runId: TEXT,
   planOnly: FLAG,
   acceptUsedIds: FLAG,
+  keepsAccessInInputs: FLAG,
   overrides: byName('settings', isObject),
   steps: ['the settings of the steps', (value) => isObject(value) && isObject(value['settings'])],
   batch: NAMES,
@@ -90,6 +95,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
   onlyNodes: NAMES,
   replacedVms: NAMES,
+  linkedClones: NAMES,
   upgradedInPlace: NAMES,
   restored: byName('a node', (node) => isObject(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
   keptKubelets: byName('a version', isText),

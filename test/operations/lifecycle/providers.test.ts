@@ -37,6 +37,37 @@ describe('the provider of a lifecycle step', () => {
     });
   });
 
+  describe('and its credentials', () => {
+    const provider = operations.lifecycleProvider('drain', undefined, { env: {} });
+    const withToken = (proxmoxToken: string) => {
+      const plain = inputs('w1', '101');
+      return { ...plain, access: { ...plain.access, proxmoxToken } };
+    };
+    const checked = async (news: LifecycleInputs) => (await provider.check(news, news)).inputs as LifecycleInputs;
+
+    it('keeps them out of the inputs, and in the outputs that a delete gets', async () => {
+      const [olds, news] = [withToken('first'), await checked(withToken('second'))];
+      assert.doesNotMatch(JSON.stringify(news), /second/);
+      assert.equal((await provider.diff('', olds, news)).changes, true);
+      assert.deepEqual((await provider.update('', olds, news)).outs, withToken('second'));
+    });
+
+    it('finds no change for the same ones, also in inputs of the state', async () => {
+      const olds = withToken('first');
+      const stored = { ...olds, access: 'digest of an earlier update' } as unknown as LifecycleInputs;
+      for (const news of [olds, await checked(olds), stored])
+        assert.equal((await provider.diff('', olds, news)).changes, false);
+    });
+
+    it('leaves them in the plan from which adopt makes state entries', async () => {
+      const env = operations.runEnvironment({ keepsAccessInInputs: true });
+      const news = withToken('first');
+      assert.deepEqual(await operations.lifecycleProvider('drain', undefined, { env }).check(news, news), {
+        inputs: news,
+      });
+    });
+  });
+
   it('shows the stack trace of a fault in the program', async () => {
     const nothing = null as unknown as LifecycleInputs;
     await assert.rejects(diff('', nothing, nothing), (error: Error) => /^TypeError: [^]*\n +at /.test(printed(error)));

@@ -49,6 +49,12 @@ export const DELETES_ONLY_ITSELF = { deleteUnreferencedDisksOnDestroy: false, pu
 /** The machine configuration selects the first NIC by its MAC. A change on a running machine would disconnect it. */
 const CUTS_OFF = ['networkDevices[0].bridge', 'networkDevices[0].macAddress', 'networkDevices[0].vlanId'];
 
+/** Proxmox refuses a storage for a linked clone: it is on that of its template. */
+const LINKED = { full: false };
+
+/** They only say how the VM was made, and differ between updates. Another storage of its disk still replaces it. */
+const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
+
 /**
  * Inputs of a node's VM.
  * @param volumes of its data disks, in their order. Empty, or in a first preview: the VM gets a data disk that is deleted with it.
@@ -78,7 +84,7 @@ export function nodeVmArgs(
     description: nodeDescription(config, node, schematic),
     tags: node.tags,
     // Only one attempt: a second one treats "already exists" as success, and would take over the VM of someone else.
-    clone: { vmId: node.templateVmId, full: true, datastoreId: storage, retries: 1 },
+    clone: { vmId: node.templateVmId, retries: 1, ...(node.linked ? LINKED : { full: true, datastoreId: storage }) },
     // Proxmox appends this drive to the template's boot order. Do not set a boot order here: which of the two wins would be
     // random, and a difference would replace the VM.
     cdrom: { fileId: 'none', interface: 'ide3' },
@@ -137,7 +143,7 @@ function ofDataDisks(disks: NodePlan['dataDisks'], keys: string[]): string[] {
 export function ignoredPaths({ dataDisks, found, kept }: NodePlan): string[] {
   // DataDiskSize grows the data disk.
   const speeds = ['disks[0].speed', ...ofDataDisks(dataDisks, ['speed', 'size'])];
-  const seen = [...speeds, ...(found?.keep ?? [])];
+  const seen = [...speeds, ...(found ? found.keep : KIND_OF_CLONE)];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

@@ -92,6 +92,8 @@ export interface NodePlan {
   found?: FoundNode;
   /** It was upgraded in place, and this update records it. */
   upgraded?: true;
+  /** A VM that this update creates is a linked clone. */
+  linked?: true;
   /** Version of the kubelet, if it is not the release's. */
   kubelet?: string;
   /** This update restores the node after a stopped replacement. Its VM and configuration stay unchanged. */

@@ -1,6 +1,7 @@
 import type { KubernetesPart, NodeTarget, RunContext } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { readDescription } from '../../config/plan';
+import { valueAt } from '../../config/reading/values';
 import { isControlPlane, talosOf, ChangeSet, isTouched, type Change } from '../engine/changes';
 import { FindingCollector, type Finding } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
@@ -240,7 +241,10 @@ function changedDescription(before: Record<string, unknown>, after: Record<strin
 function changedProperties({ before = {}, after = {}, paths = [] }: Change): string[] {
   const keys = new Set(['clone', 'nodeName', 'vmId', ...paths.map((path) => path.replace(/[[.].*/, ''))]);
   keys.delete('description');
-  return [...keys].filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
+  // Of a clone, only the template counts, not whether it is linked.
+  const valueOf = (inputs: object, key: string): string =>
+    JSON.stringify(valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]));
+  return [...keys].filter((key) => valueOf(before, key) !== valueOf(after, key));
 }
 
 /** Its VM was deleted by hand, and `pulumi refresh` removed it from the state. */

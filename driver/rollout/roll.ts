@@ -16,6 +16,7 @@ import type { HalfMade } from '../engine/halfMade';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import type { ExpectedDuration } from '../plan/history';
 import { changeBatch } from './changeBatch';
+import { linkableNodes } from './linkedClones';
 import { namesInProgress, resume } from './nodesInProgress';
 import { exitCodeOf } from './outcome';
 import { enforceChangePolicies } from '../policyCheck/enforce';
@@ -112,7 +113,8 @@ async function run(options: StartedRoll): Promise<Result> {
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in context.snapshot && { suspendFlux: [] };
-  return rollOut({ ...options, ...flux, planDigest: digest }, config, plan, nodes, deadline);
+  const linkable = linkableNodes(config, context.snapshot);
+  return rollOut({ ...options, ...flux, planDigest: digest, linkable }, config, plan, nodes, deadline);
 }
 
 /** This run would not change these nodes, so it cannot finish them. */

@@ -20,6 +20,8 @@ export interface ReplacementOptions {
   beforeUpdate?: () => Promise<void>;
   /** Names of the workers that are out of service at the same time. Undefined: one node at a time. */
   batch?: readonly string[];
+  /** Names of the nodes whose new VMs can be linked clones. */
+  linkable?: readonly string[];
 }
 
 export interface RollOptions extends ReplacementOptions, StrategyOptions {

@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runEnvironment } from '@prox-ops/operations';
-import { editStack, generations, powerCut, talosVersions, waitForOutput } from '../support/engine-cluster';
+import {
+  editStack,
+  generations,
+  powerCut,
+  setHostStorage,
+  talosVersions,
+  waitForOutput,
+} from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 
@@ -10,6 +17,9 @@ const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work
 /** The nodes that get another release. */
 const REPLACED = ['k8s-ctrl-1', 'k8s-work-1'];
 const RELEASE = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
+
+type Properties = { clone?: { full: boolean }; access?: { plaintext: string } };
+type Entry = { urn: string; inputs: Properties; outputs: Properties };
 
 /**
  * What only the real engine can show, and what must work after every change. test/simulation and the nightly test/e2e have
@@ -21,6 +31,8 @@ describe('a rollout on the real engine', () => {
   before(async () => {
     const rollout = { healthPasses: 1, strategy: 'replace' };
     engine = await EngineLab.start({ base: 111, nodes: NODES, rollout, linstor: { placeCount: 1 } });
+    // The host of k8s-work-1. The others keep their system disks on Ceph.
+    setHostStorage(engine, 'thor', 'local-lvm');
   });
 
   after(async () => {
@@ -86,6 +98,20 @@ describe('a rollout on the real engine', () => {
     for (const node of NODES) assert.equal(after[node] !== before[node], REPLACED.includes(node), node);
     for (const node of REPLACED) assert.equal(talosVersions(engine)[node], RELEASE.talos);
     await assertInvariants(engine);
+  });
+
+  it('has made a linked clone on LVM-thin and a copy on Ceph, and has credentials only in outputs', async () => {
+    const { stdout } = await engine.pulumi(['stack', 'export', '--show-secrets']);
+    const { resources } = (JSON.parse(stdout) as { deployment: { resources: Entry[] } }).deployment;
+    const entry = (name: string) => resources.find(({ urn }) => urn.endsWith(`::${name}`))!;
+    assert.deepEqual(
+      REPLACED.map((node) => entry(`${node}-vm`).inputs.clone?.full),
+      [true, false],
+    );
+    for (const name of ['k8s-work-1-identity', 'k8s-work-1-drain', 'k8s-work-2-drain']) {
+      assert.match(entry(name).inputs.access?.plaintext ?? '', /^"[\w-]{43}"$/);
+      assert.ok(entry(name).outputs.access?.plaintext.includes('talosconfig'));
+    }
   });
 
   it('leaves no change for a preview, neither of a replaced node nor of one that was only built', async () => {

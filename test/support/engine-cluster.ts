@@ -6,6 +6,7 @@ import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { parseDocument, type Document } from 'yaml';
 import type { Phase } from '../../driver/run/phases';
 import type { EngineLab, Finished } from './engine-lab';
+import { production } from './stack-files';
 
 /** All VMs without the owners of data disks, which outlive nodes and clusters. */
 export function clusterVms({ lab }: EngineLab) {
@@ -35,6 +36,12 @@ export function editStack({ stackFile }: EngineLab, edit: (document: Document, n
   const document = parseDocument(readFileSync(stackFile, 'utf8'));
   edit(document, ['config', 'prox-ops:nodes']);
   writeFileSync(stackFile, document.toString({ lineWidth: 0 }));
+}
+
+/** Puts the system disks and templates of a host on another storage. */
+export function setHostStorage(engine: EngineLab, host: string, storage: string): void {
+  const index = production().proxmox.hosts.findIndex(({ name }) => name === host);
+  editStack(engine, (document) => document.setIn(['config', 'prox-ops:proxmox', 'hosts', index, 'storage'], storage));
 }
 
 /**
@@ -130,13 +137,18 @@ export function powerCut(child: ChildProcess): void {
   signalFamily(child, 'SIGKILL');
 }
 
-/** Sends a signal to a process and its descendants. */
-export function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
+/** Ids of a process and its descendants, parents first. */
+export function familyOf(child: ChildProcess): number[] {
   assert.ok(child.pid);
   const family = [child.pid];
   const parents = parentsOfAll();
   for (const pid of family) family.push(...parents.filter(([, parent]) => parent === pid).map(([own]) => own));
-  for (const pid of family.reverse()) {
+  return family;
+}
+
+/** Sends a signal to a process and its descendants. */
+export function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
+  for (const pid of familyOf(child).reverse()) {
     try {
       process.kill(pid, signal);
     } catch {

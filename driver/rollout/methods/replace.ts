@@ -161,7 +161,12 @@ export class Replacement extends Leftover {
       await applyUpdate(options, {
         targets: nodes.flatMap(({ urns }) => urns),
         ...(forced.length > 0 && { replace: forced }),
-        run: { onlyNodes: names, replacedVms: replacedVms(nodes), ...(options.batch && { wholeBatch: true }) },
+        run: {
+          onlyNodes: names,
+          replacedVms: replacedVms(nodes),
+          linkedClones: names.filter((name) => options.linkable?.includes(name)),
+          ...(options.batch && { wholeBatch: true }),
+        },
         onEvent: (event) => {
           const urn = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata.urn;
           // An event without a resource is a line that a step printed. It names its node, so any tracker will do.

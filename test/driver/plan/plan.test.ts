@@ -63,6 +63,14 @@ describe('driver/plan', () => {
     }
   });
 
+  it('does not name the kind of clone as a reason', () => {
+    const linked = { vmId: 8004, bios: 'seabios', clone: { vmId: 9000, full: false } };
+    const next = { ...linked, bios: 'ovmf', clone: { vmId: 9000, full: true, datastoreId: 'local-lvm' } };
+    const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), next, linked);
+    event.resourcePreEvent!.metadata.diffs = ['bios'];
+    assert.deepEqual(planOf(event).nodes[0]?.why, ['bios changed']);
+  });
+
   it('puts control planes first', () => {
     const plan = planOf(
       vm('replace', 'w1', 'worker', 8004),

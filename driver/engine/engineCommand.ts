@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import type { PulumiCommand } from '@pulumi/pulumi/automation';
 import * as automationErrors from '@pulumi/pulumi/automation/errors';
+import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
 import { ownEngines } from './locks/owner';
 import { enginePrograms } from './programs';
@@ -54,7 +55,7 @@ function call(
   signal: AbortSignal | undefined,
 ): Promise<CallResult> {
   return new Promise((resolve, reject) => {
-    const env = { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' };
+    const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
     const child = spawn(command, [...args, '--non-interactive'], {
       cwd,
       env,

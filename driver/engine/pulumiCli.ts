@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { CommandError } from '../run/exit';
+import { cliEnvironment } from './cliEnvironment';
 
 /**
  * Replaces a stack's state. Passes it to the CLI through a pipe. The Automation API would write it, with its
@@ -20,9 +21,10 @@ export async function importState(
 /** Runs the Pulumi CLI. Pass secrets only in `input`, never in `args`. @throws CommandError with the CLI's error. */
 export function runPulumi(args: string[], cwd: string, environment: NodeJS.ProcessEnv, input = ''): Promise<string> {
   const all = [...args, '--non-interactive', '--color', 'never'];
+  const env = cliEnvironment(args, environment);
   return new Promise((resolvePromise, reject) => {
     // In a separate process group, so that Ctrl-C does not interrupt it while it writes the state.
-    const child = spawn('pulumi', all, { cwd, env: environment, detached: true, stdio: ['pipe', 'pipe', 'pipe'] });
+    const child = spawn('pulumi', all, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] });
     const out: Buffer[] = [];
     const errors: Buffer[] = [];
     child.stdout.on('data', (chunk: Buffer) => out.push(chunk));

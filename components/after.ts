@@ -11,3 +11,11 @@ export function after(first: pulumi.Resource[], resources: pulumi.Input<pulumi.R
   if (first.length === 0) return resources;
   return new Promise((resolve) => pulumi.all(first.map(({ urn }) => urn)).apply(() => resolve(resources)));
 }
+
+/**
+ * A dependency that waits for an output, and adds no resource of its own. An output must not have a resource as its value:
+ * the SDK searches each value for unknowns, and would walk through the whole cluster for each node.
+ */
+export function resolved(output: pulumi.Output<unknown>): pulumi.Input<pulumi.Resource> {
+  return output.apply(() => undefined as unknown as pulumi.Resource);
+}

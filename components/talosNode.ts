@@ -10,7 +10,7 @@ import semver from 'semver';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
 import { vmHardware } from '../config/vmHardware';
-import { after } from './after';
+import { after, resolved } from './after';
 import { configurationGuards } from './lifecycle/configurationGuards';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
@@ -133,7 +133,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const others = templates.all();
     // An invalid machine configuration must stop the update before the old VM is deleted. A preview may not know it yet, and
     // then the engine would get none of the dependencies.
-    const valid = pulumi.runtime.isDryRun() ? [] : [this.machine.apply(() => this.identity)];
+    const valid = pulumi.runtime.isDryRun() ? [] : [resolved(this.machine)];
     const schematic = templates.schematicId(node.variant);
     const options: pulumi.CustomResourceOptions = {
       parent: this,

@@ -1,5 +1,6 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import assert from 'node:assert/strict';
+import * as pulumi from '@pulumi/pulumi';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../config/plan';
 import { machinePatches } from '../../config/machinePatches';
@@ -294,6 +295,14 @@ describe('the resources of the production cluster', () => {
         assert.ok(!vm.dependsOn.some((name) => name.endsWith('-vm')), 'nodes are not tied to each other in the state');
         assert.ok(vm.opts.ignoreChanges && vm.opts.ignoreChanges.includes('disks[0].speed'));
         guarded(vm);
+      }
+    });
+
+    it('depend on no output whose value is a resource, which the SDK would search through', async () => {
+      for (const vm of nodeVms(recording)) {
+        const outputs = [await vm.opts.dependsOn].flat().filter((one) => pulumi.Output.isInstance(one));
+        const values = outputs.map((one) => new Promise((resolve) => (one as pulumi.Output<unknown>).apply(resolve)));
+        assert.deepEqual(await Promise.all(values), [undefined], vm.name);
       }
     });
 

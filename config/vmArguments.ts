@@ -35,24 +35,25 @@ export function installDisk(vm: VmArguments): string {
   return systemDiskSlot(vm) === 'virtio0' ? '/dev/vda' : '/dev/sda';
 }
 
+type Machines = Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>;
+type Template = Pick<NodeConfig, 'host' | 'variant'>;
+
+/** The arguments of the nodes that are cloned from a template. */
+function ofClones(config: Machines, { host, variant }: Template): VmArguments[] {
+  const nodes = Object.values(config.nodes).filter((one) => one.host === host && one.variant === variant);
+  return nodes.map((node) => vmArgumentsOf(config, node));
+}
+
 /** A clone keeps the bus of its template's disk, so the template has that of its nodes. */
-export function templateDiskSlot(
-  config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>,
-  { host, variant }: Pick<NodeConfig, 'host' | 'variant'>,
-): string {
-  const node = Object.values(config.nodes).find((one) => one.host === host && one.variant === variant);
-  return systemDiskSlot(node ? vmArgumentsOf(config, node) : {});
+export function templateDiskSlot(config: Machines, template: Template): string {
+  return systemDiskSlot(ofClones(config, template)[0] ?? {});
 }
 
 /**
  * The provider does not send its own default, virtio-scsi-pci, to a clone. So the template has it if one of its nodes asks
  * for it. The other controller is always sent.
  */
-export function templateScsiHardware(
-  config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>,
-  { host, variant }: Pick<NodeConfig, 'host' | 'variant'>,
-): string {
-  const nodes = Object.values(config.nodes).filter((one) => one.host === host && one.variant === variant);
-  const needsDefault = nodes.some((node) => vmArgumentsOf(config, node).scsiHardware === 'virtio-scsi-pci');
+export function templateScsiHardware(config: Machines, template: Template): string {
+  const needsDefault = ofClones(config, template).some(({ scsiHardware }) => scsiHardware === 'virtio-scsi-pci');
   return needsDefault ? 'virtio-scsi-pci' : 'virtio-scsi-single';
 }

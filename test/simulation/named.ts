@@ -255,6 +255,19 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
       at('deleting c1-gate', 1, { kind: 'by hand', what: 'restart VM', node: 'c1' }),
     ],
   },
+  'control planes get their time in a shutdown, although the driver was suspended': {
+    nodes: ['w2'],
+    method: 'shutdown',
+    ha: true,
+    onBoot: true,
+    events: [at('shutdown', 12, { kind: 'sleep', seconds: 100 })],
+  },
+  'a VM that was migrated away before the drain of its host keeps running': {
+    nodes: ['c1'],
+    method: 'host',
+    longhorn: true,
+    events: [at('host drain', 1, { kind: 'by hand', what: 'move VM', node: 'c1' })],
+  },
   'Flux stays suspended while another run has the lease, although LINSTOR is silent': {
     nodes: ['w4'],
     keepsDisks: true,

@@ -113,7 +113,7 @@ export class SimulatedSite implements Site {
       const exitCode = await this.exitCodeOf(async () =>
         drainHost(options, host, await readHostPlan(options.stack, host)),
       );
-      if (exitCode === DONE) this.world.truth.checkDrained(this.request.nodes);
+      if (exitCode === DONE) this.world.truth.checkDrained(host, this.request.nodes);
       return exitCode;
     });
   }

@@ -40,6 +40,8 @@ export class Truth {
   /** A request was late or failed. The VIP may then stay on a node that leaves, or return to it. */
   hadTrouble = false;
   hadPowerCut = false;
+  /** A driver was suspended. In a shutdown, the time of the workers may have passed meanwhile. */
+  hadSleep = false;
   /** Nodes whose VM a run has deleted, until they serve again. */
   private readonly deleted = new Set<string>();
 
@@ -246,7 +248,7 @@ export class Truth {
     this.world.tell(`${process.name} shuts ${vm.name} down`);
     if (isDrain) this.checkPods(vm, 'shut down');
     const working = plan.nodes.filter(({ name, role }) => role === 'worker' && machines.serves(name));
-    if (!isDrain && vm.node?.role === 'controlplane' && working.length > 0 && !this.hadTrouble)
+    if (!isDrain && vm.node?.role === 'controlplane' && working.length > 0 && !this.hadTrouble && !this.hadSleep)
       this.violate(`${vm.name} was shut down before the workers`);
     machines.shutDown(vm);
     // Another member may fail between the last check and the request.
@@ -255,11 +257,13 @@ export class Truth {
   }
 
   /** Call when `host drain` has succeeded. */
-  checkDrained(nodes: readonly string[]): void {
+  checkDrained(host: string, nodes: readonly string[]): void {
     for (const name of nodes) {
       const vm = this.world.machines.of(name);
-      if (vm?.running === true) this.violate(`its host is drained, but ${name} runs`);
-      if (vm?.ha === 'started') this.violate(`its host is drained, but Proxmox HA starts ${name} again`);
+      // It may have been migrated by hand.
+      if (vm?.host !== host) continue;
+      if (vm.running) this.violate(`its host is drained, but ${name} runs`);
+      if (vm.ha === 'started') this.violate(`its host is drained, but Proxmox HA starts ${name} again`);
     }
   }
 

@@ -1,6 +1,9 @@
+import { away } from './away';
+import { awayReal } from './awayReal';
 import { checkout } from './checkout';
 import { drain } from './drain';
-import { driver } from './driver';
+import { firstStart } from './firstStart';
+import { growth } from './growth';
 import { plaintext } from './plaintext';
 import { policies } from './policies';
 import { speed } from './speed';
@@ -11,11 +14,14 @@ const TOPICS: Record<string, () => Promise<string>> = {
   'nodes-15': () => speed(15),
   'nodes-60': () => speed(60),
   'nodes-200': () => speed(200),
+  growth,
+  away,
+  'away-real': awayReal,
+  'first-start': firstStart,
   checkout,
   policies,
   plaintext,
   drain,
-  driver,
   storage,
 };
 

@@ -1,16 +1,17 @@
 import { editStack, release } from '../support/engine-cluster';
-import { EngineLab, type Finished } from '../support/engine-lab';
+import { EngineLab } from '../support/engine-lab';
 import { production } from '../support/stack-files';
 import { FASTEST, REALISTIC } from '../../lab/world/durations';
 import { testNetwork } from '../support/network';
-import { cheapest, costOf, costOfNode, costTable } from './cost';
+import { cheapest, costOf, costOfNode, costTable, type Cost } from './cost';
 import { measureFloor, WITHOUT_RECORD } from './floor';
+import { succeeded } from './report';
 
 const BASE = 118;
 /** Large clusters are measured once, because one run takes minutes. */
 const repeatsFor = (size: number) => (size > 15 ? 1 : 3);
 /** Two workers of the production cluster. */
-const REPLACED = ['k8s-work-1', 'k8s-work-2'];
+export const REPLACED = ['k8s-work-1', 'k8s-work-2'];
 
 /**
  * Measures commands in a cluster of `size` nodes whose machines do everything at once, and compares them with the
@@ -18,22 +19,8 @@ const REPLACED = ['k8s-work-1', 'k8s-work-2'];
  */
 export async function speed(size: number): Promise<string> {
   const repeats = repeatsFor(size);
-  const { nodes } = production();
-  // The heartbeats of many kubelets would fill a small machine. Their interval depends on this value at the start.
-  const durations = { ...FASTEST, ...(size > 15 && { kubelet: REALISTIC.kubelet }) };
-  const rollout = { strategy: 'replace' };
-  const engine = await EngineLab.start({ base: BASE, nodes: Object.keys(nodes), rollout, durations });
-  const succeeded = async (run: Promise<Finished>): Promise<Finished> => {
-    const finished = await run;
-    if (finished.code !== 0) throw new Error(finished.output);
-    return finished;
-  };
-  const proxOps = (...args: string[]) => cheapest(repeats, () => succeeded(engine.proxOps(...args)));
-  try {
-    addWorkers(engine, BASE, size);
-    const build = await costOf(() => succeeded(engine.proxOpsWith(WITHOUT_RECORD, 'up')));
-    await engine.lab.armed();
-    durations.kubelet = FASTEST.kubelet;
+  return withCluster(size, async (engine, build) => {
+    const proxOps = (...args: string[]) => cheapest(repeats, () => succeeded(engine.proxOps(...args)));
     const { stdout } = await succeeded(engine.pulumi(['stack', 'export']));
     const { deployment } = JSON.parse(stdout) as { deployment: { resources: object[] } };
     const floor = await measureFloor(engine, deployment.resources.length, repeats);
@@ -51,7 +38,22 @@ export async function speed(size: number): Promise<string> {
       ['replacement of a node', node, floor.replacement],
       ['prox-ops up, first build', build, floor.build],
     ]);
-    return `${table}\n${size} nodes, ${deployment.resources.length} resources, ${stdout.length >> 10} KiB of state.`;
+    return `${table}\n${size} nodes, ${deployment.resources.length} resources.`;
+  });
+}
+
+/** Builds a cluster of `size` nodes whose machines do everything at once. */
+export async function withCluster<T>(size: number, act: (engine: EngineLab, build: Cost) => Promise<T>): Promise<T> {
+  // The heartbeats of many kubelets would fill a small machine. Their interval depends on this value at the start.
+  const durations = { ...FASTEST, ...(size > 15 && { kubelet: REALISTIC.kubelet }) };
+  const rollout = { strategy: 'replace' };
+  const engine = await EngineLab.start({ base: BASE, nodes: Object.keys(production().nodes), rollout, durations });
+  try {
+    addWorkers(engine, BASE, size);
+    const build = await costOf(() => succeeded(engine.proxOpsWith(WITHOUT_RECORD, 'up')));
+    await engine.lab.armed();
+    durations.kubelet = FASTEST.kubelet;
+    return await act(engine, build);
   } finally {
     await engine.close();
   }

@@ -13,7 +13,7 @@ export function after(first: pulumi.Resource[], resources: pulumi.Input<pulumi.R
 }
 
 /**
- * A dependency that waits for an output, and adds no resource of its own. An output must not have a resource as its value:
+ * A dependency that waits for an output, and adds no further resource. An output must not have a resource as its value:
  * the SDK searches each value for unknowns, and would walk through the whole cluster for each node.
  */
 export function resolved(output: pulumi.Output<unknown>): pulumi.Input<pulumi.Resource> {

@@ -1,6 +1,5 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import assert from 'node:assert/strict';
-import * as pulumi from '@pulumi/pulumi';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../config/plan';
 import { machinePatches } from '../../config/machinePatches';
@@ -298,12 +297,9 @@ describe('the resources of the production cluster', () => {
       }
     });
 
-    it('depend on no output whose value is a resource, which the SDK would search through', async () => {
-      for (const vm of nodeVms(recording)) {
-        const outputs = [await vm.opts.dependsOn].flat().filter((one) => pulumi.Output.isInstance(one));
-        const values = outputs.map((one) => new Promise((resolve) => (one as pulumi.Output<unknown>).apply(resolve)));
-        assert.deepEqual(await Promise.all(values), [undefined], vm.name);
-      }
+    it('wait for a valid configuration without a further copy of a resource in an output', () => {
+      for (const { name, dependsOn } of nodeVms(recording))
+        assert.equal(dependsOn.filter((one) => one.endsWith('-identity')).length, 1, name);
     });
 
     it('keep their dependencies in a preview that does not know the schematic yet', async () => {

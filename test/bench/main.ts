@@ -2,6 +2,7 @@ import { away } from './away';
 import { awayReal } from './awayReal';
 import { checkout } from './checkout';
 import { drain } from './drain';
+import { driver } from './driver';
 import { firstStart } from './firstStart';
 import { growth } from './growth';
 import { plaintext } from './plaintext';
@@ -22,6 +23,7 @@ const TOPICS: Record<string, () => Promise<string>> = {
   policies,
   plaintext,
   drain,
+  driver,
   storage,
 };
 

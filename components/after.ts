@@ -13,8 +13,8 @@ export function after(first: pulumi.Resource[], resources: pulumi.Input<pulumi.R
 }
 
 /**
- * A dependency that waits for an output, and adds no further resource. An output must not have a resource as its value:
- * the SDK searches each value for unknowns, and would walk through the whole cluster for each node.
+ * A dependency that waits for an output. Its value is no resource: the SDK searches each value of an output for unknowns,
+ * and a resource leads it through the whole cluster.
  */
 export function resolved(output: pulumi.Output<unknown>): pulumi.Input<pulumi.Resource> {
   return output.apply(() => undefined as unknown as pulumi.Resource);

@@ -49,10 +49,10 @@ export const DELETES_ONLY_ITSELF = { deleteUnreferencedDisksOnDestroy: false, pu
 /** The machine configuration selects the first NIC by its MAC. A change on a running machine would disconnect it. */
 const CUTS_OFF = ['networkDevices[0].bridge', 'networkDevices[0].macAddress', 'networkDevices[0].vlanId'];
 
-/** Proxmox refuses a storage for a linked clone: it is on that of its template. */
+/** A linked clone is always on its template's storage. Proxmox refuses the request if it names a storage. */
 const LINKED = { full: false };
 
-/** They only say how the VM was made, and differ between updates. Another storage of its disk still replaces it. */
+/** A linked clone must not be replaced for being linked. A new storage still replaces it: `disks[0].datastoreId`. */
 const KIND_OF_CLONE = ['clone.full', 'clone.datastoreId'];
 
 /**

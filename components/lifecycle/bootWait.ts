@@ -1,7 +1,7 @@
 import { awaitBoot } from '@prox-ops/operations/node/awaitBoot';
 import * as pulumi from '@pulumi/pulumi';
 
-/** Of `nodeReadyTimeout`. The provider waits for all of it afterwards. */
+/** The part of `nodeReadyTimeout` that the hook waits. The provider's own timeout starts afterwards. */
 const SHARE = 0.1;
 
 /**

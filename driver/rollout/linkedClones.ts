@@ -12,7 +12,7 @@ export function linkableNodes(config: StackConfig, snapshot: RolloutContext['sna
   if ('unbuilt' in snapshot || !('value' in snapshot.proxmox)) return [];
   const { storages } = snapshot.proxmox.value;
   const isLinkable = ({ host, storage, found }: NodePlan): boolean =>
-    // For an adopted node, another kind of clone is a reason to replace it.
+    // An adopted node does not ignore the kind of clone, so the next plan could replace it again.
     found === undefined &&
     storage === placeOf(config, { host }, 'storage') &&
     storages.some((one) => one.host === host && one.name === storage && one.kind === 'lvmthin');

@@ -30,7 +30,7 @@ export async function awayReal(): Promise<string> {
   }
 }
 
-/** Spreads the applications over both workers again, so that every drain has the same pods to evict. */
+/** Spreads the applications over both workers again. CoreDNS may also move to a control plane, whose drain it slows. */
 async function settle(lab: RealLab): Promise<void> {
   await lab.succeeds('monitor', '--wait');
   const deployments = { web: 'default', client: 'default', coredns: 'kube-system' };

@@ -20,7 +20,7 @@ const plainBuild: Build = ({ recipe }, output) =>
 
 /** A plain build of all tools would take most of an hour, so one run builds only this one in both ways. */
 const SAMPLE = 'etcd';
-/** Milliseconds of a plain build of all tools, on the kind of machine that docs/performance.md names. */
+/** Milliseconds of a plain build of all tools, recorded on two cores. */
 const PLAIN_TOTAL = 45 * 60_000;
 
 /** Measures the CPU time that the first `npm start` needs to compile the lab's programs, if it can download none. */

@@ -7,6 +7,7 @@ const RETRIES = { maxRetries: 2, minTimeout: 250, retryAfter: false, errorCodes:
 export async function get(url: string, signal: AbortSignal): Promise<Response> {
   // Loaded on demand: most commands download nothing.
   const { Agent, EnvHttpProxyAgent, fetch, RetryAgent } = await import('undici');
-  const hasProxy = url.startsWith('https:') && Boolean(process.env['https_proxy'] ?? process.env['HTTPS_PROXY']);
-  return fetch(url, { signal, dispatcher: new RetryAgent(hasProxy ? new EnvHttpProxyAgent() : new Agent(), RETRIES) });
+  const httpsProxy = [process.env['https_proxy'], process.env['HTTPS_PROXY']].find(Boolean);
+  const agent = url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy }) : new Agent();
+  return fetch(url, { signal, dispatcher: new RetryAgent(agent, RETRIES) });
 }

@@ -72,7 +72,7 @@ describe('downloads', () => {
     assert.ok(readFileSync(target()).equals(large));
   }).timeout(30_000);
 
-  it('use the proxy of the environment', async () => {
+  it('use the proxy of the environment, and ignore an empty variable', async () => {
     const tunnels: unknown[] = [];
     server.on('connect', ({ url }, socket) => {
       tunnels.push(url);
@@ -80,7 +80,7 @@ describe('downloads', () => {
     });
     const { env } = process;
     const url = `${site.replace('http:', 'https:')}/tool`;
-    process.env = { HTTPS_PROXY: site };
+    process.env = { HTTPS_PROXY: site, https_proxy: '' };
     try {
       await assert.rejects(new Downloader().fetch({ url, checksumUrl: url }, target()), /is unreachable/);
     } finally {

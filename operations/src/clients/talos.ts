@@ -4,6 +4,8 @@ import type { KubeObject } from './kubernetesObjects.js';
 import { secretFile } from './secretFile.js';
 import * as output from './talosOutput.js';
 
+export const TALOS_PORT = 50_000;
+
 export type RebootMode = 'default' | 'powercycle' | 'force';
 
 export type TalosTrouble =

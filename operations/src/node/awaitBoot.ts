@@ -1,9 +1,9 @@
+import { TALOS_PORT } from '../clients/talos.js';
 import { acceptsConnection } from '../clients/tcp.js';
 import type { Clock } from '../lifecycle/contract.js';
 import type { Environment } from '../lifecycle/runContext.js';
 import { realClock } from '../runtime/clock.js';
 
-const TALOS_PORT = 50_000;
 /** Milliseconds. */
 const LOOK_EVERY = 200;
 
@@ -23,7 +23,7 @@ export async function awaitBoot(
   { clock, accepts, env }: BootPorts = { clock: realClock, accepts: acceptsConnection, env: process.env },
 ): Promise<void> {
   // Talos' clients use the proxy, and a direct connection may never succeed.
-  if (env['HTTPS_PROXY'] ?? env['https_proxy']) return;
+  if (env['HTTPS_PROXY'] || env['https_proxy']) return;
   const end = clock.elapsed() + seconds * 1000;
   while (clock.elapsed() < end && !(await accepts(address, TALOS_PORT))) await clock.delay(LOOK_EVERY);
 }

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
+import { TALOS_PORT } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
 import { verdict, type Check } from '../checks/check.js';
 import type { ExpectedCluster } from './expected.js';
@@ -13,7 +14,6 @@ const LEAST = 30 * DAY;
 /** Talos renews the certificates of its Talos API after half of their 24 hours. */
 const LEAST_MACHINE = HOUR;
 const TIMEOUT = 10_000;
-const MACHINE_API = 50_000;
 
 interface Server {
   what: string;
@@ -67,7 +67,7 @@ function serversOf({ nodes, endpoint, authorities }: ExpectedCluster, proxmox: s
     ...nodes.map(({ name, address: host }) => ({
       what: `Talos API of ${name}`,
       host,
-      port: MACHINE_API,
+      port: TALOS_PORT,
       least: LEAST_MACHINE,
       authority: authorities.talos,
     })),

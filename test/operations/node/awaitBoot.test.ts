@@ -17,4 +17,7 @@ describe('the wait for a new machine', () => {
   it('ends without an error if it never opens', async () => assert.equal(await waited(Infinity), 60_000));
 
   it('is left out behind a proxy', async () => assert.equal(await waited(Infinity, { HTTPS_PROXY: 'proxy:3128' }), 0));
+
+  it('is left out if only one of the two proxy variables is empty', async () =>
+    assert.equal(await waited(Infinity, { HTTPS_PROXY: '', https_proxy: 'proxy:3128' }), 0));
 });

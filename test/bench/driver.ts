@@ -1,6 +1,7 @@
 import Table from 'cli-table3';
 import { FASTEST, REALISTIC, type Durations } from '../../lab/world/durations';
 import { EngineLab } from '../support/engine-lab';
+import { seconds, succeeded } from './report';
 
 const BASE = 121;
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
@@ -22,7 +23,7 @@ export async function driver(): Promise<string> {
   const durations: Durations = { ...FASTEST };
   const engine = await EngineLab.start({ base: BASE, nodes: NODES, durations, rollout: { strategy: 'replace' } });
   try {
-    await succeeded(engine, 'up');
+    await succeeded(engine.proxOps('up'));
     await engine.lab.armed();
     const fast = await replaceAll(engine, RELEASES.fast);
     Object.assign(durations, REALISTIC);
@@ -34,7 +35,7 @@ export async function driver(): Promise<string> {
 }
 
 async function replaceAll(engine: EngineLab, release: string): Promise<Replacement[]> {
-  await succeeded(engine, 'release', release);
+  await succeeded(engine.proxOps('release', release));
   const found: Replacement[] = [];
   for (const node of SUBJECTS) found.push(await replace(engine, node));
   return found;
@@ -42,7 +43,7 @@ async function replaceAll(engine: EngineLab, release: string): Promise<Replaceme
 
 /** Replaces a node and reads the times from the run's events. */
 async function replace(engine: EngineLab, node: string): Promise<Replacement> {
-  const output = await succeeded(engine, 'roll', '--yes', '--json', '--nodes', node);
+  const { stdout: output } = await succeeded(engine.proxOps('roll', '--yes', '--json', '--nodes', node));
   const events = output.split('\n').flatMap((line) => {
     if (!line.startsWith('{')) return [];
     return [JSON.parse(line) as { type: string; node?: string; phase?: string; ms?: number }];
@@ -53,12 +54,6 @@ async function replace(engine: EngineLab, node: string): Promise<Replacement> {
   return { node, ms, phases: Object.fromEntries(phases.map(({ phase = '', ms: took = 0 }) => [phase, took])) };
 }
 
-async function succeeded(engine: EngineLab, ...args: string[]): Promise<string> {
-  const { code, stdout, output } = await engine.proxOps(...args);
-  if (code !== 0) throw new Error(output);
-  return stdout;
-}
-
 function report(fast: Replacement[], realistic: Replacement[]): string {
   const table = new Table({
     style: { head: [], border: [] },
@@ -67,7 +62,6 @@ function report(fast: Replacement[], realistic: Replacement[]): string {
   for (const [index, own] of fast.entries()) {
     const real = realistic[index]?.ms ?? NaN;
     const steps = Object.values(own.phases).reduce((sum, ms) => sum + ms, 0);
-    const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
     const share = `${((own.ms / real) * 100).toFixed(0)} %`;
     table.push([own.node, seconds(own.ms), seconds(steps), seconds(real), share]);
   }

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import Table from 'cli-table3';
 import { EngineLab } from '../support/engine-lab';
 import { production, REPOSITORY } from '../support/stack-files';
+import { seconds } from './report';
 import { addWorkers } from './speed';
 
 const SIZES = [15, 60, 200];
@@ -25,7 +26,6 @@ export async function policies(): Promise<string> {
     for (const nodes of SIZES) {
       addWorkers(engine, BASE, nodes);
       const [without, withPack] = await measure(engine);
-      const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
       const more = `${((withPack - without) / nodes).toFixed(0)} ms`;
       table.push([nodes, seconds(without), seconds(withPack), (withPack / without).toFixed(2), more]);
     }

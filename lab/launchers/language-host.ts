@@ -1,8 +1,11 @@
+import { promisify } from 'node:util';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { LanguageRuntimeService } from '@pulumi/pulumi/proto/language_grpc_pb';
 import { version as sdkVersion } from '@pulumi/pulumi/package.json';
 import { onEngineGone } from './engine-watch';
 import { LanguageHost, languageService } from './language-service';
+import { messageOf } from './message';
+import { relayProbes } from './probe-relay';
 
 /**
  * Runs the language plugin for Node until the engine ends. The engine passes `args`: flags, then its address. It reads
@@ -18,20 +21,19 @@ export function main(args: readonly string[]): void {
   // Newer engines send their address in the handshake instead.
   if (address !== undefined && !address.startsWith('-')) host.engineAddress = address;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(host));
-  serve(host);
+  serve(host).then(console.log, (error: unknown) => {
+    console.error(`pulumi-language-nodejs: cannot listen on 127.0.0.1: ${messageOf(error)}`);
+    process.exit(1);
+  });
 }
 
-function serve(host: LanguageHost): void {
+/** @returns the port for the engine. */
+async function serve(host: LanguageHost): Promise<number> {
   // The engine does not limit its messages either, and a large configuration arrives in one message.
   const server = new Server({ 'grpc.max_receive_message_length': -1, 'grpc.max_send_message_length': -1 });
   server.addService(LanguageRuntimeService, languageService(host));
-  server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, port) => {
-    if (error) {
-      console.error(`pulumi-language-nodejs: cannot listen on 127.0.0.1: ${error.message}`);
-      process.exit(1);
-    }
-    console.log(port);
-  });
+  const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', ServerCredentials.createInsecure());
+  return relayProbes(port);
 }
 
 function stop(host: LanguageHost): void {

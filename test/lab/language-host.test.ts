@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { credentials, Server, ServerCredentials, type ServiceError, status } from '@grpc/grpc-js';
@@ -100,6 +103,24 @@ describe('language host', () => {
       assert.throws(() => programDependencies(folder.path, false), /no package-lock\.json .* Run "npm install"/);
     });
   });
+
+  it("ends the engine's probe, a request with an empty path, with every Node", async () => {
+    const host = spawn(process.execPath, [join(__dirname, '../../lab/launchers/pulumi-language-nodejs')]);
+    try {
+      const [port] = (await once(host.stdout, 'data')) as [Buffer];
+      const engine = connect({ host: '127.0.0.1', port: Number(port), signal: AbortSignal.timeout(20_000) });
+      // SETTINGS, then HEADERS of stream 1: POST, http, an empty path and the authority "a". No client of Node sends that.
+      const frames = ['000000040000000000', '000007010400000001', '8386', '0400', '010161'];
+      engine.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+      engine.write(frames.join(''), 'hex');
+      const reset = /000004030000000001/;
+      let answer = '';
+      for await (const hex of engine.setEncoding('hex')) if (reset.test((answer += String(hex)))) break;
+      assert.match(answer, reset);
+    } finally {
+      host.kill();
+    }
+  }).timeout(60_000);
 
   describe('over gRPC', () => {
     let server: Server;

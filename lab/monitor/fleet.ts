@@ -105,6 +105,11 @@ export class Fleet {
     return this.touchedByHand.has(name);
   }
 
+  /** Whether a known node is cordoned, or its Kubernetes node is deleted. A failure does neither. */
+  isTakenOut(name: string): boolean {
+    return this.plan.has(name) && this.kubernetes.get(name)?.cordoned !== false;
+  }
+
   /** Why the node is out of service; empty if it is in service. */
   reasons(name: string): string[] {
     const reasons: string[] = [];

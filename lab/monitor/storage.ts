@@ -12,11 +12,14 @@ interface Replica {
 }
 
 /**
- * I3: a VM is powered off only if no other LINSTOR resource is faulty, except without its tie breaker, and if each replicated resource on its node has
- * another UpToDate replica. It is deleted with its data disk only if the node has no diskful replica in the guarded pool.
- * No resource loses its last UpToDate replica, unless the whole resource is deleted, or its only disk is away for a while.
+ * I3: a VM is powered off only if no other LINSTOR resource is faulty, except without its tie breaker or another worker of
+ * its batch, and if each replicated resource on its node has another UpToDate replica. It is deleted with its data disk
+ * only if the node has no diskful replica in the guarded pool. No resource loses its last UpToDate replica, unless the
+ * whole resource is deleted, or its only disk is away for a while.
  */
 export class StorageRule {
+  /** Whether the operator has allowed several workers out of service. */
+  batches = false;
   private faulty: string[] = [];
   private readonly replicas = new Map<string, Replica>();
   private readonly removed = new Set<string>();
@@ -46,7 +49,10 @@ export class StorageRule {
     const isUp = loss.how === 'asked to stop' && this.fleet.isUp(loss.name);
     const own = isUp ? [] : here.map(({ resource }) => resource);
     const faulty = this.faulty.filter(
-      (resource) => !own.includes(resource) && !this.lacksOnlyTieBreaker(resource, loss.name),
+      (resource) =>
+        !own.includes(resource) &&
+        !this.lacksOnlyTieBreaker(resource, loss.name) &&
+        !this.lacksOnlyBatchMember(resource, loss.name),
     );
     if (faulty.length > 0) this.reportOnce(loss, `LINSTOR resources were faulty: ${faulty.join(', ')}`, { faulty });
     const alone = held.filter(({ resource }) => this.isLastOfSeveral(resource, loss.name));
@@ -105,6 +111,14 @@ export class StorageRule {
     const copies = replicas.filter(({ diskful }) => diskful);
     const isOff = replicas.some(({ diskful, state }) => !diskful && state === 'Unknown');
     return isOff && copies.every(({ node, state }) => node !== leaving && state === 'UpToDate');
+  }
+
+  /** The workers of a batch keep their replicas. So a resource may lack one of them, if the leaving node has no part in it. */
+  private lacksOnlyBatchMember(resource: string, leaving: string): boolean {
+    const replicas = this.of(resource);
+    if (!this.batches || replicas.some(({ node }) => node === leaving)) return false;
+    const lacking = replicas.filter(({ diskful, state }) => (diskful ? state !== 'UpToDate' : state === 'Unknown'));
+    return lacking.length === 1 && lacking.every(({ node }) => this.fleet.isTakenOut(node));
   }
 
   private isLastOfSeveral(resource: string, node: string): boolean {

@@ -105,6 +105,30 @@ describe('safety monitor, I3: storage first', () => {
     assert.match((await quorum.verdict('I3')).violations[0]?.what ?? '', /worker-1 .* resources were faulty: pvc-1/);
   });
 
+  describe('with a resource that lacks the replica of another worker', () => {
+    async function violations({ workersOut = 2, cordoned = true, second = 'UpToDate', leaving = 'worker-3' }) {
+      const scene = new Scene().build();
+      scene.monitor.allowWorkersOut(workersOut);
+      scene.replica('pvc-1', 'control-1', 'UpToDate', 'created');
+      scene.kubernetes.set('worker-1', { cordoned });
+      scene.replica('pvc-1', 'worker-1', 'Unknown');
+      scene.replica('pvc-1', 'worker-2', second);
+      scene.emit({ type: 'linstor.faulty', resources: ['pvc-1'] });
+      scene.stopVm(leaving);
+      return (await scene.verdict('I3')).violations.map(({ what }) => what).join();
+    }
+
+    it('accepts the stop of a VM in the same batch', async () => assert.equal(await violations({}), ''));
+
+    for (const [title, change] of Object.entries({
+      'no batch was announced': { workersOut: 1 },
+      'that worker has failed': { cordoned: false },
+      'a second replica is incomplete': { second: 'Inconsistent' },
+      'the VM has a replica of it, too': { leaving: 'worker-2' },
+    }))
+      it(`reports the stop of a VM if ${title}`, async () => assert.match(await violations(change), /faulty: pvc-1/));
+  });
+
   it('ignores diskless replicas and other pools', async () => {
     const scene = new Scene().build();
     const replica = { type: 'linstor.replica' as const, change: 'created' as const, node: 'worker-3', flags: [] };

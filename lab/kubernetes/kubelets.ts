@@ -195,12 +195,14 @@ export class Kubelets {
 
   private onPod(session: Session, pod: V1Pod, gone: boolean): void {
     const node = pod.spec?.nodeName;
-    const machine = node === undefined ? undefined : this.serving(node);
-    if (!machine) return;
-    if (!gone && isNetworkPod(pod) && isReady(pod)) this.networkStarted(session, machine.node);
+    const run = node === undefined ? undefined : this.runs.get(node);
+    if (!run) return;
+    const { machine } = run;
+    // Also while the kubelet registers: it may have created the pod already.
     if (gone && isMirrorPod(pod)) this.enqueue(machine.node, () => this.recreateMirrorPods(session, machine));
-    else if (!gone && isDevicePlugin(pod) && isReady(pod))
-      this.enqueue(machine.node, () => this.offerGpus(session, machine));
+    if (gone || !run.registered || !isReady(pod)) return;
+    if (isNetworkPod(pod)) this.networkStarted(session, machine.node);
+    if (isDevicePlugin(pod)) this.enqueue(machine.node, () => this.offerGpus(session, machine));
   }
 
   private networkStarted(session: Session, node: string): void {

@@ -106,9 +106,13 @@ describe('an update deletes only the VM that was planned, as a step of its repla
     // From then on this step only reads, so it succeeds without the lease.
     await waitForOutput(driver, /replicas to move/);
     signalFamily(driver, 'SIGSTOP');
-    await restoreByHand(engine, NODE);
     engine.lab.faults.clear('sync-stuck');
-    while ((await replicasByNode(BASE)).has(NODE)) await sleep(500);
+    for (let look = 0; (await replicasByNode(BASE)).has(NODE); look++) {
+      assert.ok(look < 240, `${NODE} still has replicas`);
+      await sleep(500);
+    }
+    // Only now: a pod that returns to the node would keep its replica there.
+    await restoreByHand(engine, NODE);
     signalFamily(driver, 'SIGCONT');
     const woken = await finished;
     stay();

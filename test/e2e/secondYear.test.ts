@@ -71,7 +71,7 @@ describe('a cluster with Cilium that gets older', function () {
   it('keeps its VMs when its images become qcow2', async () => {
     const before = generations(engine);
     editStack(engine, (document) => document.setIn(['config', 'prox-ops:talos', 'imageFormat'], 'qcow2'));
-    assert.match(await proxOps(0, 'up'), /replace.* template-/);
+    assert.match(await proxOps(0, 'up'), /recreated VM template template-/);
     assert.deepEqual(generations(engine), before);
   });
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { FAULTS, type FaultName } from '../../lab/world/faults';
-import { powerCut, release, waitForOutput } from './engine-cluster';
+import { planMove, powerCut, release, waitForOutput } from './engine-cluster';
 import type { EngineLab } from './engine-lab';
 
 /** The node in the runbooks' commands. */
@@ -22,6 +22,7 @@ interface Scene {
 export class Scenes {
   private name = '';
   private copies = 0;
+  private stay = (): void => undefined;
   private readonly scenes: Record<string, Scene> = {
     '': { begin: () => undefined },
     'killed before the VM was deleted': { begin: () => this.killed('"phase":"evacuate"') },
@@ -29,6 +30,7 @@ export class Scenes {
     'killed while it held the state lock': { begin: () => this.killed('"phase":"preflight"') },
     'on a release with a problem': { begin: () => this.replaced() },
     'two control planes are off': { begin: () => this.power('stop'), end: () => this.power('start') },
+    'replicas must move, and the pools are full': { begin: () => this.noRoom(), end: () => this.endNoRoom() },
     'a replica is disconnected': {
       begin: () => this.fault(`resource-faulty ${this.withReplica()}`).begin(),
       end: () => this.fault('resource-faulty').end?.(),
@@ -79,6 +81,17 @@ export class Scenes {
         faults.clear(name);
       },
     };
+  }
+
+  /** Replicas stay on a data disk, unless its node moves to another host. */
+  private noRoom(): void {
+    this.stay = planMove(this.engine, this.withReplica() ?? NODE);
+    this.engine.lab.faults.set('evacuation-no-capacity');
+  }
+
+  private endNoRoom(): void {
+    this.stay();
+    this.engine.lab.faults.clear('evacuation-no-capacity');
   }
 
   /** A node with a replica. A node that was just replaced may have none. */

@@ -372,11 +372,11 @@ describe('add-ons on the real engine and API server', () => {
   async function healthGateInputs(node: string): Promise<LifecycleInputs> {
     const exported = await engine.pulumi(['stack', 'export', '--show-secrets']);
     const { deployment } = JSON.parse(exported.stdout) as {
-      deployment: { resources: { urn: string; inputs: Record<string, { plaintext?: string }> }[] };
+      deployment: { resources: { urn: string; inputs: object; outputs: Record<string, { plaintext?: string }> }[] };
     };
     const healthGate = deployment.resources.find(({ urn }) => urn.includes(':HealthGate::') && urn.includes(node));
     if (!healthGate) throw new Error(`no HealthGate of ${node} in the state`);
-    const access = JSON.parse(healthGate.inputs.access?.plaintext ?? '') as LifecycleInputs['access'];
-    return { ...(healthGate.inputs as unknown as LifecycleInputs), access };
+    const access = JSON.parse(healthGate.outputs.access?.plaintext ?? '') as LifecycleInputs['access'];
+    return { ...(healthGate.inputs as LifecycleInputs), access };
   }
 });

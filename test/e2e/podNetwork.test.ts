@@ -43,7 +43,7 @@ describe('the network probe, a Job on the replaced node', () => {
     }
     const health = await engine.proxOps('health');
     assert.equal(health.code, 0, health.output);
-    assert.match(health.stdout, /7\/7 checks passed/);
+    assert.match(health.stdout, /8\/8 checks passed/);
     assert.match(health.stdout, /on k8s-work-1: cluster DNS, service network, pod network/);
     assert.deepEqual(probes(), ['create', 'delete']);
     await nothingLeft();
@@ -54,7 +54,7 @@ describe('the network probe, a Job on the replaced node', () => {
     const health = await engine.proxOps('health');
     engine.lab.faults.clear();
     assert.equal(health.code, 2, health.output);
-    assert.match(health.stdout, /6\/7 checks passed/);
+    assert.match(health.stdout, /7\/8 checks passed/);
     assert.match(health.stdout, /service network \(the API's address\): TIMEOUT/);
     await nothingLeft();
   });

@@ -125,7 +125,7 @@ describe('each topic of the policies blocks an update on the real engine', () =>
         if (enforcementLevel === 'remediate') continue;
         const message = EXPECTED[topic]?.[name];
         assert.ok(message, `expected a message of ${name}`);
-        assert.match(found, new RegExp(`\\[${enforcementLevel}\\] +${name} `));
+        assert.match(found, new RegExp(`\\[${enforcementLevel}\\] +${name} `), output);
         assert.match(found, message);
       }
       const { deployment } = JSON.parse((await engine.pulumi(['stack', 'export'])).stdout) as Exported;

@@ -45,6 +45,7 @@ export class Fleet {
     { up: boolean; stage: string; role: PlannedNode['role']; release: Release }
   >();
   private readonly kubernetes = new Map<string, NodeStatus>();
+  private readonly deletedInKubernetes = new Set<string>();
   private readonly plan = new Map<string, PlannedNode>();
   /** Nodes that were removed. If a VM with the same name and id is created, it is the same node. */
   private readonly removed = new Map<string, PlannedNode>();
@@ -67,6 +68,7 @@ export class Fleet {
   /** Earlier reports may be about another cluster. */
   forgetKubernetes(): void {
     this.kubernetes.clear();
+    this.deletedInKubernetes.clear();
   }
 
   known(): PlannedNode[] {
@@ -107,7 +109,7 @@ export class Fleet {
 
   /** Whether a known node is cordoned, or its Kubernetes node is deleted. A failure does neither. */
   isTakenOut(name: string): boolean {
-    return this.plan.has(name) && this.kubernetes.get(name)?.cordoned !== false;
+    return this.plan.has(name) && (this.kubernetes.get(name)?.cordoned ?? this.deletedInKubernetes.has(name));
   }
 
   /** Why the node is out of service; empty if it is in service. */
@@ -148,8 +150,8 @@ export class Fleet {
   }
 
   applyNode(name: string, status: NodeStatus | undefined): void {
-    if (status === undefined) this.kubernetes.delete(name);
-    else this.kubernetes.set(name, status);
+    if (status !== undefined) this.kubernetes.set(name, status);
+    else if (this.kubernetes.delete(name)) this.deletedInKubernetes.add(name);
     this.addIfInService(name);
     this.forgetIfGone(name);
   }

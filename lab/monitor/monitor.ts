@@ -124,7 +124,7 @@ export class SafetyMonitor {
     if (!Number.isInteger(count) || count < 1) throw new RangeError(`expected a positive integer, found ${count}`);
     this.workersOut = count;
     this.availability.allow(count);
-    this.storage.batches = count > 1;
+    this.storage.allow(count);
     this.write();
   }
 

@@ -18,8 +18,7 @@ interface Replica {
  * whole resource is deleted, or its only disk is away for a while.
  */
 export class StorageRule {
-  /** Whether the operator has allowed several workers out of service. */
-  batches = false;
+  private batches = false;
   private faulty: string[] = [];
   private readonly replicas = new Map<string, Replica>();
   private readonly removed = new Set<string>();
@@ -30,6 +29,11 @@ export class StorageRule {
     private readonly report: Report,
     private readonly pool: string,
   ) {}
+
+  /** Sets how many workers may be out of service at the same time. */
+  allow(workers: number): void {
+    this.batches = workers > 1;
+  }
 
   /** @param armed false: only record the state. */
   onEvent(event: Recorded, armed: boolean): void {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Scene } from './scene.js';
+import { FakeKubernetes, Scene } from './scene.js';
 
 describe('safety monitor, I3: storage first', () => {
   it('reports a VM that is stopped while a resource is faulty once, with the resource', async () => {
@@ -106,11 +106,14 @@ describe('safety monitor, I3: storage first', () => {
   });
 
   describe('with a resource that lacks the replica of another worker', () => {
-    async function violations({ workersOut = 2, cordoned = true, second = 'UpToDate', leaving = 'worker-3' }) {
+    const cordon = ({ kubernetes }: Scene) => kubernetes.set('worker-1', { cordoned: true });
+    const remove = ({ kubernetes }: Scene) => kubernetes.remove('worker-1');
+
+    async function violations({ workersOut = 2, before = cordon, second = 'UpToDate', leaving = 'worker-3' }) {
       const scene = new Scene().build();
       scene.monitor.allowWorkersOut(workersOut);
       scene.replica('pvc-1', 'control-1', 'UpToDate', 'created');
-      scene.kubernetes.set('worker-1', { cordoned });
+      before(scene);
       scene.replica('pvc-1', 'worker-1', 'Unknown');
       scene.replica('pvc-1', 'worker-2', second);
       scene.emit({ type: 'linstor.faulty', resources: ['pvc-1'] });
@@ -120,9 +123,15 @@ describe('safety monitor, I3: storage first', () => {
 
     it('accepts the stop of a VM in the same batch', async () => assert.equal(await violations({}), ''));
 
+    it('accepts it after the Kubernetes node of that worker was deleted', async () =>
+      assert.equal(await violations({ before: remove }), ''));
+
     for (const [title, change] of Object.entries({
       'no batch was announced': { workersOut: 1 },
-      'that worker has failed': { cordoned: false },
+      'that worker has failed': { before: ({ kubernetes }: Scene) => kubernetes.set('worker-1', { ready: false }) },
+      'Kubernetes has not reported that worker yet': {
+        before: ({ monitor }: Scene) => monitor.connect(new FakeKubernetes()),
+      },
       'a second replica is incomplete': { second: 'Inconsistent' },
       'the VM has a replica of it, too': { leaving: 'worker-2' },
     }))

@@ -21,10 +21,13 @@ export function main(args: readonly string[]): void {
   // Newer engines send their address in the handshake instead.
   if (address !== undefined && !address.startsWith('-')) host.engineAddress = address;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(host));
-  serve(host).then(console.log, (error: unknown) => {
-    console.error(`pulumi-language-nodejs: cannot listen on 127.0.0.1: ${messageOf(error)}`);
-    process.exit(1);
-  });
+  serve(host).then(
+    (port) => process.stdout.write(`${port}\n`),
+    (error: unknown) => {
+      console.error(`pulumi-language-nodejs: cannot listen on 127.0.0.1: ${messageOf(error)}`);
+      process.exit(1);
+    },
+  );
 }
 
 /** @returns the port for the engine. */

@@ -22,6 +22,8 @@ import { parseOptions, splitWords } from '../../lab/launchers/options';
 import { outcomeOf, programCommand } from '../../lab/launchers/program';
 import { temporaryFolder } from '../tools/fakes';
 
+const LAUNCHER = join(__dirname, '../../lab/launchers/pulumi-language-nodejs');
+
 describe('language host', () => {
   const folder = temporaryFolder();
 
@@ -104,8 +106,18 @@ describe('language host', () => {
     });
   });
 
+  it('prints its port without colours, also if they are forced', async () => {
+    const env = { ...process.env, FORCE_COLOR: '1', NO_COLOR: undefined };
+    const host = spawn(process.execPath, [LAUNCHER], { env });
+    try {
+      assert.match(String(await once(host.stdout, 'data')), /^\d+\n$/);
+    } finally {
+      host.kill();
+    }
+  }).timeout(60_000);
+
   it("ends the engine's probe, a request with an empty path, with every Node", async () => {
-    const host = spawn(process.execPath, [join(__dirname, '../../lab/launchers/pulumi-language-nodejs')]);
+    const host = spawn(process.execPath, [LAUNCHER]);
     try {
       const [port] = (await once(host.stdout, 'data')) as [Buffer];
       const engine = connect({ host: '127.0.0.1', port: Number(port), signal: AbortSignal.timeout(20_000) });

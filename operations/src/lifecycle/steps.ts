@@ -1,8 +1,5 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
-import { LinstorError } from '../storage/linstor/client.js';
-import { ProxmoxError } from '../clients/proxmox.js';
 import type { Session } from '../clients/session.js';
-import { TalosError } from '../clients/talos.js';
 import { afterChange } from '../checks/workloads.js';
 import { awaitHealthy, CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
 import { rejoinLinstor, undoEvacuation } from '../storage/linstor/join.js';
@@ -42,7 +39,8 @@ import {
 } from '../lease/rolloutLease.js';
 import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from './batch.js';
-import { type LifecycleInputs, type LifecycleStep, type StepContext, StepError } from './contract.js';
+import type { LifecycleInputs, LifecycleStep, StepContext } from './contract.js';
+import { stepError } from './stepError.js';
 import { entryOf, stepsOf } from './table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
@@ -269,10 +267,7 @@ export async function releaseOrphanLease(inputs: StepInputs, ...[ctx, deps]: Run
   await continueStep(ORPHAN_STEP, inputs, 'run the same command again', releaseLease, ctx, { ...OWN_RUN, ...deps });
 }
 
-/**
- * Runs an action and turns any error into a StepError with what was expected, what was found, the state after the undo
- * and the next command. Secrets are redacted.
- */
+/** Runs an action, and its undo if it fails. @throws StepError. */
 async function withStepError<T>(
   name: string,
   inputs: StepInputs,
@@ -298,37 +293,6 @@ async function runUndo(error: unknown, undo: () => Promise<string>): Promise<str
   } catch (trouble) {
     return `undo failed: ${messageOf(trouble)}`;
   }
-}
-
-function stepError(step: Step, error: unknown, state: string, usual: string): StepError {
-  const stop = error instanceof PreconditionFailed ? error : undefined;
-  // A step uses the API token of the last update.
-  const isOldToken = error instanceof ProxmoxError && error.status === 401;
-  const details = {
-    expected: stop?.expected ?? expectedOf(error),
-    found: stop?.found ?? messageOf(error),
-    state,
-    next: stop?.next ?? (isOldToken ? `npx prox-ops up, which stores the current API token; then ${usual}` : usual),
-  };
-  if (step.ctx.host !== undefined) details.next = nextForHost(details.next);
-  const clean = Object.entries(details).map(([key, text]) => [key, step.redact(text)]);
-  return new StepError(step.node.name, step.name, Object.fromEntries(clean) as typeof details);
-}
-
-/** The steps name the commands of a rollout, which are all refused while a host is drained. */
-function nextForHost(next: string): string {
-  return next
-    .replace(/; or npx prox-ops (abort|rollback)[^.;]*/g, '')
-    .replace(/npx prox-ops roll(?= --set)/g, 'the same command with')
-    .replace(/(?<=then )npx prox-ops roll(?! --|back| \()/g, 'run the same command again');
-}
-
-function expectedOf(error: unknown): string {
-  if (error instanceof KubernetesUnreachable) return 'an answer from the Kubernetes API';
-  if (error instanceof ProxmoxError) return 'an answer from Proxmox';
-  if (error instanceof TalosError) return 'an answer from the Talos API';
-  if (error instanceof LinstorError) return 'LINSTOR to accept the request';
-  return 'the step to finish';
 }
 
 /** The destroy of a whole cluster skips the leave steps. */

@@ -1,4 +1,5 @@
 import type * as k8s from '@pulumi/kubernetes';
+import { TALOS_PORT } from '@prox-ops/operations/clients/talos';
 import type { StackConfig } from '../config/schema';
 
 const DNS = {
@@ -25,7 +26,6 @@ function toPorts(...ports: number[]): object {
 const HTTP = 80;
 const HTTPS = 443;
 const KUBERNETES = 6443;
-const TALOS = 50_000;
 const PROXMOX = 8006;
 const LINSTOR = [3370, 3371];
 
@@ -34,7 +34,14 @@ export function runnerPorts({ proxmox, talos, linstor, rollout, automation }: St
   const { silences } = rollout;
   const urls = [proxmox.endpoint, talos.imageFactory, linstor?.url, silences?.url].filter((url) => url !== undefined);
   const service = silences?.service === undefined ? [] : [silences.port];
-  const ports = [TALOS, PROXMOX, ...LINSTOR, ...urls.map(portOf), ...service, ...(automation.runners?.ports ?? [])];
+  const ports = [
+    TALOS_PORT,
+    PROXMOX,
+    ...LINSTOR,
+    ...urls.map(portOf),
+    ...service,
+    ...(automation.runners?.ports ?? []),
+  ];
   return [...new Set(ports)].filter((port) => port !== HTTPS);
 }
 

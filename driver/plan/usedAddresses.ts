@@ -1,8 +1,9 @@
 import type { Finding, NodeChange } from '@prox-ops/operations';
+import { TALOS_PORT } from '@prox-ops/operations/clients/talos';
 import { acceptsConnection } from '@prox-ops/operations/clients/tcp';
 
 /** Ports on which other devices often answer, and nodes of another cluster (the last two). A new machine does not. */
-const PORTS = [22, 80, 443, 445, 6443, 50000];
+const PORTS = [22, 80, 443, 445, 6443, TALOS_PORT];
 /** No device answers here. If one seems to, a VPN or proxy answers for every address. */
 const UNUSED_PORT = 9;
 

@@ -77,8 +77,8 @@ const EXPECTED: Record<string, Record<string, RegExp>> = {
     'vm-tags': /k8s-work-1: expected the tag prox-ops, found Prod/,
   },
   capacity: {
-    'host-memory': /thor: expected at most \d+ MiB for VMs .*, found \d+ MiB in k8s-work-1, k8s-work-4/,
-    'host-cpu': /thor: expected at most 192 virtual cores .* found 1016 in k8s-work-1, k8s-work-4/,
+    'host-memory': /thor: expected at most \d+ MiB for VMs .*, found \d+ MiB in k8s-ctrl-3, k8s-work-1, k8s-work-4/,
+    'host-cpu': /thor: expected at most 192 virtual cores .* found 288 in k8s-ctrl-3, k8s-work-1, k8s-work-4/,
     'host-loss': /thor: expected \d+ MiB free on the other hosts/,
   },
 };

@@ -81,7 +81,7 @@ describe('the network probe, a Job on the replaced node', () => {
     engine.lab.faults.clear();
     const { code, output } = await finished;
     assert.equal(code, 3, output);
-    assert.match(output, /try 3 of 3: 7\/8 checks passed; network: probe on k8s-work-1: /);
+    assert.match(output, /try 3 of 3: 8\/9 checks passed; network: probe on k8s-work-1: /);
     assert.match(
       output,
       /cluster DNS \(kubernetes\.default\.svc\): DNS: lookup kubernetes\.default\.svc: i\/o timeout/,
@@ -95,7 +95,7 @@ describe('the network probe, a Job on the replaced node', () => {
     assert.equal(cleared.code, 0, cleared.output);
     const again = await engine.proxOps('roll', '--yes', '--nodes', NODE, 'k8s-ctrl-2');
     assert.equal(again.code, 0, again.output);
-    assert.match(again.output, /8\/8 checks passed/);
+    assert.match(again.output, /9\/9 checks passed/);
     assert.equal(talosVersions(engine)[NODE], NEW);
     assert.notEqual(generations(engine)[NODE], before[NODE]);
     await assertInvariants(engine);

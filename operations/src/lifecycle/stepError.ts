@@ -26,6 +26,11 @@ export function stepError(step: Step, error: unknown, state: string, usual: stri
   return new StepError(step.node.name, step.name, Object.fromEntries(clean) as typeof details);
 }
 
+/** The advice for a node whose new release may be at fault. */
+export function orRollBack(node: string): string {
+  return `; or npx prox-ops rollback ${node}, which gives it the previous release`;
+}
+
 /** The steps name the commands of a rollout, which are all refused while a host is drained. */
 function nextForHost(next: string): string {
   return next

@@ -40,7 +40,7 @@ import {
 import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from './batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from './contract.js';
-import { stepError } from './stepError.js';
+import { orRollBack, stepError } from './stepError.js';
 import { entryOf, stepsOf } from './table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
@@ -198,7 +198,7 @@ export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
 }
 
 function finishOrRollBack({ node }: Step): string {
-  return `${FINISH}; or npx prox-ops rollback ${node.name}, which gives it the previous release`;
+  return FINISH + orRollBack(node.name);
 }
 
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */

@@ -1,4 +1,5 @@
 import { StepError } from '../lifecycle/contract.js';
+import { orRollBack } from '../lifecycle/stepError.js';
 import { messageOf } from '../runtime/errors.js';
 import {
   decideRecovery,
@@ -105,7 +106,8 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   for (const node of due('restore').reverse()) {
     run.report('abort: returning the node to service', node.method.name);
     const { cause, error } = await attempt(node.method, () => node.method.restore());
-    if (cause) end(node, 'unfinished', `abort failed: ${messageOf(error)}`);
+    // The steps do not know that the node has kept its release.
+    if (cause) end(node, 'unfinished', `abort failed: ${messageOf(error).replace(orRollBack(node.method.name), '')}`);
     else end(node, 'restored');
   }
 

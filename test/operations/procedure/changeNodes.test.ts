@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { orRollBack } from '../../../operations/src/lifecycle/stepError';
 import {
   changeNodes,
   returnToService,
@@ -60,6 +61,13 @@ describe('the procedure for a batch of nodes', function () {
     const batch = [method('a'), method('b', { machine: 'old', failed: 'drain' }, 'leave'), method('c')];
     assert.equal(await changeNodes(batch, run), 'restored');
     assert.deepEqual(calls, ['leave a', 'leave b', 'restore b', 'b restored', 'restore a', 'a restored']);
+  });
+
+  it('does not suggest a rollback of an unchanged node that cannot be restored', async () => {
+    const unchanged = method('a', { machine: 'old', failed: 'drain' }, 'leave');
+    unchanged.restore = () => Promise.reject(new Error(`Next: fix it${orRollBack('a')}. Or accept it`));
+    assert.equal(await changeNodes([unchanged], run), 'unfinished');
+    assert.equal(messages.at(-1), 'leave failed\nabort failed: Next: fix it. Or accept it');
   });
 
   it('reports a refusal as locked if another run is the reason', async () => {

@@ -71,7 +71,6 @@ const CASES: Case[] = [
     code: 3,
     says: /the node to be drained within 1 attempts of 15 s/,
   },
-  { fault: 'pod-never-terminates', with: 'pods', at: 'preflight', code: 3, says: /1 pods left: \S+ \(terminating\)/ },
   // The node itself is back in service, but faulty storage stops the rollout.
   {
     fault: 'resource-faulty',
@@ -159,6 +158,21 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
     const resources = (await response.json()) as { node_name: string; flags?: string[] }[];
     return resources.filter(({ flags = [] }) => flags.length === 0).map(({ node_name }) => node_name);
   }
+
+  it('pod-never-terminates: exits with 3, or with 4 if the pod keeps its successor from starting', async () => {
+    const { faults } = cluster.engine.lab;
+    const node = await subjectOf('pods');
+    const { code, output } = await cluster.disturbAt(
+      node,
+      'preflight',
+      () => faults.set('pod-never-terminates', node),
+      () => faults.clear(),
+    );
+    // The lab holds the pod that is evicted first, which may be one of a StatefulSet or one with an anti-affinity.
+    const [, pod] = /Found: 1 pods left: (\S+) \(terminating\)/.exec(output) ?? assert.fail(output);
+    const [, missing] = /abort failed: .*?workloads: \w+ (\S+) has /.exec(output) ?? [];
+    assert.equal(code, missing !== undefined && pod?.startsWith(`${missing}-`) ? 4 : 3, output);
+  });
 
   it('stays-in-maintenance: exits with 4 without a reboot, and a rollback restores the node', async () => {
     const { engine } = cluster;

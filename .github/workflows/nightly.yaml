@@ -28,7 +28,7 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }} # Without it, GitHub limits requests to a few per hour.
       - run: npm start -- --plugins installed
-      - run: npm run test:e2e -- test/e2e/dataDisk.test.ts
+      - run: npm run test:e2e -- test/engine/rollout.test.ts test/e2e/dataDisk.test.ts
         env:
           PROX_OPS_TEST_PLUGINS: installed
 

@@ -166,7 +166,7 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
       node,
       'preflight',
       () => faults.set('pod-never-terminates', node),
-      () => faults.clear(),
+      () => void faults.clear(),
     );
     // The lab holds the pod that is evicted first, which may be one of a StatefulSet or one with an anti-affinity.
     const [, pod] = /Found: 1 pods left: (\S+) \(terminating\)/.exec(output) ?? assert.fail(output);

@@ -20,9 +20,7 @@ import {
   type NodeInProgress,
   type RolloutLease,
 } from './leaseRecord.js';
-
-/** Attempts to write a lease that others change at the same time. */
-const WRITE_TRIES = 5;
+import { isWriting, writeInTurn } from './leaseWrites.js';
 
 /** The rollout lease, held by this process for one node. */
 export interface HeldLease {
@@ -45,18 +43,13 @@ export async function acquireLease(step: Step): Promise<HeldLease> {
   await assertOwnCluster(step);
   // Kept across attempts: if the answer to a successful write was lost, the next attempt finds the lease already ours.
   let wasInService = false;
-  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+  const taken = await writeInTurn(step, async () => {
     const { held, free } = await tryToAcquire(step, await readLease(step));
     wasInService ||= free;
-    if (!held) continue;
-    heldBefore(step).add(renewalKey(step));
-    return { ...held, wasInService };
-  }
-  throw new PreconditionFailed(
-    'to take the rollout lease',
-    `write conflicts in ${WRITE_TRIES} attempts`,
-    'run the same command again',
-  );
+    return held;
+  });
+  heldBefore(step).add(renewalKey(step));
+  return { ...taken, wasInService };
 }
 
 /**
@@ -217,11 +210,11 @@ async function updateLease(
   step: Step,
   change: (record: RolloutLease, progress: NodeInProgress) => RolloutLease,
 ): Promise<void> {
-  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+  await writeInTurn(step, async () => {
     const { record, progress, lease } = await requireLease(step);
-    if (await writeLease(step, { ...change(record, progress), renewedAt: step.ctx.clock.now() }, lease)) return;
-  }
-  throw new PreconditionFailed('to update the rollout lease', `write conflicts in ${WRITE_TRIES} attempts`);
+    const changed = { ...change(record, progress), renewedAt: step.ctx.clock.now() };
+    return (await writeLease(step, changed, lease)) ? changed : undefined;
+  });
 }
 
 /** Functions that stop the renewals of a session, by node and run. */
@@ -233,6 +226,8 @@ function keepRenewing(step: Step): void {
   renewals.set(step.session, known);
   if (known.has(renewalKey(step))) return;
   const stop = step.deps.every((LEASE_SECONDS * 1000) / 3, () => {
+    // Every write renews the lease. While the API does not answer, renewals must not pile up in front of other writes.
+    if (isWriting(step)) return;
     updateLease(step, (record) => record).catch((error: unknown) => {
       // Other errors may be temporary: the next renewal tries again, and every write checks the lease anyway.
       if (error instanceof LeaseLost) stopRenewing(step);

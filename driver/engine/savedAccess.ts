@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations';
 import { pastedToken } from '../../config/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
+import { readStackText } from '../stack/stackText';
 import { projectBackend } from './backend';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
@@ -51,12 +52,13 @@ const SYSTEM_CERTIFICATES = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 /**
  * Lets this process and the programs that it starts trust the certificate in the stack file (proxmox.certificate):
  * SSL_CERT_DIR is for Pulumi's plugins, which are Go programs, and NODE_EXTRA_CA_CERTS for the program.
+ * @throws CommandError if the stack file is too large or no text.
  */
 export function trustStackCertificate(
   { directory, stackName, stackFile }: { directory: string; stackName: string; stackFile: string },
   environment = process.env,
 ): void {
-  const text = readFileSync(stackFile, 'utf8');
+  const text = readStackText(stackFile);
   const pem = text.includes('-----BEGIN CERTIFICATE-----') ? certificateIn(text) : undefined;
   if (pem === undefined) return;
   trustProxmoxCertificate(pem);

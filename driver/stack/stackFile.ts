@@ -7,16 +7,13 @@ import { root } from '../../tools/locations';
 import { newestContract } from '../../config/contract';
 import { withSettings } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
-import { readTextFile, Unreadable } from '../../config/reading/textFile';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import { CommandError } from '../run/exit';
 import { settingsOf, type StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
+import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
 import { portsOr } from './ports';
-
-/** In MiB. Pulumi passes the configuration on in a variable, and no system allows a larger one. */
-const LARGEST = 1;
 
 /** What was last read from each file. Parsing takes up to 50 ms, and a rollout reads the stack file dozens of times. */
 const lastRead = new Map<string, { source: string; checked: CheckedStack }>();
@@ -44,7 +41,7 @@ export function patchFilesOf(path: string): string[] {
 }
 
 function current(path: string): CheckedStack {
-  const text = textOf(path);
+  const text = readStackText(path);
   const sourceOf = ({ patchFiles }: CheckedStack): string => {
     const found = patchFiles.map((file) => statSync(join(dirname(path), file), { throwIfNoEntry: false }));
     return [text, ...found.flatMap((file) => [file?.size, file?.ctimeMs])].join('\0');
@@ -54,14 +51,6 @@ function current(path: string): CheckedStack {
   const checked = checkStackText(text, dirname(path));
   if (checked.problems.length === 0) lastRead.set(path, { source: sourceOf(checked), checked });
   return checked;
-}
-
-function textOf(path: string): string {
-  try {
-    return readTextFile(path, 'a stack file', LARGEST);
-  } catch (error) {
-    throw error instanceof Unreadable ? new CommandError(`${path}: ${error.message}`) : error;
-  }
 }
 
 export const filePorts = portsOr({ readStackFile, setNodeSlot, forgetAdopted });
@@ -161,7 +150,7 @@ async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
   if (!before.config) requireValid(before, path);
   const edited = edits.reduce(
     (text, [[section, ...keys], value]) => withValue(text, ['config', `prox-ops:${section}`, ...keys], value),
-    textOf(path),
+    readStackText(path),
   );
   const schema = join(root(), 'config/schemas/stack.schema.json');
   const text = withCurrentSchema(edited, path, schema);

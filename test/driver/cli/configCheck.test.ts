@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { REPOSITORY } from '../../support/stack-files';
@@ -34,6 +34,15 @@ describe('prox-ops config', () => {
     const command = join(REPOSITORY, 'driver/bin/prox-ops.js');
     return spawnSync(process.execPath, [command, 'config', ...args], { cwd: project, encoding: 'utf8' });
   }
+
+  it('refuses a stack file that is too large before it reads its certificate', () => {
+    const certificate = 'config:\n  prox-ops:proxmox: { certificate: "-----BEGIN CERTIFICATE-----" }\n';
+    writeFileSync(join(project, 'Pulumi.large.yaml'), `${certificate}#${'x'.repeat(2 ** 20)}\n`);
+    const { status, stderr } = proxOps('check', '--stack', 'large');
+    assert.equal(status, 1);
+    assert.match(stderr, /expected a stack file of at most 1 MiB, found 1\.1 MiB/);
+    assert.equal(existsSync(join(project, '.prox-ops/certificates/large')), false);
+  });
 
   it('summarizes the plan: each host with its nodes and sizes', () => {
     const { status, stdout } = proxOps('check', '--stack', 'prod');

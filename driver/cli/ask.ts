@@ -4,6 +4,7 @@ import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { pastedToken } from '../../config/secretKeys';
 import { CommandError, ExitCode } from '../run/exit';
+import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 
 /** @throws CommandError without --yes and without a terminal to ask at. */
@@ -62,7 +63,11 @@ export function secretFrom(file: string, option: string): string {
   try {
     const secret = pastedToken(readFileSync(file === '-' ? '/dev/stdin' : file, 'utf8').trim());
     secrets.addToken(secret);
-    if (secret !== '') return secret;
+    if (secret !== '') {
+      if (file === '-') keepRedirectionOutOfGit(0);
+      else keepOutOfGit(file);
+      return secret;
+    }
   } catch (error) {
     found = (error as Error).message;
   }

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { teardownLeftBehind } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
@@ -7,6 +8,7 @@ import { startSilences } from '../rollout/silences/start';
 import { actor, holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
+import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { type Recorded, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
 import type { Session } from '../run/session';
@@ -17,6 +19,7 @@ import { targetsFrom } from '../show/notify/targets';
 import { writeReports } from '../show/report/files';
 import { keepStepSummary } from '../show/report/stepSummary';
 import { closingText } from '../show/report/table';
+import { stackConfig } from '../stack/stackFile';
 import { confirmed } from './ask';
 import type { RunOptions } from './commands/options';
 import type { UnattendedRun } from './unattended';
@@ -53,6 +56,7 @@ export async function inSession(
   const problem = invocation.command === 'destroy' ? undefined : teardownLeftBehind();
   if (problem !== undefined) throw new Blocked(problem);
   secrets.addEnvironment(process.env);
+  await keepRunOutOfGit(invocation);
   const runId = newRunId();
   const log = new RunLog(project.directory, runId);
   const view = startView(log, options.json === true);
@@ -81,6 +85,16 @@ export async function inSession(
     view.close();
     if (options.json !== true) process.stdout.write(closingText(log.events, files));
   }
+}
+
+/** Before the view starts, which would draw over a warning. */
+async function keepRunOutOfGit({ project: { directory }, stack }: Invocation): Promise<void> {
+  keepOwnFolderOutOfGit(directory);
+  const passphrase = process.env.PULUMI_CONFIG_PASSPHRASE_FILE;
+  if (passphrase) keepOutOfGit(resolve(directory, passphrase));
+  // The command itself reports an invalid stack file.
+  const config = await stackConfig(stack).catch(() => undefined);
+  if (config) keepSnapshotsOutOfGit(resolve(directory, config.rollout.snapshotDirectory));
 }
 
 function logOpened(log: RunLog, invocation: Invocation): void {

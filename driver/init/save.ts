@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { savedAccess } from '../engine/savedAccess';
 import type { Project } from '../engine/project';
+import { keepOwnFolderOutOfGit } from '../run/outOfGit';
 
 /** Writes the stack file and the access to its state and to Proxmox. */
 export function saveStack(project: Project, text: string, proxmoxToken: string): void {
@@ -17,6 +18,7 @@ export function saveStack(project: Project, text: string, proxmoxToken: string):
 export function saveAccess({ directory, stackName }: Project, proxmoxToken: string): void {
   const { state, passphrase, token } = savedAccess(directory, stackName);
   mkdirSync(state, { recursive: true, mode: 0o700 });
+  keepOwnFolderOutOfGit(directory);
   if (!existsSync(passphrase)) writeFileSync(passphrase, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
   writeFileSync(token, `${proxmoxToken}\n`, { mode: 0o600 });
 }

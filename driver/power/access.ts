@@ -10,6 +10,7 @@ import type { StackConfig } from '../../config/schema';
 import { proxmoxToken, talosAccess } from '../engine/access';
 import type { ReadableStack } from '../engine/directRead';
 import { Blocked, CommandError, messageOf } from '../run/exit';
+import { keepOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 
 /** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
@@ -75,6 +76,7 @@ function readTalosconfig(file: string, cluster: string, required: boolean): stri
   const document = parseDocument(text);
   if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('a talosconfig', 'another file');
   secrets.addDocument(text);
+  keepOutOfGit(file);
   if (document.hasIn(['contexts', cluster])) document.set('context', cluster);
   else if (required) throw wrong(`a context named ${cluster}`, 'none');
   return document.toString({ lineWidth: 0 });

@@ -6,6 +6,7 @@ import { etcdOf } from '../../config/etcd';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { Blocked } from '../run/exit';
+import { keepOutOfGit } from '../run/outOfGit';
 import type { SecretsBundle } from '../secrets/bundle';
 
 /** A verified snapshot of this cluster that the planned releases can read. */
@@ -22,6 +23,7 @@ export async function chooseSnapshot(
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
   const contents = await readWholeSnapshot(file);
+  keepOutOfGit(file);
   const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
   if (problems.length === 0) return { file, contents };
   throw new Blocked(problems.map((problem) => `${file}: ${problem}. Nothing was changed.`).join('\n'));

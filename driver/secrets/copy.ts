@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { listed } from '@prox-ops/operations';
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { Blocked, CommandError, messageOf } from '../run/exit';
+import { keepOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 import { bundleText, differences, fingerprint, readBundle, type SecretsBundle } from './bundle';
 
@@ -30,8 +31,9 @@ export async function writeCopy(bundle: SecretsBundle, cluster: string, target: 
   try {
     if (existsSync(target.file))
       throw new CommandError(`${target.file}: expected a new file, found an existing one. It was not changed.`);
+    keepOutOfGit(target.file);
     await write(partial, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
-    const written = await readCopy(partial, own === undefined ? [] : [own]);
+    const written = await bundleIn(partial, own === undefined ? [] : [own]);
     const wrong = differences(bundle, written);
     if (wrong.length > 0) throw refused(target.file, `a correct copy, found differences in ${listed(wrong)}`);
     await rename(partial, target.file);
@@ -58,6 +60,12 @@ function copyText(bundle: SecretsBundle, cluster: string): string {
  * @throws CommandError with its problems, but without any secret values.
  */
 export async function readCopy(file: string, identities: string[]): Promise<SecretsBundle> {
+  const bundle = await bundleIn(file, identities);
+  keepOutOfGit(file);
+  return bundle;
+}
+
+async function bundleIn(file: string, identities: string[]): Promise<SecretsBundle> {
   const raw = await readFile(file, 'utf8').catch((error: unknown) => {
     throw new CommandError(`${file}: expected a copy of the Talos secrets, found: ${messageOf(error)}`);
   });
@@ -127,6 +135,7 @@ export async function readIdentities(file: string): Promise<string[]> {
   for (const identity of identities) secrets.add(identity);
   if (identities.length === 0)
     throw new CommandError(`--identity: expected a line AGE-SECRET-KEY-1... in ${file}, found none`);
+  keepOutOfGit(file);
   return identities;
 }
 

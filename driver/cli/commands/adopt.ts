@@ -16,6 +16,7 @@ import { keychainStep } from '../../init/keychain';
 import { saveAccess } from '../../init/save';
 import { projectDirectory, scaffold } from '../../init/scaffold';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { keepOutOfGit } from '../../run/outOfGit';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
 
@@ -56,6 +57,7 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
       throw step ? new Blocked(step) : error;
     },
   );
+  if (secrets !== undefined) keepOutOfGit(secrets);
   const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
   const { nodes, templates, creates } = adoption;
@@ -114,7 +116,10 @@ function talosAccess(options: AdoptCommandOptions): { talosconfig: string; contr
   const file = options.talosconfig ?? process.env.TALOSCONFIG ?? join(homedir(), '.talos', 'config');
   const config = valuesIn(file);
   const controlPlane = text(valueAt(config, ['contexts', String(config['context']), 'endpoints', 0]));
-  if (controlPlane !== undefined) return { talosconfig: readFileSync(file, 'utf8'), controlPlane };
+  if (controlPlane !== undefined) {
+    keepOutOfGit(file);
+    return { talosconfig: readFileSync(file, 'utf8'), controlPlane };
+  }
   const found = existsSync(file) ? `none in ${file}. Next: talosctl config endpoint CONTROL_PLANE` : `no file ${file}`;
   throw new CommandError(`--talosconfig or TALOSCONFIG: expected a talosconfig with endpoints, found ${found}`);
 }

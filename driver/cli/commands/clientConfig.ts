@@ -4,6 +4,7 @@ import { parseDocument, type Document } from 'yaml';
 import { openStack } from '../../engine/project';
 import { decryptedOutputs } from '../../engine/stackSecrets';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../secrets/clientConfig';
 import { writeAtomically } from '../../show/report/files';
 import { projectFrom, type CommonOptions } from './options';
@@ -27,9 +28,10 @@ function commandFor(kind: ClientConfig) {
     const { merge = false, name } = options;
     const printed: Document = parseDocument(text);
     const own = name === undefined ? printed : kind.rename(printed, name);
-    if (file === undefined && !merge)
+    if (file === undefined && !merge) {
+      keepRedirectionOutOfGit(1);
       process.stdout.write(options.json === true ? `${JSON.stringify(own.toJS(), null, 2)}\n` : own.toString());
-    else save(kind, own, resolve(file ?? kind.defaultFile(process.env)), options);
+    } else save(kind, own, resolve(file ?? kind.defaultFile(process.env)), options);
     return ExitCode.ok;
   };
 }
@@ -48,6 +50,7 @@ export function save(
     );
   const text = exists && merge ? readFileSync(file, 'utf8') : '';
   const result = merged(kind, text, own, { file, overwrite });
+  keepOutOfGit(file);
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   // Replaces the file that a link points to, not the link.
   writeAtomically(exists ? realpathSync(file) : file, result, 0o600);

@@ -1,8 +1,10 @@
 import { saveSnapshot, PreconditionFailed, type SavedSnapshot } from '@prox-ops/operations';
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access';
 import { Blocked, ExitCode } from '../../run/exit';
+import { keepMatchesOutOfGit, keepOutOfGit, keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { openStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { bytesText } from '../../run/format';
@@ -23,6 +25,12 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
     `etcd-${config.cluster.name}-${stamp}.db`,
   );
   const path = file === undefined ? defaultPath : resolve(file);
+  if (file === undefined) keepSnapshotsOutOfGit(dirname(path));
+  // An existing file is refused, and may be any other one.
+  else if (!existsSync(path)) {
+    keepOutOfGit(path);
+    keepMatchesOutOfGit(dirname(path), `${basename(path)}.partial*`);
+  }
   const saved = await withExitCode(saveSnapshot(await clusterAccess(stack, config), controlPlanes, path));
   printText(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
   return ExitCode.ok;

@@ -1,0 +1,131 @@
+import { spawnSync } from 'node:child_process';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { messageOf } from './exit';
+
+const OWN_FOLDER = '.prox-ops';
+/** A project counts before it is a repository, and its folder before `init` or `restore` has made the project. */
+const SIGNS_OF_A_ROOT = ['.git', 'Pulumi.yaml', join('node_modules', 'prox-ops')];
+/** Milliseconds. */
+const GIT_TIMEOUT = 10_000;
+
+/**
+ * Makes Git ignore a file with secrets, if it is in a project or a work tree. Call it before such a file is written, and
+ * after one was read. Never throws: it warns of a file that Git would still commit.
+ */
+export function keepOutOfGit(file: string): void {
+  protect(dirname(realPath(file)), basename(realPath(file)), false);
+}
+
+/** The same for the files of a folder whose names match a pattern, in which only `*` has a meaning. */
+export function keepMatchesOutOfGit(folder: string, pattern: string): void {
+  protect(realPath(folder), pattern, true);
+}
+
+/** The same for a file that the shell has opened with `<` or `>`. Only Linux tells its name. */
+export function keepRedirectionOutOfGit(descriptor: 0 | 1): void {
+  const link = `/proc/self/fd/${descriptor}`;
+  if (statSync(link, { throwIfNoEntry: false })?.isFile() === true) keepOutOfGit(link);
+}
+
+/** The same for everything in .prox-ops/. The .gitignore of a project that `init` did not make may not name it. */
+export function keepOwnFolderOutOfGit(project: string): void {
+  keepMatchesOutOfGit(join(project, OWN_FOLDER), '*');
+}
+
+/** The same for rollout.snapshotDirectory, with the folders in which a backup takes its snapshot. */
+export function keepSnapshotsOutOfGit(folder: string): void {
+  for (const pattern of ['etcd-*.db*', '.backup-*']) keepMatchesOutOfGit(folder, pattern);
+}
+
+function protect(folder: string, name: string, isPattern: boolean): void {
+  const shown = relative(process.cwd(), join(folder, name));
+  try {
+    const root = rootOf(folder);
+    if (root === undefined) return;
+    const steps = relative(root, join(folder, name)).split(sep);
+    if (steps[0] === OWN_FOLDER) return void addLine(join(root, OWN_FOLDER), '*');
+    const path = steps.join('/');
+    if (!isIgnored(root, path)) {
+      const line = [
+        ...steps.slice(0, -1).map(literal),
+        isPattern ? name.split('*').map(literal).join('*') : literal(name),
+      ];
+      if (addLine(root, `/${line.join('/')}`))
+        say(`Added ${shown} to ${relative(process.cwd(), join(root, '.gitignore'))}, to keep secrets out of Git.`);
+      if (isIgnored(root, path) === false) throw new Error('a line with "!" in a .gitignore includes it again');
+    }
+    if (git(root, 'ls-files', '--error-unmatch', '--', `:(${isPattern ? 'glob' : 'literal'})${path}`) === 0)
+      say(
+        `Warning: Git already tracks ${shown}, which has secrets. Remove it with git rm --cached. ` +
+          'If you have pushed it without encryption, treat these secrets as leaked.',
+      );
+  } catch (error) {
+    say(`Warning: Git may commit ${shown}, which has secrets: ${messageOf(error)}. Move it out of this folder.`);
+  }
+}
+
+/** Follows the links in the part of the path that exists. */
+function realPath(path: string): string {
+  const absolute = resolve(path);
+  try {
+    return realpathSync.native(absolute);
+  } catch {
+    return dirname(absolute) === absolute ? absolute : join(realPath(dirname(absolute)), basename(absolute));
+  }
+}
+
+function rootOf(folder: string): string | undefined {
+  if (SIGNS_OF_A_ROOT.some((sign) => existsSync(join(folder, sign)))) return folder;
+  return dirname(folder) === folder ? undefined : rootOf(dirname(folder));
+}
+
+/** A name as a pattern of .gitignore, which cannot contain the end of a line. */
+function literal(name: string): string {
+  return name.replaceAll(/[\\*?[]| $/g, '\\$&').replaceAll(/[\r\n]/g, '?');
+}
+
+/** @returns false if the .gitignore of the folder has the line already. */
+function addLine(folder: string, line: string): boolean {
+  const file = join(folder, '.gitignore');
+  const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  if (text.split(/\r?\n/).includes(line)) return false;
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  appendFileSync(file, `${/[^\n]$/.test(text) ? '\n' : ''}${line}\n`);
+  return true;
+}
+
+/** Undefined if Git is not installed. A folder that is no repository yet borrows an empty one for the question. */
+function isIgnored(root: string, path: string): boolean | undefined {
+  const question = ['check-ignore', '--quiet', '--no-index', '--', `./${path}`];
+  let status = git(root, ...question);
+  if (status === 128) {
+    const empty = mkdtempSync(join(tmpdir(), 'prox-ops-git-'));
+    git(empty, 'init', '--bare');
+    status = git(root, '--git-dir', empty, '--work-tree', '.', ...question);
+    rmSync(empty, { recursive: true, force: true });
+  }
+  return status === 0 || status === 1 ? status === 0 : undefined;
+}
+
+/** @returns the exit code. */
+function git(cwd: string, ...args: string[]): number | null {
+  // In a hook of Git, these name the repository of the hook.
+  const env = { ...process.env, GIT_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined };
+  return spawnSync('git', args, { cwd, env, stdio: 'ignore', timeout: GIT_TIMEOUT }).status;
+}
+
+/** Not on standard output, which may be JSON or the secret itself. */
+function say(text: string): void {
+  process.stderr.write(`${text}\n`);
+}

@@ -2,7 +2,8 @@ import { fullName, holds, type Conditioned } from '../clients/kubernetesObjects.
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import type { Clock } from '../lifecycle/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
-import { skipped, verdict, type Check } from './check.js';
+import { skipped, verdict, type Check, type Problem } from './check.js';
+import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
 
 const KUSTOMIZE = 'kustomize.toolkit.fluxcd.io/v1';
 const HELM = 'helm.toolkit.fluxcd.io/v2';
@@ -101,22 +102,49 @@ export async function followFlux(
   });
 }
 
-export const fluxCheck: Check = {
-  id: 'flux',
-  describe: 'every Flux Kustomization and HelmRelease is Ready',
-  how: 'Kubernetes: condition Ready of every Kustomization and HelmRelease',
-  excusable: true,
-  run: async ({ session }) => {
-    const served = await fluxObjects(session.kubernetes);
-    if (served.length === 0) return skipped('no Flux objects');
-    const problems = served
-      .filter(({ ready, suspended }) => !ready && !suspended)
-      .map(({ kind, name, message }) => ({ key: `${kind} ${name}`, text: `${kind} ${name}: ${message}` }));
-    return verdict(problems, 'all Flux objects Ready', `${served.length} Flux objects`);
-  },
-};
+export type FluxProblem = Problem & { subject: string; atWork: boolean };
 
-function reason({ status }: Conditioned): string {
-  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
+/** The Kustomizations and HelmReleases that have failed or are at work, and the number of all. */
+export async function fluxProblems(
+  kubernetes: Kubernetes,
+  now: number,
+): Promise<{ problems: FluxProblem[]; count: number }> {
+  const lists = WORKLOADS.map(async ({ kind, path }) =>
+    ((await kubernetes.list<Reconciled>(path)) ?? []).map((object) => ({ ...object, kind })),
+  );
+  const all = (await Promise.all(lists)).flat();
+  const problems = all.flatMap((object): FluxProblem[] => {
+    const state = fluxStateOf(object, all, now);
+    if (state !== 'failed' && state !== 'at work') return [];
+    const subject = fullName(object);
+    const key = `${object.kind} ${subject}`;
+    return [{ key, subject, text: `${key}: ${reason(object)}`, atWork: state === 'at work' }];
+  });
+  return { problems, count: all.length };
+}
+
+export const fluxCheck = fluxCheckOf(() => true);
+
+/** An object that is at work is no old failure. @param failed the keys of those that had failed before this attempt. */
+export function fluxBeforeCheck(failed: ReadonlySet<string> = new Set()): Check {
+  return fluxCheckOf(({ key, atWork }) => !atWork || failed.has(key));
+}
+
+function fluxCheckOf(counts: (problem: FluxProblem) => boolean): Check {
+  return {
+    id: 'flux',
+    describe: 'every Flux Kustomization and HelmRelease is Ready',
+    how: 'Kubernetes: condition Ready of every Kustomization and HelmRelease',
+    excusable: true,
+    run: async ({ session, clock }) => {
+      const { problems, count } = await fluxProblems(session.kubernetes, clock.now());
+      if (count === 0) return skipped('no Flux objects');
+      return verdict(problems.filter(counts), 'all Flux objects Ready', `${count} Flux objects`);
+    },
+  };
+}
+
+function reason(object: Conditioned): string {
+  const ready = conditionOf(object, 'Ready');
   return ready?.message ?? ready?.reason ?? 'no Ready condition';
 }

@@ -2,7 +2,7 @@ import { baselineOf, type Baseline } from './baseline.js';
 import { cephCheck } from './ceph.js';
 import type { Check, CheckContext } from './check.js';
 import { dnsCheck } from './dns.js';
-import { fluxCheck } from './flux.js';
+import { fluxBeforeCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
 import { longhornCheck } from './longhorn.js';
 import { podsBeforeCheck } from './pods.js';
@@ -20,7 +20,7 @@ export const BEFORE_CHECKS: readonly Check[] = [
   cephCheck,
   csiBeforeCheck,
   longhornCheck,
-  fluxCheck,
+  fluxBeforeCheck(),
   dnsCheck,
   gpuCheck,
 ];
@@ -67,9 +67,13 @@ function isExcusable(id: string, problems: unknown): boolean {
   return problems !== undefined && BEFORE_CHECKS.some((check) => check.id === id && check.excusable === true);
 }
 
-/** Runs the checks before the drain. Sends only reads, and never throws. */
-export function healthBeforeDrain(ctx: CheckContext): Promise<HealthReport> {
-  return runChecks(ctx, BEFORE_CHECKS);
+/** Runs the checks before the drain. Sends only reads, and never throws. @param failedFlux see `waitForFlux`. */
+export function healthBeforeDrain(ctx: CheckContext, failedFlux?: ReadonlySet<string>): Promise<HealthReport> {
+  const flux = fluxBeforeCheck(failedFlux);
+  return runChecks(
+    ctx,
+    BEFORE_CHECKS.map((check) => (check.id === flux.id ? flux : check)),
+  );
 }
 
 /** Records existing failures in the lease: the join may run in another process, days later. */

@@ -3,6 +3,7 @@ import { refuseLostDevices } from '../preflight/lostSettings.js';
 import type { Step } from './step.js';
 import { apiServerProblems } from '../checks/apiServers.js';
 import { type EtcdView, memberAt, readEtcd } from '../checks/etcdView.js';
+import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { checkDataDisk } from '../dataDisk/steps.js';
 import { keepsDataDisk, prepareAbsence } from '../storage/keptStorage.js';
@@ -26,14 +27,15 @@ const STORAGE_ANSWERS = 10;
  */
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
   const { session, ctx } = step;
-  // First, because it may take long: everything else must be true right before the drain.
+  // First, because these may take long: everything else must be true right before the drain.
   if (lease.wasInService) await ownChecksBefore(step);
+  const failedFlux = await waitForFlux(step, lease);
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
   if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
-  const health = await checkCluster(step, lease, nodes);
+  const health = await checkCluster(step, lease, nodes, failedFlux);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, health);
   if (!(await recordServed(step, lease, nodes))) {
@@ -44,12 +46,17 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   step.report('all checks passed');
 }
 
-async function checkCluster(step: Step, { progress, wasInService }: HeldLease, nodes: Node[]): Promise<HealthReport> {
+async function checkCluster(
+  step: Step,
+  { progress, wasInService }: HeldLease,
+  nodes: Node[],
+  failedFlux: ReadonlySet<string>,
+): Promise<HealthReport> {
   const { session, settings, ctx } = step;
   const { access } = step.inputs;
   const away = await otherMembersOut(step);
   const [health, etcd, storage] = await Promise.all([
-    healthBeforeDrain({ session, settings, access, clock: ctx.clock }),
+    healthBeforeDrain({ session, settings, access, clock: ctx.clock }, failedFlux),
     readEtcd(session.talos, access.controlPlanes),
     storageNow(step, STORAGE_ANSWERS),
   ]);

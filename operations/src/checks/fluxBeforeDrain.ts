@@ -1,0 +1,53 @@
+import { KubernetesError } from '../clients/kubernetes.js';
+import type { HeldLease } from '../lease/rolloutLease.js';
+import { waitFor, type Step } from '../lifecycle/step.js';
+import { readNode } from '../drain/cordon.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { howToAccept, isAccepted } from '../workloads/accepted.js';
+import { textOf } from './check.js';
+import { fluxProblems, type FluxProblem } from './flux.js';
+import { isBroken } from './nodes.js';
+
+/** Milliseconds. */
+const LOOK_EVERY = 5_000;
+
+/**
+ * Waits until Flux has finished what it is doing. A drain may interrupt that work, and only its result shows whether an
+ * object fails without our help.
+ * @returns the keys of the objects that have failed. Flux retries these, so they may be at work again at any moment.
+ * @throws PreconditionFailed if one stays at work.
+ */
+export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
+  const { session, settings, ctx } = step;
+  let failed = new Set<string>();
+  let working: FluxProblem[] = [];
+  // Flux may wait for pods of a node that is out of service or broken.
+  if (!wasInService || record.inProgress.length > 1) return failed;
+  const read = async (): Promise<FluxProblem[]> =>
+    (await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck))?.problems ?? [];
+  await waitFor<void>(step, {
+    timeout: settings.healthTimeout,
+    every: LOOK_EVERY,
+    look: async () => {
+      const problems = await read();
+      failed = new Set(problems.filter(({ key, atWork }) => !atWork || failed.has(key)).map(({ key }) => key));
+      working = problems.filter(({ key, subject }) => !failed.has(key) && !isAccepted(subject, settings));
+      const isDone = working.length === 0 || isBroken(await readNode(step));
+      return isDone ? { done: undefined } : { waiting: `Flux to finish its work: ${textOf(working)}` };
+    },
+    onTimeout: () => {
+      const accept = howToAccept(working.map(({ subject }) => subject));
+      throw new PreconditionFailed(
+        `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
+        textOf(working),
+        `wait until Flux has finished, then run the same command again. To continue without waiting, add ${accept}`,
+      );
+    },
+  });
+  return failed;
+}
+
+function leaveToHealthCheck(error: unknown): undefined {
+  if (!(error instanceof KubernetesError)) throw error;
+  return undefined;
+}

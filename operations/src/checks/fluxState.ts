@@ -1,0 +1,84 @@
+import { fullName, holds, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
+import { STATUS_NAMESPACE } from '../clients/permissions.js';
+import { STARTS_WITHIN } from '../workloads/podState.js';
+
+interface Reference {
+  kind?: string;
+  namespace?: string;
+  name: string;
+}
+
+interface Spec {
+  suspend?: boolean;
+  dependsOn?: Reference[];
+  /** Whether the health checks cover everything that the Kustomization applies. */
+  wait?: boolean;
+  healthChecks?: Reference[];
+}
+
+/** A Kustomization or a HelmRelease. */
+export type Reconciled = KubeObject<Spec, { conditions?: Condition[] }> & { kind: string };
+
+/** paused: it waits for the end of the rollout, or for an object that is suspended. No wait of ours would end that. */
+export type FluxState = 'ready' | 'suspended' | 'paused' | 'at work' | 'failed';
+
+const APPLIED_BY = 'kustomize.toolkit.fluxcd.io';
+
+/** @param all the objects that it may wait for. @param path those that wait for it, to end a circle. */
+export function fluxStateOf(object: Reconciled, all: Reconciled[], now: number, path: Reconciled[] = []): FluxState {
+  if (object.spec?.suspend === true) return 'suspended';
+  if (holds(object, 'Ready')) return 'ready';
+  if (path.includes(object)) return 'failed';
+  const stateOf = (other: Reconciled | undefined): FluxState =>
+    other ? fluxStateOf(other, all, now, [...path, object]) : 'failed';
+  const { reason, message = '' } = conditionOf(object, 'Ready') ?? {};
+  if (reason === 'DependencyNotReady') {
+    const states = (object.spec?.dependsOn ?? []).map((one) =>
+      stateOf(all.find((other) => isNamed(other, { ...one, kind: object.kind }, object))),
+    );
+    if (states.includes('suspended') || states.includes('paused')) return 'paused';
+    return states.length === 0 || states.includes('failed') ? 'failed' : 'at work';
+  }
+  const own = isAtWork(object, now) ? 'at work' : 'failed';
+  if (own === 'failed' && reason !== 'HealthCheckFailed') return own;
+  const paused = [
+    ...(checksOurNamespace(object) ? [`Namespace/${STATUS_NAMESPACE} `] : []),
+    ...all
+      .filter((other) => checksHealthOf(object, other) && stateOf(other) === 'paused')
+      .map((other) => `${other.kind}/${fullName(other)} `),
+  ];
+  // A failed health check lists what it has waited for, as `KIND/NAME status: …`.
+  const late = message.match(/\w+\/[^\s,[]+ (?=status:)/g) ?? [];
+  return paused.length > 0 && late.every((name) => paused.includes(name)) ? 'paused' : own;
+}
+
+export function conditionOf({ status }: Pick<Reconciled, 'status'>, type: string): Condition | undefined {
+  return status?.conditions?.find((condition) => condition.type === type);
+}
+
+function isAtWork(object: Reconciled, now: number): boolean {
+  if (holds(object, 'Stalled')) return false;
+  const { reason, message = '' } = conditionOf(object, 'Reconciling') ?? {};
+  // Flux keeps this condition between two attempts, and while a HelmRelease lacks its chart or its values.
+  const isIdle = reason === 'ProgressingWithRetry' || message.includes('prerequisites');
+  if (holds(object, 'Reconciling') && !isIdle) return true;
+  const ready = conditionOf(object, 'Ready');
+  // An old object without a status has no controller.
+  return ready ? ready.status === 'Unknown' : now - Date.parse(object.metadata.creationTimestamp ?? '') < STARTS_WITHIN;
+}
+
+function checksOurNamespace({ spec }: Reconciled): boolean {
+  return spec?.healthChecks?.some(({ kind, name }) => kind === 'Namespace' && name === STATUS_NAMESPACE) === true;
+}
+
+function checksHealthOf(object: Reconciled, other: Reconciled): boolean {
+  if (object.kind !== 'Kustomization') return false;
+  if (object.spec?.wait !== true) return object.spec?.healthChecks?.some((one) => isNamed(other, one, object)) === true;
+  const { labels = {} } = other.metadata;
+  return `${labels[`${APPLIED_BY}/namespace`]}/${labels[`${APPLIED_BY}/name`]}` === fullName(object);
+}
+
+function isNamed({ kind, metadata }: Reconciled, reference: Reference, from: Reconciled): boolean {
+  const { name, namespace = from.metadata.namespace } = reference;
+  return kind === reference.kind && metadata.name === name && metadata.namespace === namespace;
+}

@@ -5,9 +5,11 @@ import { watching, type Step } from '../lifecycle/step.js';
 import { workloadOf } from '../storage/objects.js';
 import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn, type LastReplicas } from '../workloads/lastReplicas.js';
+import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from './cordon.js';
+import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 
 /** Milliseconds for a controller to create the successor of a pod that is gone. It may have to be elected first. */
@@ -24,26 +26,29 @@ export class EvictionOrder {
     private readonly initial: Pod[],
     private readonly claims: Claim[],
     private readonly guarded: Set<LastReplicas>,
+    private members: MemberOrder[],
   ) {
     this.began = step.ctx.clock.elapsed();
   }
 
   /** @param evict the pods to evict, read after the cordon. */
   static async of(step: Step, evict: Pod[]): Promise<EvictionOrder> {
-    if (evict.length === 0) return new EvictionOrder(step, [], [], new Set());
+    if (evict.length === 0) return new EvictionOrder(step, [], [], new Set(), []);
     const { kubernetes } = step.session;
     const [pods = [], budgets = [], claims = []] = await Promise.all([
       kubernetes.list<Pod>('/api/v1/pods'),
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
       kubernetes.list<Claim>('/api/v1/persistentvolumeclaims'),
     ]);
-    const found = lastReplicasOn(step.node.name, { pods, budgets, claims }).filter(
-      ({ workload }) => !isAccepted(subjectOf(workload), step.settings),
-    );
+    const cluster = { pods, budgets, claims };
+    const counts = ({ workload }: { workload: string }): boolean => !isAccepted(subjectOf(workload), step.settings);
+    const found = lastReplicasOn(step.node.name, cluster).filter(counts);
+    const mayWait = found.length > 0 || membersOf(evict).size > 0;
     // If only one pod is Ready because an earlier drain of this node took the others, it is still needed.
-    const before = found.length > 0 ? (await requireLease(step)).progress.served?.workloads : undefined;
+    const before = mayWait ? (await requireLease(step)).progress.served?.workloads : undefined;
     const guarded = found.map((last) => ({ ...last, required: last.required || (before?.[last.workload] ?? 0) > 1 }));
-    return new EvictionOrder(step, evict, claims, new Set(guarded));
+    const members = MemberOrder.on(step.node.name, cluster, before ?? {}).filter(counts);
+    return new EvictionOrder(step, evict, claims, new Set(guarded), members);
   }
 
   /** Successors become Ready on other nodes, which a watch of this node's pods does not show. */
@@ -69,7 +74,11 @@ export class EvictionOrder {
     const { kubernetes } = this.step.session;
     const lists = this.namespaces().map((namespace) => kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`));
     const pods = (await Promise.all(lists)).flatMap((list) => list ?? []);
-    const held = new Map<string, string>();
+    const elapsed = this.step.ctx.clock.elapsed();
+    const holds = new Map(this.members.map((one) => [one, one.held(pods, elapsed, this.successorWithin)]));
+    // Its last pod on the node is evicted now.
+    this.members = this.members.filter((one) => holds.get(one)?.length !== 0);
+    const held = new Map([...holds.values()].flat());
     for (const last of this.guarded) {
       const { workload, ready } = last;
       const own = pods.filter((pod) => workloadOf(pod) === workload);
@@ -88,7 +97,7 @@ export class EvictionOrder {
 
   /** What to do if the drain has timed out while pods are held. */
   get wayOut(): string | undefined {
-    const subjects = [...this.guarded].map(({ workload }) => subjectOf(workload));
+    const subjects = [...this.guarded, ...this.members].map(({ workload }) => subjectOf(workload));
     if (subjects.length === 0) return undefined;
     return `fix the pod that does not start, then npx prox-ops roll. To accept the downtime, add ${howToAccept(subjects)}`;
   }
@@ -114,10 +123,14 @@ export class EvictionOrder {
     if (pods.some((pod) => podId(pod) === podId(first))) return `${first.metadata.name} moves first`;
     const since = this.goneSince.get(workload) ?? elapsed;
     this.goneSince.set(workload, since);
-    return elapsed - since < Math.min(SUCCESSOR_WITHIN, patience) ? 'no successor yet' : undefined;
+    return elapsed - since < this.successorWithin ? 'no successor yet' : undefined;
+  }
+
+  private get successorWithin(): number {
+    return Math.min(SUCCESSOR_WITHIN, (this.step.settings.drainTimeout * 1000) / 2);
   }
 
   private namespaces(): string[] {
-    return [...new Set([...this.guarded].map(({ namespace }) => namespace))];
+    return [...new Set([...this.guarded, ...this.members].map(({ namespace }) => namespace))];
   }
 }

@@ -1,9 +1,11 @@
 import { isSilent, STOP_ITS_VM } from '../drain/outOfService.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
 import type { Settings } from '../lifecycle/contract.js';
 import { listed } from '../runtime/errors.js';
 import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
+import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, byWorkload } from '../workloads/replicas.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
@@ -17,6 +19,8 @@ const { blocker, warning } = findingsAbout('pod');
 const FINALIZED_WITHIN = 5_000;
 const STOPPED_WITHIN = 60_000;
 const DETACHED_WITHIN = 5 * 60_000;
+/** A younger VolumeAttachment may belong to a pod that was created after the pods were read. */
+const READ_WITHIN = 5_000;
 
 /** What a drain waits for, except budgets, and that would not happen. */
 export function drainWaitFindings(
@@ -27,12 +31,16 @@ export function drainWaitFindings(
 ): Finding[] {
   const { node, evict, terminating, emptied } = drain;
   const found = emptied.node(node);
-  if (found && isSilent(found)) return vmRuns && evict.length + terminating.length > 0 ? [silentKubelet(node)] : [];
+  const leftovers = leftoverAttachments(node, state, now);
+  if (found && isSilent(found))
+    return [...(vmRuns && evict.length + terminating.length > 0 ? [silentKubelet(node)] : []), ...leftovers];
   return [
     ...terminating.flatMap((pod) => stuckPod(node, pod, settings, now)),
     ...returningWithVolume(drain, state),
     ...lastReplicas(node, state, settings, now),
+    ...lostMajorities(drain, state),
     ...stuckVolumes(node, state, now),
+    ...leftovers,
   ];
 }
 
@@ -103,6 +111,53 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
       expected: 'a Ready pod on another node before its last one is evicted',
       found: listed(awaited.map(whyNotReady)),
       remedy: `fix that pod; or accept the downtime: prox-ops roll ${howToAccept([subjectOf(workload)])}`,
+    });
+  });
+}
+
+/** The drain moves members one by one, which does not help those that cannot move. */
+function lostMajorities({ node, recreated, fits, emptied }: Drain, { pods }: KubernetesState): Finding[] {
+  const [all, elsewhere] = [membersOf(pods), membersOf(emptied.pods)];
+  return [...membersOf(recreated)].flatMap(([object, here]) => {
+    const size = all.get(object)?.length ?? 0;
+    const ready = here.filter(isServing);
+    const bound = ready.filter((pod) => fits.get(pod)?.nodes.length === 0);
+    const staying = elsewhere.get(object)?.filter(isServing).length ?? 0;
+    const moving = ready.length - bound.length;
+    // One of those that can move may be on its way while the bound ones are down.
+    const left = staying + Math.max(moving - 1, 0);
+    if (size < FEWEST_MEMBERS || bound.length === 0 || left > size / 2) return [];
+    return warning({
+      topic: 'scheduling',
+      node,
+      object,
+      expected: 'a majority of its pods to stay Ready',
+      found: `only ${left} of ${size} may stay Ready, because no other node can run ${listed(bound.map(fullName))}`,
+      remedy: `if it needs a quorum, it may be down until ${node} is back. To avoid that, spread its pods over more nodes`,
+    });
+  });
+}
+
+/** Kubernetes detaches only what a pod has used or the Node lists. It never deletes any other VolumeAttachment. */
+function leftoverAttachments(node: string, state: KubernetesState, now: number): Finding[] {
+  const { attachments, pods, claims, volumes, nodes } = state;
+  const here = pods.filter(({ spec }) => spec?.nodeName === node);
+  const used = here.flatMap((pod) => boundClaims(pod, claims)).map(({ spec }) => spec?.volumeName);
+  const { volumesAttached, volumesInUse } = nodes.find(({ metadata }) => metadata.name === node)?.status ?? {};
+  const known = [...(volumesAttached ?? []).map(({ name }) => name), ...(volumesInUse ?? [])];
+  return attachments.flatMap(({ metadata: { name, creationTimestamp = '', deletionTimestamp }, spec }) => {
+    const volume = spec?.source?.persistentVolumeName;
+    if (spec?.nodeName !== node || volume === undefined || deletionTimestamp !== undefined) return [];
+    if (used.includes(volume) || now - Date.parse(creationTimestamp) < READ_WITHIN) return [];
+    const found = volumes.find(({ metadata }) => metadata.name === volume);
+    if (known.includes(`kubernetes.io/csi/${spec.attacher}^${found?.spec?.csi?.volumeHandle}`)) return [];
+    return blocker({
+      topic: 'storage',
+      node,
+      object: `VolumeAttachment ${name}`,
+      expected: `volume ${volume} to be detached, because the drain waits for that`,
+      found: `Kubernetes will not detach it, because ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}`,
+      remedy: `delete the leftover: kubectl delete volumeattachment ${name}`,
     });
   });
 }

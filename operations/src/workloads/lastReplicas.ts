@@ -27,10 +27,19 @@ export function lastReplicasOn(
     const ready = all.filter(isServing);
     const [first] = ready;
     if (!first || all.length < 2 || ready.some(({ spec }) => spec?.nodeName !== node)) return [];
-    if (ready.some((pod) => budgets.some((budget) => covers(budget, pod))) || mustShareNode(all, claims)) return [];
+    if (!mayBePaced(ready, all, { budgets, claims })) return [];
     const others = all.filter((pod) => !ready.includes(pod));
     return { workload, namespace: namespaceOf(first), ready, others, required: ready.length > 1 || isDns(first) };
   });
+}
+
+/** Whether the drain decides when these pods of a workload leave. If they have a budget, the budget decides. */
+export function mayBePaced(
+  leaving: Pod[],
+  all: Pod[],
+  { budgets, claims }: { budgets: Budget[]; claims: Claim[] },
+): boolean {
+  return !leaving.some((pod) => budgets.some((budget) => covers(budget, pod))) && !mustShareNode(all, claims);
 }
 
 /** Whether the pod is on another node, or may still get one. */

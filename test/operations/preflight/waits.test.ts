@@ -41,7 +41,23 @@ describe('the plan of an untidy cluster', () => {
   const web = (n: number, status: object) =>
     world.pod(`web-${n}`, `w${n + 1}`, { metadata: of('StatefulSet', 'web'), status });
 
+  const attachment = (persistentVolumeName: string) =>
+    world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/a', {
+      spec: { nodeName: 'w1', attacher: 'iscsi', source: { persistentVolumeName } },
+    });
+
   const silent: Record<string, () => void> = {
+    'the attached volume of a pod': () => {
+      deploy(world, 'Deployment', 'a', ['w1'], claim(world, 'a'));
+      attachment('pv-a');
+    },
+    'a volume that its node is about to detach': () => {
+      world.kubernetes.put('/api/v1/persistentvolumes/pv-a', { spec: { csi: { driver: 'iscsi', volumeHandle: '7' } } });
+      node('w1').status.volumesAttached = [{ name: 'kubernetes.io/csi/iscsi^7' }];
+      attachment('pv-a');
+    },
+    'a majority of a StatefulSet that can move': () => deploy(world, 'StatefulSet', 'a', ['w1', 'w1', 'w2']),
+    'a minority of a StatefulSet that cannot move': () => deploy(world, 'StatefulSet', 'a', ['w1', 'w2', 'w3'], ON_W1),
     'a replica that waits for its node while another one serves': () =>
       deploy(world, 'Deployment', 'a', ['w1', 'w2'], ON_W1),
     'a healthy CloudNativePG database': () => database(3),
@@ -77,6 +93,24 @@ describe('the plan of an untidy cluster', () => {
     });
 
   const reported: [string, RegExp, () => void][] = [
+    [
+      'blocks for the attachment of a volume that no longer exists',
+      /^blocker VolumeAttachment a: .*no longer exists.*kubectl delete volumeattachment a$/,
+      () => attachment('deleted'),
+    ],
+    [
+      'blocks for an attachment that neither a pod nor the node knows',
+      /^blocker VolumeAttachment a: .*no pod on w1 uses the volume/,
+      () => {
+        claim(world, 'a');
+        attachment('pv-a');
+      },
+    ],
+    [
+      'warns about a majority of a StatefulSet that cannot move',
+      /^warning StatefulSet default\/a: only 1 of 3 may stay Ready.*quorum/,
+      () => deploy(world, 'StatefulSet', 'a', ['w1', 'w1', 'w2'], ON_W1),
+    ],
     ['blocks for a database with one instance', /^blocker .*only instance.*enablePDB: false/, () => database(1)],
     [
       'blocks for a database with a broken replica',

@@ -8,7 +8,7 @@ import { editStack } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
-import { checkoutOf, type Format } from './releases';
+import { checkoutOf, type Release } from './releases';
 
 export const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3', 'lab-work-4'] as const;
 export const SAVED = '.prox-ops/stacks/lab';
@@ -21,12 +21,13 @@ export class EarlierCluster {
 
   private constructor(
     readonly engine: EngineLab,
-    private readonly format: Format,
+    private readonly format: Release['format'],
     private readonly earlier: string,
   ) {}
 
-  static async start(format: Format): Promise<EarlierCluster> {
-    const earlier = await checkoutOf(format);
+  static async start(release: Release): Promise<EarlierCluster> {
+    const { format } = release;
+    const earlier = await checkoutOf(release);
     // The lab adds its workloads once these nodes exist.
     const nodes = ['a node that is never built'];
     const base = 230 + format;

@@ -1,6 +1,7 @@
+import { RELEASES } from './releases';
 import { testUpdateFrom } from './update';
 
 describe('a cluster of format 1', function () {
   this.timeout(600_000);
-  testUpdateFrom(1);
+  testUpdateFrom(RELEASES['0.1.0']);
 });

@@ -1,6 +1,7 @@
+import { RELEASES } from './releases';
 import { testUpdateFrom } from './update';
 
 describe('a cluster of format 2, with the access that `init` saved', function () {
   this.timeout(600_000);
-  testUpdateFrom(2);
+  testUpdateFrom(RELEASES['0.2.0']);
 });

@@ -5,20 +5,25 @@ import { promisify } from 'node:util';
 import { defaultCacheDirectory } from '../../tools/locations';
 import { REPOSITORY } from '../support/stack-files';
 
-/** The commit of each earlier release, by its format version (docs/updating.md). */
-export const RELEASES = {
-  1: '30353724f72470bd6bfc9b4d9906104efc2f0ced',
-  2: 'd08a8ef84c3d30e32fc8472f5f5244591af39ad9',
-};
+export interface Release {
+  commit: string;
+  /** The format version that it writes (docs/updating.md). */
+  format: 1 | 2;
+  /** Whether it has `prox-ops backup`. */
+  archives: boolean;
+}
 
-export type Format = keyof typeof RELEASES;
+export const RELEASES = {
+  '0.1.0': { commit: '30353724f72470bd6bfc9b4d9906104efc2f0ced', format: 1, archives: false },
+  '0.2.0': { commit: 'd08a8ef84c3d30e32fc8472f5f5244591af39ad9', format: 2, archives: false },
+  '0.3.0': { commit: '06d700b3a989ea6acb2635953e075ed6827fa036', format: 2, archives: true },
+} satisfies Record<string, Release>;
 
 const run = promisify(execFile);
 const COMPILER = join(REPOSITORY, 'node_modules/typescript-native/bin/tsc');
 
 /** The folder of an earlier release, from the Git history, with its own packages and compiled. It builds no Go tools. */
-export async function checkoutOf(format: Format): Promise<string> {
-  const commit = RELEASES[format];
+export async function checkoutOf({ commit }: Pick<Release, 'commit'>): Promise<string> {
   const cache = join(defaultCacheDirectory(), 'releases');
   const folder = join(cache, commit);
   if (existsSync(folder)) return folder;

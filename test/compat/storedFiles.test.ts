@@ -7,13 +7,13 @@ import { parsePins } from '../../config/pins';
 import { planCluster } from '../../config/plan';
 import { checkStackText } from '../../driver/stack/stackDocument';
 import { fromLease, toLease } from '../../operations/src/lease/leaseRecord';
-import { checkoutOf } from './releases';
+import { checkoutOf, RELEASES } from './releases';
 
-for (const format of [1, 2] as const)
-  describe(`files of format ${format}`, function () {
+for (const [version, { commit, format }] of Object.entries(RELEASES))
+  describe(`files of release ${version}`, function () {
     this.timeout(600_000);
     let checkout: string;
-    before(async () => (checkout = await checkoutOf(format)));
+    before(async () => (checkout = await checkoutOf({ commit })));
     const earlier = (path: string) => createRequire(__filename)(join(checkout, path));
 
     it('include stack files that are valid, and describe the same machines', () => {
@@ -51,7 +51,8 @@ for (const format of [1, 2] as const)
         ...(format === 1 ? { open: nodes[0], mates: nodes.slice(1) } : { inProgress: nodes }),
         batch: ['w1', 'w2'],
       };
-      const written = earlier(`operations/dist/actions/${format === 1 ? 'turn' : 'lease'}Record`).toLease(record, 'ns');
+      const module = { '0.1.0': 'actions/turnRecord', '0.2.0': 'actions/leaseRecord' }[version] ?? 'lease/leaseRecord';
+      const written = earlier(`operations/dist/${module}`).toLease(record, 'ns');
       assert.deepEqual(fromLease(written).inProgress, nodes);
       assert.deepEqual(toLease(fromLease(written), 'ns'), written);
     });

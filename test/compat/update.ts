@@ -1,24 +1,26 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
-import { EarlierCluster, WORKERS } from './earlierCluster';
-import type { Format } from './releases';
+import { EarlierCluster, SAVED, WORKERS } from './earlierCluster';
+import type { Release } from './releases';
 
 const [INTERRUPTED, WITHOUT_UP, BY_PULUMI, AFTER_UP] = WORKERS;
 /** What Pulumi may change without an effect on a machine. */
 const ONLY_IN_STATE = ['deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy', 'timeouts'];
+const ARCHIVE = ['archive.age', '--passphrase-file', 'archive-passphrase'] as const;
 const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
 const FAST = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
 
 /** Tests on one cluster that an earlier release builds. Each continues where the one before has ended. */
-export function testUpdateFrom(format: Format): void {
+export function testUpdateFrom(release: Release): void {
+  const { format, archives } = release;
   let cluster: EarlierCluster;
 
   before(async () => {
-    cluster = await EarlierCluster.start(format);
+    cluster = await EarlierCluster.start(release);
     cluster.install('earlier');
     await cluster.describe();
     await cluster.succeeds('release', 'v1.13.9');
@@ -27,6 +29,10 @@ export function testUpdateFrom(format: Format): void {
     if (format === 1) cluster.set(['addons'], { driverAccess: false });
     await cluster.succeeds('up', ...FAST);
     await cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
+    if (archives) {
+      writeFileSync(join(cluster.engine.project, ARCHIVE[2]), 'the passphrase of a test', { mode: 0o600 });
+      await cluster.succeeds('backup', ...ARCHIVE);
+    }
     for (const node of WORKERS) cluster.vm(node).dataDisk.content.state['photos'] = `of ${node}`;
   });
   beforeEach(() => cluster.install('current'));
@@ -55,6 +61,13 @@ export function testUpdateFrom(format: Format): void {
     return lines.map((line) => JSON.parse(line));
   }
 
+  async function assertPlansNothing(): Promise<void> {
+    const { nodes, effects, differences = [] } = JSON.parse(await cluster.succeeds('plan', '--json'));
+    assert.deepEqual({ nodes, effects, differences }, { nodes: [], effects: [], differences: [] });
+  }
+
+  it('has a plan that restarts, replaces and configures no node', assertPlansNothing);
+
   it('has a preview that replaces nothing, and changes no VM, image or machine configuration', async () => {
     const { code, stdout, output } = await cluster.pulumi('preview', '--json');
     assert.equal(code, 0, output);
@@ -68,6 +81,21 @@ export function testUpdateFrom(format: Format): void {
   });
 
   it('has a copy of its secrets that still matches', () => cluster.succeeds('secrets', 'check', 'secrets-copy.yaml'));
+
+  if (archives)
+    it('gets its lost state and access back from the archive, with nothing to change', async () => {
+      const saved = join(cluster.engine.project, SAVED);
+      renameSync(saved, `${saved}-earlier`);
+      try {
+        await cluster.succeeds('restore', ...ARCHIVE);
+        await cluster.succeeds('secrets', 'check', 'secrets-copy.yaml');
+        await assertPlansNothing();
+      } finally {
+        // The next tests need the state as the earlier release wrote it.
+        rmSync(saved, { recursive: true, force: true });
+        renameSync(`${saved}-earlier`, saved);
+      }
+    });
 
   if (format === 1)
     it('loses no VM to a bare `pulumi up` before its state is migrated', async () => {

@@ -5,7 +5,6 @@ import { layOut, script } from './layout.js';
 import { TALOS_FILES } from './parts/go-programs.js';
 import { CNI_PLUGINS, type Parts } from './parts/index.js';
 import { giveToNodes, MEMORY } from './sandbox.js';
-import { GATEWAY } from './site.js';
 
 const FOLDERS = [
   ...['dev', 'mnt', 'proc', 'sys', 'system', 'var', 'opt/containerd/bin', 'opt/containerd/lib'],
@@ -35,7 +34,8 @@ export async function createRootfs(parts: Parts, version: string): Promise<strin
         Object.entries(TALOS_FILES).map(([file, to]) => [to, readFileSync(join(talos, file), 'utf8')]),
       ),
       'etc/os-release': `NAME="Talos"\nID=talos\nVERSION_ID=${version}\nPRETTY_NAME="Talos (${version})"\n`,
-      'etc/resolv.conf': `nameserver ${GATEWAY}\n`,
+      // Talos' own resolver, as on a VM. In a container, Talos keeps this file, whatever name servers it is given.
+      'etc/resolv.conf': 'nameserver 127.0.0.53\n',
       'usr/etc/in-container': 'true',
     },
     programs: {

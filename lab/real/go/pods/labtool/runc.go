@@ -29,9 +29,15 @@ func fitBundle(spec object) {
 	delete(spec["linux"].(object), "resources")
 	fitProcess(spec["process"].(object))
 	for _, entry := range spec["mounts"].([]any) {
-		// The node's devices are mounts below /dev, which a plain bind would leave out.
-		if mount := entry.(object); mount["source"] == "/dev" {
+		switch mount := entry.(object); mount["source"] {
+		case "/dev":
+			// The node's devices are mounts below /dev, which a plain bind would leave out.
 			mount["options"] = []string{"rbind", "rw"}
+		case "/sys":
+			// Talos shares all mounts, so the kubelet's mounts below /sys would stay on the node. Without a securityfs,
+			// /sys/kernel/security then becomes a peer of /sys, and each start of the kubelet multiplies the mounts.
+			options, _ := mount["options"].([]any)
+			mount["options"] = append(options, "rprivate")
 		}
 	}
 }

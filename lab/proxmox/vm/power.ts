@@ -4,7 +4,7 @@ import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
 import { ownDrives } from './drives.js';
 import { cloudInitOf } from './hardware.js';
-import { coresOf, isTemplate, nameOf, type Vm } from './model.js';
+import { coresOf, isTemplate, memoryOf, nameOf, type Vm } from './model.js';
 import { parseNic } from './nics.js';
 import { assertUnlocked } from './registry.js';
 import { mappingIn } from '../mappings.js';
@@ -42,10 +42,11 @@ export function startVm(site: Site, vm: Vm, user: string): string {
   );
 }
 
-/** @throws PveError when its host lacks cores, bridges, disks or PCI devices for it. */
+/** @throws PveError when its host lacks cores, memory, bridges, disks or PCI devices for it. */
 export function powerOn(site: Site, vm: Vm, by: string): void {
   const host = site.hosts.reach(vm.host);
   if (coresOf(vm.config) > host.cores) throw refusal(`MAX ${host.cores} vcpus allowed per VM on this node`);
+  if (memoryOf(vm.config) > host.memory) throw refusal('start failed: QEMU exited with code 1');
   for (const { drive } of ownDrives(vm.config)) site.volumes.get(drive.file, vm.host);
   for (const key of Object.keys(vm.config).filter((name) => /^net\d+$/.test(name))) {
     const { bridge, mtu } = parseNic(key, vm.config[key]!).options;

@@ -221,6 +221,29 @@ describe('proxmoxve plugin', () => {
       assert.deepEqual(detail, { 'disks[1].backup': 'UPDATE', 'disks[1].serial': 'UPDATE' });
     });
 
+    for (const [vmId, started] of [
+      [8114, false],
+      [8115, true],
+    ] as const)
+      it(`changes the hardware of a stopped VM, and ${started ? 'starts it' : 'leaves it stopped'} with started: ${started}`, async () => {
+        const vm = await createClone(vmId);
+        lab.cluster.byHand.stop(vmId);
+        const disks = [{ interface: 'scsi0', datastoreId: 'vms-ceph', size: 10, cache: 'writeback' }];
+        const more = { memory: { dedicated: 3072 }, cpu: { cores: 3, type: 'host' }, disks };
+        await plugin.update(VM, vm, await checked(VM, clone(vmId, { ...more, started, rebootAfterUpdate: false })));
+        const { memory, cores } = lab.cluster.hardware(vmId)!;
+        assert.deepEqual([memory, cores, lab.cluster.running(vmId)], [3 * 2 ** 30, 3, started]);
+        assert.match(lab.cluster.site.vms.find(vmId)!.config['scsi0']!, /cache=writeback/);
+      });
+
+    it('fails to start a VM with more memory than its host has, and leaves it changed', async () => {
+      const vm = await createClone(8116);
+      lab.cluster.byHand.stop(8116);
+      const news = await checked(VM, clone(8116, { memory: { dedicated: 2 ** 20 } }));
+      await assert.rejects(plugin.update(VM, vm, news), /start failed: QEMU exited with code 1/);
+      assert.deepEqual([lab.cluster.hardware(8116)?.memory, lab.cluster.running(8116)], [2 ** 40, false]);
+    });
+
     it('starts a VM that was stopped by hand', async () => {
       const vm = await createClone(8113);
       lab.cluster.byHand.stop(8113);

@@ -6,7 +6,10 @@ import type { FleetContext, Guest, Boot, Outcome } from './context.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
 import { type EtcdService } from './etcd/service.js';
 import { atLeast } from './factory/version.js';
+import { logMissingSysctls } from './kernel-params.js';
+import { ServiceLogs } from './logs.js';
 import { MachineApi } from './machine-api.js';
+import { MachineNetwork } from './network.js';
 import { NodeServices } from './node-services.js';
 import { resourceFacts } from './resources/facts.js';
 import { resourcesOf } from './resources/content.js';
@@ -19,12 +22,15 @@ import { forever, isAbort } from './waiting.js';
 export class EmulatedBoot implements Boot {
   readonly id = randomUUID();
   readonly log: BootLog;
+  readonly logs: ServiceLogs;
   readonly services: ServiceTable;
   readonly resources: ResourceStore;
   /** The running system. An upgrade may already have installed another one on the disk. */
   readonly system: InstalledSystem;
   readonly node: NodeServices;
   configuration: MachineConfiguration | undefined;
+  /** What was written to the disk during this boot. Talos has no such resource for a configuration that it has read. */
+  persisted: MachineConfiguration | undefined;
   etcd: EtcdService | undefined;
   /** Whether the services of the configured machine are running. */
   up = false;
@@ -34,6 +40,7 @@ export class EmulatedBoot implements Boot {
   private currentStage: Stage = 'booting';
   private status: MachineStatus = { stage: 'booting', ready: false, unmet: [] };
   private readonly over = new AbortController();
+  private trial = new AbortController();
   private readonly api: MachineApi;
   private resolveOutcome: (outcome: Outcome) => void = () => undefined;
   private accept: (configuration: MachineConfiguration) => void = () => undefined;
@@ -47,6 +54,7 @@ export class EmulatedBoot implements Boot {
     const now = (): number => fleet.world.clock.now();
     this.system = { ...disk.installed };
     this.log = new BootLog(now);
+    this.logs = new ServiceLogs(now);
     this.resources = new ResourceStore(now);
     this.services = new ServiceTable(now, (service) => this.serviceChanged(service));
     this.api = new MachineApi(fleet, guest, this.over.signal);
@@ -60,6 +68,10 @@ export class EmulatedBoot implements Boot {
 
   get stage(): Stage {
     return this.currentStage;
+  }
+
+  get network(): MachineNetwork {
+    return new MachineNetwork(this.configuration, this.guest.hardware);
   }
 
   get listens(): boolean {
@@ -113,13 +125,39 @@ export class EmulatedBoot implements Boot {
     this.accept(configuration);
   }
 
-  /** Applies a new configuration to a running machine. */
-  async reconfigure(next: MachineConfiguration): Promise<void> {
-    const before = this.configuration;
+  /** Makes a configuration the active one of a running machine. The API changes later, so that the caller gets its reply. */
+  reconfigure(next: MachineConfiguration): void {
+    const [before, wasCutOff] = [this.configuration, this.network.cutOff];
     this.configuration = next;
-    if (before) this.node.configurationChanged(before, next);
-    if (before?.certSans.join() !== next.certSans.join()) await this.api.serve(next);
+    if (before && this.up) this.node.configurationChanged(before, next);
+    this.writeSysctls(next);
+    if (before?.certSans.join() !== next.certSans.join()) this.inBackground(this.api.serve(next));
+    else if (wasCutOff !== this.network.cutOff) this.inBackground(this.api.followNetwork());
     this.refresh();
+  }
+
+  /** Writes the configuration for the next boot. */
+  persist(next: MachineConfiguration): void {
+    this.disk.configuration = next.text;
+    this.persisted = next;
+    this.refresh();
+  }
+
+  /** Returns to what is active now. As in Talos, that is the first trial if a second one starts during it. */
+  revertAfter(milliseconds: number): void {
+    const active = this.configuration!;
+    this.cancelRevert();
+    this.trial = new AbortController();
+    const revert = (): void => {
+      this.logs.machined('rolling back the configuration');
+      this.reconfigure(active);
+    };
+    const signal = AbortSignal.any([this.signal, this.trial.signal]);
+    this.inBackground(this.fleet.world.clock.delay(milliseconds, signal).then(revert));
+  }
+
+  cancelRevert(): void {
+    this.trial.abort();
   }
 
   setStage(stage: Stage): void {
@@ -230,9 +268,18 @@ export class EmulatedBoot implements Boot {
     if (!this.rebooted && world.faults.occurs('boot-stalls', this.guest.node)) await forever(this.signal);
     this.up = true;
     this.node.start(this.configuration ?? configuration);
+    this.writeSysctls(this.configuration ?? configuration);
     this.fleet.changed();
     this.refresh();
     await served;
+  }
+
+  private writeSysctls(configuration: MachineConfiguration): void {
+    this.inBackground(logMissingSysctls(this, configuration));
+  }
+
+  private inBackground(work: Promise<void>): void {
+    work.catch((error: unknown) => this.fleet.failed(`talos ${this.guest.node}`, error));
   }
 
   /** Combines changes that happen together into one refresh. */

@@ -10,18 +10,36 @@ interface Keys {
   key?: string;
 }
 
+interface Link {
+  interface?: string;
+  deviceSelector?: { hardwareAddr?: string };
+  ignore?: boolean;
+  dhcp?: boolean;
+  addresses?: string[];
+  routes?: { network?: string; gateway?: string }[];
+  vip?: { ip?: string };
+}
+
+interface Mirror {
+  endpoints?: string[];
+  skipFallback?: boolean;
+}
+
 /** The fields of a v1alpha1 document that the lab uses. `talosctl validate` has already checked the document. */
 interface V1Alpha1 {
   machine?: {
     type?: string;
     ca?: Keys;
     certSANs?: string[];
-    kubelet?: { image?: string; extraConfig?: Pick<Machine, 'registerWithTaints'> };
+    kubelet?: { image?: string; extraArgs?: object; extraConfig?: Pick<Machine, 'registerWithTaints'> };
+    sysctls?: Record<string, string>;
+    registries?: { mirrors?: Record<string, Mirror> };
     nodeLabels?: Record<string, string>;
     nodeTaints?: Record<string, string>;
     network?: {
       hostname?: string;
-      interfaces?: { deviceSelector?: { hardwareAddr?: string }; addresses?: string[]; vip?: { ip?: string } }[];
+      nameservers?: string[];
+      interfaces?: Link[];
     };
   };
   cluster?: {
@@ -82,13 +100,36 @@ export class MachineConfiguration {
 
   /** Addresses in CIDR notation, by the interface's MAC address in lower case. */
   get addresses(): Record<string, string[]> {
-    const interfaces = this.v1alpha1.machine?.network?.interfaces ?? [];
     return Object.fromEntries(
-      interfaces.flatMap(({ deviceSelector, addresses = [] }) => {
+      this.interfaces.flatMap(({ deviceSelector, addresses = [] }) => {
         const mac = deviceSelector?.hardwareAddr;
         return mac === undefined ? [] : [[mac.toLowerCase(), addresses]];
       }),
     );
+  }
+
+  get interfaces(): Link[] {
+    return this.v1alpha1.machine?.network?.interfaces ?? [];
+  }
+
+  get nameservers(): string[] {
+    const listed = this.documentOf('ResolverConfig')?.['nameservers'] as { address: string }[] | undefined;
+    return listed?.map(({ address }) => address) ?? this.v1alpha1.machine?.network?.nameservers ?? [];
+  }
+
+  /** By registry. */
+  get mirrors(): Record<string, Mirror> {
+    const mirrors = { ...this.v1alpha1.machine?.registries?.mirrors };
+    for (const { kind, name, endpoints = [], skipFallback } of this.documents) {
+      if (kind !== 'RegistryMirrorConfig') continue;
+      const urls = (endpoints as { url: string }[]).map(({ url }) => url);
+      mirrors[String(name)] = { endpoints: urls, skipFallback: skipFallback === true };
+    }
+    return mirrors;
+  }
+
+  get sysctls(): Record<string, string> {
+    return this.v1alpha1.machine?.sysctls ?? {};
   }
 
   get clusterId(): string {
@@ -129,8 +170,7 @@ export class MachineConfiguration {
 
   /** Addresses that the control plane nodes share. */
   get virtualAddresses(): string[] {
-    const interfaces = this.v1alpha1.machine?.network?.interfaces ?? [];
-    const fromLinks = interfaces.map(({ vip }) => vip?.ip);
+    const fromLinks = this.interfaces.map(({ vip }) => vip?.ip);
     const fromDocuments = this.documents
       .filter(({ kind }) => kind === 'Layer2VIPConfig')
       .map((document) => document['name']);

@@ -7,6 +7,8 @@ import type { BootLog } from './boot-log.js';
 import type { MachineConfiguration } from './configuration.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
 import type { EtcdService } from './etcd/service.js';
+import type { ServiceLogs } from './logs.js';
+import type { MachineNetwork } from './network.js';
 import type { ResourceStore } from './resources/store.js';
 import type { ServiceTable } from './services.js';
 import type { Stage } from './status.js';
@@ -97,6 +99,8 @@ export interface Boot {
   readonly guest: Guest;
   readonly disk: SystemDisk;
   readonly log: BootLog;
+  readonly logs: ServiceLogs;
+  readonly network: MachineNetwork;
   readonly services: ServiceTable;
   readonly resources: ResourceStore;
   readonly system: InstalledSystem;
@@ -105,13 +109,17 @@ export interface Boot {
   readonly stage: Stage;
   readonly reachable: boolean;
   configuration: MachineConfiguration | undefined;
+  readonly persisted: MachineConfiguration | undefined;
   etcd: EtcdService | undefined;
   up: boolean;
   finish(outcome: Outcome): void;
   beginSequence(): boolean;
   endSequence(): void;
   configure(configuration: MachineConfiguration): void;
-  reconfigure(next: MachineConfiguration): Promise<void>;
+  reconfigure(next: MachineConfiguration): void;
+  persist(next: MachineConfiguration): void;
+  revertAfter(milliseconds: number): void;
+  cancelRevert(): void;
   setStage(stage: Stage): void;
   refresh(): void;
   machine(): Machine;
@@ -122,6 +130,7 @@ export interface Boot {
 /** See `node-services.ts` and `static-pods.ts`. */
 interface NodeControls {
   readonly kubeletVersion: string;
+  readonly kubeletCrashes: boolean;
   readonly staticPods: {
     readonly defined: PodSettings | undefined;
     readonly started: PodSettings | undefined;
@@ -130,6 +139,5 @@ interface NodeControls {
     remove(): void;
   };
   stop(): void;
-  startKubelet(): void;
-  stopKubelet(): void;
+  restartKubelet(): void;
 }

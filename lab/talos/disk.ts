@@ -16,6 +16,8 @@ interface DiskState {
   etcd?: { cluster: string; member: string };
   /** EPHEMERAL: an uploaded snapshot to recover from. */
   recovery?: Buffer;
+  /** EPHEMERAL: pulled images, each after its namespace. */
+  images?: string[];
 }
 
 /** Accesses the contents of a VM's system disk. */
@@ -59,6 +61,14 @@ export class SystemDisk {
 
   set recovery(snapshot: Buffer | undefined) {
     this.put('recovery', snapshot);
+  }
+
+  get images(): string[] {
+    return this.state.images ?? [];
+  }
+
+  set images(images: string[]) {
+    this.put('images', images);
   }
 
   private get state(): DiskState {

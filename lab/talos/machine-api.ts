@@ -7,7 +7,10 @@ import { until } from './waiting.js';
 
 type Mode = 'maintenance' | 'configured';
 
-/** Opens and closes the Talos API of a machine during one boot. The fault talos-unreachable keeps it closed. */
+/**
+ * Opens and closes the Talos API of a machine during one boot. The fault talos-unreachable keeps it closed, and so does a
+ * configuration that cuts the machine off.
+ */
 export class MachineApi {
   private listener: Listener | undefined;
   private mode: Mode | undefined;
@@ -38,11 +41,16 @@ export class MachineApi {
   async serve(configuration: MachineConfiguration | undefined): Promise<void> {
     // Without an address, the machine has no network.
     if (this.guest.address === '') return;
-    // Do not use the old certificate while waiting for the new one.
-    await this.close('graceful');
+    // Do not stay in maintenance mode while waiting for the certificate.
+    if (this.listens !== 'configured') await this.close('graceful');
     const identity = await this.identity(configuration);
     this.wanted = { mode: configuration ? 'configured' : 'maintenance', identity };
     await this.apply('graceful');
+  }
+
+  /** Call when the machine has lost its network, or has it back. */
+  followNetwork(): Promise<void> {
+    return this.apply('graceful');
   }
 
   async close(how: 'immediate' | 'graceful'): Promise<void> {
@@ -75,6 +83,7 @@ export class MachineApi {
     await before?.close(how);
     const { wanted, guest, fleet } = this;
     if (!wanted || this.signal.aborted || fleet.world.faults.has('talos-unreachable', guest.node)) return;
+    if (guest.boot?.network.cutOff === true) return;
     const router = new Router(guest, fleet.peers, fleet.methods, wanted.mode);
     this.listener = await Listener.open(guest.address, fleet.world.network.ports.talos, wanted.identity, router);
     this.mode = wanted.mode;

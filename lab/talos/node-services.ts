@@ -3,6 +3,7 @@ import type { Boot } from './context.js';
 import type { MachineConfiguration } from './configuration.js';
 import { EtcdService } from './etcd/service.js';
 import { parseVersion } from './factory/version.js';
+import { KubeletProcess } from './kubelet.js';
 import { StaticPods } from './static-pods.js';
 import type { Readiness } from './status.js';
 import { until } from './waiting.js';
@@ -14,7 +15,10 @@ const NODE_POLL_INTERVAL = 250;
 /** Runs a configured machine's etcd, kubelet and LINSTOR satellite during one boot. */
 export class NodeServices {
   readonly staticPods: StaticPods;
+  private readonly process: KubeletProcess;
+  /** Whether the kubelet is in contact with the cluster. */
   private kubelet: 'off' | 'waiting' | 'up' = 'off';
+  private stopped = false;
   private satellite = false;
   private nodeReady = false;
   private kubeletStopped = new AbortController();
@@ -22,6 +26,7 @@ export class NodeServices {
 
   constructor(private readonly boot: Boot) {
     this.staticPods = new StaticPods(boot);
+    this.process = new KubeletProcess(boot);
   }
 
   /** The version that the kubelet reports. The fault wrong-kubelet-version changes it. */
@@ -29,10 +34,14 @@ export class NodeServices {
     return this.wrongVersion ?? this.boot.configuration?.kubelet ?? '';
   }
 
-  /** Whether the boot sequence can finish. On control plane nodes, it waits for a healthy etcd. */
+  get kubeletCrashes(): boolean {
+    return this.process.crashes;
+  }
+
+  /** Whether the boot sequence can finish. It waits for the kubelet, and on control plane nodes for a healthy etcd. */
   get started(): boolean {
     const { configuration, etcd } = this.boot;
-    return configuration?.role === 'worker' || etcd?.healthy === true;
+    return !this.kubeletCrashes && (configuration?.role === 'worker' || etcd?.healthy === true);
   }
 
   start(configuration: MachineConfiguration): void {
@@ -41,8 +50,8 @@ export class NodeServices {
     if (world.faults.occurs('wrong-kubelet-version', boot.guest.node))
       this.wrongVersion = previousMinor(configuration.kubelet);
     boot.services.startConfigured(configuration.role, images.extensionsOf(boot.system.schematic));
-    this.startKubelet();
-    if (configuration.role === 'controlplane') this.startEtcd(configuration);
+    this.process.start();
+    this.followConfiguration();
   }
 
   /** Stops kubelet, satellite and etcd. */
@@ -50,31 +59,59 @@ export class NodeServices {
     const { signal, fleet, guest } = this.boot;
     // Only in a shutdown, not when the power is cut.
     if (!signal.aborted) fleet.vip.resign(guest.node);
-    this.stopKubelet();
+    this.stopped = true;
+    this.process.stop();
+    this.leaveCluster();
+  }
+
+  private leaveCluster(): void {
+    const { fleet, guest } = this.boot;
+    this.disconnectKubelet();
+    if (this.satellite) fleet.storage.satelliteDown(guest.node);
+    this.satellite = false;
     this.staticPods.remove();
     this.boot.etcd?.stop();
   }
 
-  startKubelet(): void {
+  restartKubelet(): void {
+    const { fleet, guest, up } = this.boot;
+    if (!up || this.stopped) return;
+    // Talos resigns when it loses sight of the API server's pod.
+    if (this.staticPods.started) fleet.vip.resign(guest.node);
+    this.process.stop();
+    this.process.start();
+    this.followConfiguration();
+    fleet.changed();
+  }
+
+  /** Pods outlive a kubelet that crashes. A machine without its network loses everything. */
+  private followConfiguration(): void {
+    const { configuration, network, etcd } = this.boot;
+    if (network.cutOff) {
+      this.leaveCluster();
+      this.boot.etcd = undefined;
+      return;
+    }
+    if (this.kubeletCrashes) this.disconnectKubelet();
+    else this.connectKubelet();
+    if (configuration?.role === 'controlplane' && !etcd) this.startEtcd(configuration);
+  }
+
+  private connectKubelet(): void {
     if (this.kubelet !== 'off') return;
     this.kubelet = 'waiting';
     this.kubeletStopped = new AbortController();
-    this.boot.services.run('kubelet');
     const { signal, fleet, guest } = this.boot;
     this.runKubelet(AbortSignal.any([signal, this.kubeletStopped.signal])).catch((error: unknown) =>
       fleet.failed(`kubelet of ${guest.node}`, error),
     );
   }
 
-  stopKubelet(): void {
-    const { kubernetes, storage } = this.boot.fleet;
-    const { node } = this.boot.guest;
+  private disconnectKubelet(): void {
+    const { fleet, guest } = this.boot;
     this.kubeletStopped.abort();
-    if (this.kubelet === 'up') kubernetes.kubeletDown(node);
-    if (this.satellite) storage.satelliteDown(node);
-    if (this.kubelet !== 'off') this.boot.services.stop('kubelet');
+    if (this.kubelet === 'up') fleet.kubernetes.kubeletDown(guest.node);
     this.kubelet = 'off';
-    this.satellite = false;
     this.nodeReady = false;
   }
 
@@ -93,16 +130,14 @@ export class NodeServices {
     services.set('etcd', etcd.state, etcd.message, etcd.state === 'Running' ? etcd.healthy : undefined);
   }
 
-  /** Restarts the kubelet when its version or the node's labels or taints change. */
+  /** Restarts the kubelet when its settings change, and updates the Node. */
   configurationChanged(before: MachineConfiguration, next: MachineConfiguration): void {
-    const relevant = ({ kubelet, nodeLabels, nodeTaints }: MachineConfiguration) => ({
-      kubelet,
-      nodeLabels,
-      nodeTaints,
-    });
-    if (this.kubelet !== 'up' || isDeepStrictEqual(relevant(before), relevant(next))) return;
-    if (before.kubelet !== next.kubelet) this.boot.fleet.vip.resign(this.boot.guest.node);
-    this.boot.fleet.kubernetes.kubeletUp(this.boot.machine());
+    if (this.stopped) return;
+    if (isDeepStrictEqual(before.v1alpha1.machine?.kubelet, next.v1alpha1.machine?.kubelet)) this.followConfiguration();
+    else this.restartKubelet();
+    const ofNode = ({ kubelet, nodeLabels, nodeTaints }: MachineConfiguration) => [kubelet, nodeLabels, nodeTaints];
+    if (this.kubelet === 'up' && !isDeepStrictEqual(ofNode(before), ofNode(next)))
+      this.boot.fleet.kubernetes.kubeletUp(this.boot.machine());
   }
 
   private startEtcd(configuration: MachineConfiguration): void {
@@ -126,6 +161,7 @@ export class NodeServices {
       (listener) => fleet.onChange(listener),
       signal,
     );
+    signal.throwIfAborted();
     this.kubelet = 'up';
     fleet.kubernetes.kubeletUp(this.boot.machine());
     this.boot.refresh();

@@ -1,5 +1,5 @@
 /** Service states in the Talos API. */
-export type ServiceState = 'Waiting' | 'Preparing' | 'Running' | 'Finished' | 'Failed';
+export type ServiceState = 'Starting' | 'Waiting' | 'Preparing' | 'Running' | 'Finished' | 'Failed';
 
 export interface Service {
   id: string;
@@ -8,7 +8,12 @@ export interface Service {
   healthy?: boolean;
   message: string;
   changed: number;
+  /** The latest changes, oldest first. */
+  history: { state: ServiceState; message: string; at: number }[];
 }
+
+/** Number of changes that Talos keeps for a service. */
+const HISTORY = 64;
 
 /** Services that also run in maintenance mode. */
 const BASE = ['apid', 'auditd', 'containerd', 'dashboard', 'machined', 'syslogd', 'udevd'];
@@ -51,7 +56,9 @@ export class ServiceTable {
   set(id: string, state: ServiceState, message: string, healthy: boolean | undefined): void {
     const before = this.table.get(id);
     if (before?.state === state && before.healthy === healthy && before.message === message) return;
-    const service = { id, state, message, changed: this.now(), ...(healthy === undefined ? {} : { healthy }) };
+    const changed = this.now();
+    const history = [...(before?.history ?? []), { state, message, at: changed }].slice(-HISTORY);
+    const service = { id, state, message, changed, history, ...(healthy === undefined ? {} : { healthy }) };
     this.table.set(id, service);
     this.onChange(service);
   }

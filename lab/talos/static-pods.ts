@@ -1,4 +1,5 @@
 import type { Boot, PodSettings } from './context.js';
+import { until } from './waiting.js';
 
 /**
  * The static pods of a control plane during one boot. Talos defines them once etcd is healthy, the kubelet finds them some
@@ -46,6 +47,11 @@ export class StaticPods {
     this.run.abort();
     const { signal } = (this.run = new AbortController());
     const start = async (): Promise<void> => {
+      await until(
+        () => !this.boot.node.kubeletCrashes,
+        (listener) => fleet.onChange(listener),
+        signal,
+      );
       await clock.delay(after, signal);
       const isNew = this.started !== this.defined;
       if (isNew) this.crashes = faults.occurs('api-server-crashes', guest.node);

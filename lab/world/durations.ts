@@ -42,6 +42,8 @@ export interface Durations {
   /** Start of a container, and its stop from the start of the grace period. */
   podStart: number;
   podStop: number;
+  /** How long Talos retries a pull from a registry that it cannot reach. */
+  pullRetries: number;
   /** Reboot of the operating system. */
   reboot: number;
   /** What counts as a second of Longhorn's settings, and between reports of Rook. */
@@ -68,6 +70,7 @@ export const FASTEST: Durations = {
   syncPerGib: 10,
   podStart: 100,
   podStop: 100,
+  pullRetries: 3000,
   reboot: 1100,
   storageSecond: 50,
 };
@@ -92,6 +95,7 @@ export const REALISTIC: Durations = {
   syncPerGib: 4_000,
   podStart: 8_000,
   podStop: 5_000,
+  pullRetries: 1_200_000,
   reboot: 30_000,
   storageSecond: 1000,
 };

@@ -15,6 +15,8 @@ export interface Facts {
   role?: 'controlplane' | 'worker';
   /** The active machine configuration; absent in maintenance mode. */
   configuration?: string;
+  /** The one that was written to the disk during this boot. */
+  persisted?: string;
   /** Addresses in the machine configuration in CIDR notation, by MAC address in lower case. */
   configured: Record<string, string[]>;
   /** The VIP in CIDR notation, while the machine has it. */
@@ -22,6 +24,7 @@ export interface Facts {
   /** Specs by id. */
   staticPods: Record<string, object>;
   manifests: Record<string, object>;
+  kernelParams: Record<string, object>;
   talosVersion: string;
   schematic: string;
   /** Extensions with their versions. */
@@ -38,9 +41,13 @@ type Contents = ReadonlyMap<string, Content>;
 export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
   return [
     [TYPES.definition, DEFINITIONS],
-    [TYPES.machineConfig, machineConfig(facts.configuration)],
+    [
+      TYPES.machineConfig,
+      new Map([...machineConfig('v1alpha1', facts.configuration), ...machineConfig('persistent', facts.persisted)]),
+    ],
     [TYPES.machineStatus, new Map([['machine', machineStatus(facts.status)]])],
     [TYPES.extension, extensions(facts)],
+    [TYPES.kernelParam, plain(facts.kernelParams)],
     [TYPES.diagnostic, new Map()],
     [TYPES.service, new Map(facts.services.map((service) => [service.id, serviceContent(service)]))],
     [TYPES.hostname, new Map([['hostname', hostname(facts.hostname)]])],
@@ -95,9 +102,9 @@ const DEFINITIONS: Contents = new Map(
 );
 
 /** The spec is a YAML string, because a configuration can have several documents. The annotation marks that. */
-function machineConfig(text: string | undefined): Contents {
+function machineConfig(id: string, text: string | undefined): Contents {
   if (text === undefined) return new Map();
-  return new Map([['v1alpha1', { yaml: text, annotations: { 'talos.dev/yaml-spec': '1' } }]]);
+  return new Map([[id, { yaml: text, annotations: { 'talos.dev/yaml-spec': '1' } }]]);
 }
 
 /** The index is the stage's number in protobuf. */

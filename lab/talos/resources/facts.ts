@@ -2,6 +2,7 @@ import { staticPodsOf } from '../../kubernetes/static-pods.js';
 import { talosManifests } from '../../kubernetes/workloads/system.js';
 import type { Boot } from '../context.js';
 import { extensionVersion } from '../factory/releases.js';
+import { kernelParamStatuses } from '../kernel-params.js';
 import type { MachineStatus } from '../status.js';
 import type { Facts } from './content.js';
 
@@ -17,6 +18,8 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     status,
     hostname: guest.node,
     ...(configuration ? { nodename: guest.node, role: configuration.role, configuration: configuration.text } : {}),
+    ...(boot.persisted && { persisted: boot.persisted.text }),
+    kernelParams: kernelParamStatuses(configuration),
     configured: configuration?.addresses ?? {},
     vip: vip.map((address) => `${address}/${address.includes(':') ? 128 : 32}`),
     staticPods: defined ? staticPodsOf(defined.revision) : {},

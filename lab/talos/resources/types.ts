@@ -66,6 +66,17 @@ export const TYPES = {
     ],
     'resources.ExtensionLayer',
   ),
+  kernelParam: type(
+    'KernelParamStatuses.runtime.talos.dev',
+    'runtime',
+    'KernelParamStatus',
+    ['sysctls', 'kernelparameters', 'kernelparams'],
+    [
+      ['Current', '{.current}'],
+      ['Default', '{.default}'],
+      ['Unsupported', '{.unsupported}'],
+    ],
+  ),
   diagnostic: type('Diagnostics.runtime.talos.dev', 'runtime', 'Diagnostic', [], [['Message', '{.message}']]),
   service: type(
     'Services.v1alpha1.talos.dev',

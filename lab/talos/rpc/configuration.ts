@@ -7,12 +7,13 @@ import type { CallContext, Methods, Guest, Boot } from '../context.js';
 import { ADMIN } from './roles.js';
 import { invalidArgument, permissionDenied, unimplemented } from './status.js';
 
-type Mode = 'REBOOT' | 'AUTO' | 'NO_REBOOT';
+type Mode = 'REBOOT' | 'AUTO' | 'NO_REBOOT' | 'STAGED' | 'TRY';
 
 interface ApplyRequest {
   data: Buffer;
   mode: Mode;
   dry_run: boolean;
+  try_mode_timeout: { seconds: string; nanos: number } | null;
 }
 
 /** How to apply a configuration, and Talos' message about it. */
@@ -24,7 +25,10 @@ interface Decision {
 const DETAILS = {
   REBOOT: 'Applied configuration with a reboot',
   NO_REBOOT: 'Applied configuration without a reboot',
+  TRY: 'Applied configuration without a reboot',
+  STAGED: 'Staged configuration to be applied after the next reboot',
 };
+const DEFAULT_TRIAL = { seconds: '60', nanos: 0 };
 
 export const configurationMethods: Methods = {
   unary: { '/machine.MachineService/ApplyConfiguration': apply },
@@ -35,6 +39,8 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
   const boot = guest.boot!;
   const current = boot.configuration;
   if (current && !roles.includes(ADMIN)) throw permissionDenied('not authorized');
+  // As in Talos, also a dry run or an invalid configuration leaves a trial active for good.
+  if (request.mode !== 'TRY') boot.cancelRevert();
   const warnings = await validate(boot, request.data, signal);
   const next = parse(request.data);
   const { mode, details } = current
@@ -44,9 +50,12 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
     return { messages: [{ mode, mode_details: `Dry run summary:\n${details} (skipped in dry-run).` }] };
   const { fingerprint } = next;
   boot.fleet.world.events.emit({ type: 'talos.identity', node: next.hostname ?? guest.node, fingerprint });
+  const { seconds, nanos } = request.try_mode_timeout ?? DEFAULT_TRIAL;
+  const trial = Number(seconds) + nanos / 1e9;
   if (!current) configureFromMaintenance(boot, next);
-  else await applyToRunning(boot, next, mode);
-  return { messages: [{ mode, warnings, mode_details: details }] };
+  else applyToRunning(boot, next, mode, trial);
+  const note = `\nThe config is applied in 'try' mode and will be automatically reverted back in ${goDuration(trial)}`;
+  return { messages: [{ mode, warnings, mode_details: details + (mode === 'TRY' ? note : '') }] };
 }
 
 async function validate(boot: Boot, data: Buffer, signal: AbortSignal): Promise<string[]> {
@@ -78,7 +87,7 @@ function decide(boot: Boot, current: MachineConfiguration, next: MachineConfigur
   const neverReboots = atLeast(boot.system.version, 1, 14);
   if (neverReboots && requested === 'REBOOT') throw unimplemented('reboot mode is not supported');
   const reason = neverReboots ? undefined : whyReboot(current, next);
-  if (requested === 'NO_REBOOT' && reason !== undefined) throw invalidArgument(reason);
+  if ((requested === 'NO_REBOOT' || requested === 'TRY') && reason !== undefined) throw invalidArgument(reason);
   if (requested !== 'AUTO') return { mode: requested, details: DETAILS[requested] };
   if (reason === undefined) return { mode: 'NO_REBOOT', details: DETAILS.NO_REBOOT };
   return { mode: 'REBOOT', details: `${DETAILS.REBOOT}: ${reason}` };
@@ -87,12 +96,18 @@ function decide(boot: Boot, current: MachineConfiguration, next: MachineConfigur
 /** Configures a machine in maintenance mode. The fault stays-in-maintenance discards the configuration. */
 function configureFromMaintenance(boot: Boot, next: MachineConfiguration): void {
   if (boot.fleet.world.faults.occurs('stays-in-maintenance', next.hostname ?? boot.guest.node)) return;
-  boot.disk.configuration = next.text;
+  boot.persist(next);
   boot.configure(next);
 }
 
-async function applyToRunning(boot: Boot, next: MachineConfiguration, mode: Decision['mode']): Promise<void> {
-  boot.disk.configuration = next.text;
+/** @param trial seconds until mode try is reverted. */
+function applyToRunning(boot: Boot, next: MachineConfiguration, mode: Decision['mode'], trial: number): void {
+  if (mode === 'TRY') boot.revertAfter(trial * 1000);
+  else boot.persist(next);
   if (mode === 'REBOOT') reboot(boot, { force: false });
-  else await boot.reconfigure(next);
+  else if (mode !== 'STAGED') boot.reconfigure(next);
+}
+
+function goDuration(seconds: number): string {
+  return seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
 }

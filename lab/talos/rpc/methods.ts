@@ -1,6 +1,7 @@
 import type { Methods } from '../context.js';
 import { configurationMethods } from './configuration.js';
 import { etcdMethods } from './etcd.js';
+import { imageMethods } from './images.js';
 import { kubeconfigMethods } from './kubeconfig.js';
 import { lifecycleMethods } from './lifecycle.js';
 import { powerMethods } from './power.js';
@@ -12,6 +13,7 @@ const ALL = [
   systemMethods,
   configurationMethods,
   powerMethods,
+  imageMethods,
   lifecycleMethods,
   etcdMethods,
   kubeconfigMethods,

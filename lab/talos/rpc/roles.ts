@@ -22,6 +22,7 @@ const RULES: Record<string, string[]> = {
   '/machine.MachineService/EtcdStatus': [...READERS, ETCD_BACKUP],
   '/machine.MachineService/Events': READERS,
   '/machine.MachineService/ImagePull': OPERATORS,
+  '/machine.MachineService/Logs': READERS,
   '/machine.MachineService/Reboot': OPERATORS,
   '/machine.MachineService/Restart': OPERATORS,
   '/machine.MachineService/ServiceList': READERS,

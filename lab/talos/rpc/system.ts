@@ -3,7 +3,7 @@ import { timestamp } from '../resources/store.js';
 import type { Service } from '../services.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { SendQueue } from './send-queue.js';
-import { notFound, unknown } from './status.js';
+import { notFound, unimplemented, unknown } from './status.js';
 import { isSystemDisk } from '../../world/world.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
@@ -20,6 +20,7 @@ export const systemMethods: Methods = {
   },
   streaming: {
     [`${M}/Events`]: events,
+    [`${M}/Logs`]: logs,
     [`${M}/Read`]: read,
   },
 };
@@ -31,10 +32,9 @@ function version({ boot }: Guest): object {
   return { messages: [{ version: info, platform: { name: 'nocloud', mode: 'cloud' }, ...features }] };
 }
 
-function restartService({ boot, node }: Guest, { id }: { id: string }): object {
+function restartService({ boot }: Guest, { id }: { id: string }): object {
   if (id !== 'kubelet') throw unknown(`service "${id}" doesn't support restart operation via API`);
-  // Talos resigns when it loses sight of the API server's pod.
-  if (boot!.node.staticPods.started) boot!.fleet.vip.resign(node);
+  boot!.node.restartKubelet();
   return { messages: [{ resp: `Service "${id}" restarted` }] };
 }
 
@@ -47,12 +47,12 @@ function stopContainer({ boot, node }: Guest, { id }: { id: string }): object {
   return { messages: [{}] };
 }
 
-function serviceInfo({ id, state, message, healthy, changed }: Service): object {
+function serviceInfo({ id, state, healthy, changed, history }: Service): object {
   const at = timestamp(changed);
   return {
     id,
     state,
-    events: { events: [{ msg: message, state, ts: at }] },
+    events: { events: history.map((event) => ({ msg: event.message, state: event.state, ts: timestamp(event.at) })) },
     health: { unknown: healthy === undefined, healthy: healthy === true, last_message: '', last_change: at },
   };
 }
@@ -93,6 +93,21 @@ async function events(guest: Guest, request: EventsRequest, send: Send, { signal
     queue.add({ data: { type_url: typeUrl, value }, id, actor_id: actorId }),
   );
   await queue.until(signal).finally(stop);
+}
+
+interface LogsRequest {
+  id: string;
+  follow: boolean;
+  /** -1: all. */
+  tail_lines: number;
+}
+
+async function logs({ boot }: Guest, { id, follow, tail_lines: tail }: LogsRequest, send: Send): Promise<void> {
+  if (follow) throw unimplemented('the lab cannot follow a log');
+  const lines = boot!.logs.lines(id);
+  if (!lines) throw unknown(`log "${id}" was not registered`);
+  for (const line of lines.slice(tail < 0 ? 0 : Math.max(0, lines.length - tail)))
+    await send({ bytes: Buffer.from(`${line}\n`) });
 }
 
 async function read(guest: Guest, { path }: { path: string }, send: Send): Promise<void> {

@@ -1,6 +1,7 @@
 import { parseAllDocuments } from 'yaml';
 import { timestamp } from '../resources/store.js';
 import type { Methods, Guest } from '../context.js';
+import { invalidArgument, unknown } from './status.js';
 
 const T = '/time.TimeService';
 /** Talos' default time server. */
@@ -17,7 +18,12 @@ export const timeMethods: Methods = {
   streaming: {},
 };
 
-function time({ node, boot }: Guest, server: string): object {
+function time({ node, boot, address }: Guest, server: string): object {
+  if (server === '') throw invalidArgument('ntp server is required');
+  const { network } = boot!;
+  const silence = network.reaches(server) ? undefined : `read udp ${address}:40000->${server}:123: i/o timeout`;
+  const error = network.lookupError(server) ?? silence;
+  if (error !== undefined) throw unknown(`error querying NTP server "${server}": ${error}`);
   const { clock, faults } = boot!.fleet.world;
   const now = clock.now();
   const local = faults.has('clock-behind', node) ? now - BEHIND : now;

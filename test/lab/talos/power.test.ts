@@ -81,7 +81,10 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
     assert.equal(pulled.code, 0, pulled.stderr);
     const none = await pull('factory.talos.dev/nocloud-installer/none:v1.12.5');
     assert.equal(none.code, 1);
-    assert.match(none.stderr, /code = NotFound desc = error pulling image: failed to pull image/);
+    assert.match(
+      none.stderr,
+      /code = NotFound desc = error pulling image: 1 error\(s\) occurred:\s+failed to pull image/,
+    );
   });
 
   it('rejects an upgrade to an incompatible version or an unknown image', async () => {

@@ -6,6 +6,7 @@ import { yamlValue } from '../../config/reading/yaml';
 import { decryptedSecrets } from './deployment';
 import { filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
+import { SilentBucket } from './locks/s3Files';
 import type { StackPlace } from '../stack/settings';
 import { passphraseDecrypter, type Decrypt } from './passphrase';
 
@@ -104,5 +105,9 @@ function environmentOf({ workspace }: ReadableStack): NodeJS.ProcessEnv {
 }
 
 function orUndefined<T>(read: () => Promise<T>): Promise<T | undefined> {
-  return read().catch(() => undefined);
+  return read().catch((error: unknown) => {
+    // The CLI would wait for this bucket without a limit.
+    if (error instanceof SilentBucket) throw error;
+    return undefined;
+  });
 }

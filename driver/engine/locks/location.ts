@@ -14,6 +14,9 @@ export type StateLocation =
       endpoint?: string;
       forcePathStyle: boolean;
       profile?: string;
+      /** when_required or when_supported. */
+      requestChecksums?: string;
+      responseChecksums?: string;
     };
 
 /**
@@ -35,6 +38,8 @@ function bucketOf({ hostname, pathname, searchParams }: URL): StateLocation {
   const region = searchParams.get('region');
   const profile = searchParams.get('profile');
   const endpoint = searchParams.get('endpoint');
+  const requestChecksums = searchParams.get('request_checksum_calculation');
+  const responseChecksums = searchParams.get('response_checksum_validation');
   const plain = isOn(searchParams, 'disableSSL', 'disable_https');
   return {
     kind: 's3',
@@ -43,6 +48,8 @@ function bucketOf({ hostname, pathname, searchParams }: URL): StateLocation {
     forcePathStyle: isOn(searchParams, 's3ForcePathStyle', 'use_path_style'),
     ...(region !== null && { region }),
     ...(profile !== null && { profile }),
+    ...(requestChecksums && { requestChecksums }),
+    ...(responseChecksums && { responseChecksums }),
     ...(endpoint !== null && {
       endpoint: endpoint.includes('://') ? endpoint : `${plain ? 'http' : 'https'}://${endpoint}`,
     }),

@@ -1,3 +1,4 @@
+import { ReadableStream as WebStream } from 'node:stream/web';
 import {
   Decrypter,
   Encrypter,
@@ -6,9 +7,12 @@ import {
   identityToRecipient,
 } from 'age-encryption';
 import { Blocked, CommandError, messageOf } from '../run/exit';
+import type { Bytes } from './archive';
 
 export type EncryptionKey = { recipients: string[] } | { passphrase: string };
 export type DecryptionKey = { identities: string[] } | { passphrase: string };
+
+type Chunks = ReadableStream<Uint8Array>;
 
 const HEADER = 'age-encryption.org/v1\n';
 
@@ -35,16 +39,30 @@ export async function encrypterFor(key: EncryptionKey): Promise<{ encrypter: Enc
   return { encrypter, opens: { identities: [own] } };
 }
 
-/** @param where for messages. @throws Blocked if age has not encrypted the file. */
-export function needsPassphrase(sealed: Buffer, where: string): boolean {
-  const head = sealed.subarray(0, 64).toString('latin1');
+export async function* encrypt(plain: Bytes, encrypter: Encrypter): Bytes {
+  yield* through(plain, (stream) => encrypter.encrypt(stream));
+}
+
+/** The library does not close its input after an error, which would leave a file or a connection open. */
+async function* through(input: Bytes, change: (stream: Chunks) => Promise<Chunks>): Bytes {
+  const chunks = input[Symbol.asyncIterator]();
+  try {
+    yield* await change(WebStream.from({ [Symbol.asyncIterator]: () => chunks }) as Chunks);
+  } finally {
+    await chunks.return?.();
+  }
+}
+
+/** @param start the first bytes of a file. @param where for messages. @throws Blocked if age has not encrypted the file. */
+export function needsPassphrase(start: Buffer, where: string): boolean {
+  const head = start.subarray(0, 64).toString('latin1');
   if (head.startsWith(HEADER)) return head.startsWith(`${HEADER}-> scrypt `);
-  const found = sealed.length === 0 ? 'an empty file' : 'another file';
+  const found = start.length === 0 ? 'an empty file' : 'another file';
   throw new Blocked(`${where}: expected an archive of prox-ops backup, found ${found}. Nothing was written.`);
 }
 
 /** age authenticates every byte, and the end of the file. @throws Blocked for a wrong key or a damaged file. */
-export async function decrypt(sealed: Buffer, key: DecryptionKey, where: string): Promise<Uint8Array> {
+export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string): Bytes {
   const decrypter = new Decrypter();
   try {
     if ('passphrase' in key) decrypter.addPassphrase(key.passphrase);
@@ -53,8 +71,9 @@ export async function decrypt(sealed: Buffer, key: DecryptionKey, where: string)
     throw new Blocked('--identity: expected a key of age-keygen, found a damaged one. Nothing was written.');
   }
   try {
-    return await decrypter.decrypt(sealed);
+    yield* through(sealed, (stream) => decrypter.decrypt(stream));
   } catch (error) {
+    if (error instanceof Blocked) throw error;
     const kind = 'passphrase' in key ? 'passphrase' : 'identity';
     throw new Blocked(
       messageOf(error).includes('no identity matched')

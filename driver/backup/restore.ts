@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProxmoxClient, ProxmoxError, TalosCli, TalosError } from '@prox-ops/operations';
@@ -13,14 +12,15 @@ import { savedAccess, trustStackCertificate, useSavedAccess } from '../engine/sa
 import { StackState } from '../engine/state';
 import { keychainStep } from '../init/keychain';
 import { RecordFile } from '../rebuild/record';
-import { Blocked } from '../run/exit';
+import { Blocked, messageOf } from '../run/exit';
+import { keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 import { fingerprint } from '../secrets/bundle';
 import { heldSecrets } from '../secrets/held';
-import { writeAtomically } from '../show/report/files';
 import { stackConfig } from '../stack/stackFile';
 import type { Archive } from './archive';
 import { followReleases } from './releases';
+import { ReadFailure, writePrivately } from './store';
 import { openPoints, type Survey, surveyProxmox } from './survey';
 import { checkFolder, otherCluster, writeProject } from './writeProject';
 
@@ -50,7 +50,7 @@ export async function restore(project: Project, archive: Archive, report: Report
   const config = await stackConfig(stack);
   const keychain = keychainStep(project, config.proxmox.certificate);
   if (keychain !== undefined) report(keychain);
-  const snapshot = writeSnapshot(settingsOfSteps(stack, config).snapshotDirectory, archive);
+  const snapshot = await writeSnapshot(settingsOfSteps(stack, config).snapshotDirectory, archive);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
   const compare = ({ deployment }: Deployment): Promise<Survey> =>
     surveyProxmox(proxmox, config.cluster.name, deployment.resources ?? []).catch((error: unknown) => {
@@ -119,10 +119,16 @@ async function openProject(project: Project, archive: Archive, report: Report): 
   }
 }
 
-function writeSnapshot(directory: string, { manifest, etcd }: Archive): string {
+async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Promise<string> {
+  keepSnapshotsOutOfGit(directory);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = join(directory, `etcd-${manifest.cluster}-${manifest.created.replaceAll(/[:.]/g, '-')}.db`);
-  writeAtomically(file, etcd, 0o600);
+  await writePrivately(file, etcd.read()).catch((error: unknown) => {
+    throw new Blocked(
+      `The files are restored, but not the state, because the etcd snapshot could not be saved as ${file}: ` +
+        `${messageOf(error instanceof ReadFailure ? error.cause : error)}\nFix this, then run the same command again.`,
+    );
+  });
   return file;
 }
 
@@ -138,7 +144,7 @@ function prepareRebuild({ directory, stackName }: Project, { manifest, state, et
     kept: [],
     kubeconfig: String(kubeconfig),
     talosconfig: String(talosconfig),
-    snapshot: { file, sha256: createHash('sha256').update(etcd).digest('hex') },
+    snapshot: { file, sha256: etcd.sha256 },
   });
 }
 

@@ -1,4 +1,5 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exportFlux, firstAnswer, keepSnapshot, TalosCli } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -11,16 +12,17 @@ import { decryptedConfig } from '../engine/stackSecrets';
 import { readState, type StackState } from '../engine/state';
 import type { Deployment } from '../engine/deployment';
 import { Blocked, messageOf } from '../run/exit';
+import { keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { bytesText } from '../run/format';
 import { secrets } from '../run/secretFilter';
 import { bundleText, fingerprint } from '../secrets/bundle';
 import { heldSecrets } from '../secrets/held';
 import { stackConfig } from '../stack/stackFile';
-import { type Archive, packArchive, unpackArchive } from './archive';
-import { decrypt, encrypterFor, type EncryptionKey } from './encryption';
+import { type Archive, type Bytes, packArchive, type Snapshot, snapshotFrom, unpackArchive } from './archive';
+import { decrypt, encrypt, encrypterFor, type EncryptionKey } from './encryption';
 import { lastBackup } from './lastBackup';
 import { projectFiles } from './projectFiles';
-import { archiveName, type Place, prune } from './store';
+import { archiveName, type Place, prune, ReadFailure, storedBytes } from './store';
 
 export interface SavedBackup {
   address: string;
@@ -52,18 +54,31 @@ export function unfinishedWork(state: StackState): string | undefined {
   return state.pendingOperations().length > 0 ? 'an update is not finished' : undefined;
 }
 
-/**
- * Saves an archive. Changes nothing in the cluster.
- * @param keep how many archives stay in the folder; undefined: all. @throws CommandError; then no archive is left.
- */
-export async function saveBackup(
+interface Target {
+  place: Place;
+  key: EncryptionKey;
+  /** How many archives stay in the folder. Undefined: all. */
+  keep: number | undefined;
+}
+
+/** Saves an archive. Changes nothing in the cluster. @throws CommandError; then no archive is left. */
+export async function saveBackup(project: Project, stack: Stack, target: Target): Promise<SavedBackup> {
+  const folder = await scratchFolder(settingsOfSteps(stack, await stackConfig(stack)).snapshotDirectory);
+  try {
+    return await saveCollected(project, stack, await collect(project, stack, folder), target);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function saveCollected(
   project: Project,
   stack: Stack,
-  { place, key, keep }: { place: Place; key: EncryptionKey; keep: number | undefined },
+  collected: Archive,
+  { place, key, keep }: Target,
 ): Promise<SavedBackup> {
   const warnings: string[] = [];
   const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
-  const collected = await collect(project, stack);
   // A cluster without an API server needs a backup, too.
   const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
   const archive = { ...collected, ...(flux && { flux }) };
@@ -95,19 +110,30 @@ export async function writeArchive(
     throw new Blocked(
       `${address}: expected a new file, found an existing one. Pass a folder to get a new name each time`,
     );
-  const sealed = Buffer.from(await encrypter.encrypt(await packArchive(archive)));
+  let size = 0;
+  async function* sealed(): Bytes {
+    for await (const chunk of encrypt(packArchive(archive), encrypter)) {
+      size += chunk.length;
+      yield chunk;
+    }
+  }
   try {
-    await store.write(name, sealed);
-    if (!sealed.equals(await store.read(name))) throw new Error('it has other contents when it is read back');
-    await unpackArchive(await decrypt(sealed, opens, address), address);
-    return sealed.length;
+    await store.write(name, sealed());
+    const saved = await unpackArchive(() => decrypt(storedBytes({ store, name }), opens, address), address).catch(
+      (error: unknown) => {
+        if (error instanceof ReadFailure) throw error.cause;
+      },
+    );
+    if (saved?.etcd.sha256 !== archive.etcd.sha256) throw new Error('it has other contents when it is read back');
+    return size;
   } catch (error) {
     await store.remove(name).catch(() => undefined);
     throw new Blocked(`${address}: could not save the archive: ${messageOf(error)}`);
   }
 }
 
-async function collect(project: Project, stack: Stack): Promise<Archive> {
+/** @param folder for the snapshot. */
+async function collect(project: Project, stack: Stack, folder: string): Promise<Archive> {
   const config = await stackConfig(stack);
   const state = await readState(stack);
   const held = await heldSecrets(stack);
@@ -129,7 +155,7 @@ async function collect(project: Project, stack: Stack): Promise<Archive> {
     state: state.withoutPending() as Deployment,
     secrets: bundleText(held.bundle),
     files: projectFiles(project, config),
-    etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), settingsOfSteps(stack, config).snapshotDirectory),
+    etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), folder),
   };
 }
 
@@ -140,20 +166,18 @@ async function fluxText(stack: Stack): Promise<string> {
 }
 
 /** One healthy member is enough: the rollout that repairs another one needs a backup, too. */
-async function etcdSnapshot(stack: Stack, cluster: string, addresses: string[], directory: string): Promise<Buffer> {
+async function etcdSnapshot(stack: Stack, cluster: string, addresses: string[], folder: string): Promise<Snapshot> {
   const talos = new TalosCli(await talosAccess(stack));
-  const folder = await scratchFolder(directory);
   try {
     return await firstAnswer(addresses, async (address) => {
       // A member that is cut off from the others has old data.
       const { leader } = await talos.etcdStatus(address);
       if (/^0*$/.test(leader)) throw new Error(`etcd at ${address} has no leader`);
-      return readFile(await keepSnapshot(talos, address, folder, { cluster, node: 'backup', at: Date.now() }));
+      const file = await keepSnapshot(talos, address, folder, { cluster, node: 'backup', at: Date.now() });
+      return snapshotFrom(() => createReadStream(file));
     });
   } catch (error) {
     throw new Blocked(`No backup: expected an etcd snapshot from a control plane, found: ${messageOf(error)}`);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
 
@@ -163,6 +187,7 @@ const ABANDONED = 3_600_000;
 
 /** Not in /tmp, because a killed run leaves the snapshot there. A later run removes it. */
 async function scratchFolder(directory: string): Promise<string> {
+  keepSnapshotsOutOfGit(directory);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const name of (await readdir(directory)).filter((one) => one.startsWith(SCRATCH))) {
     const folder = join(directory, name);

@@ -1,21 +1,22 @@
-import { statSync } from 'node:fs';
-import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { createReadStream, statSync } from 'node:fs';
+import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { S3Files } from '../engine/locks/files';
+import { S3Files } from '../engine/locks/s3Files';
 import { stateLocation } from '../engine/locks/location';
 import type { Project } from '../engine/project';
 import { Blocked, CommandError, messageOf } from '../run/exit';
-import type { Manifest } from './archive';
+import { keepMatchesOutOfGit, keepOutOfGit } from '../run/outOfGit';
+import type { Bytes, Manifest } from './archive';
 
 /** A folder with archives, on a disk or in a bucket. */
 export interface Store {
   /** As `restore` takes it. */
   address(name: string): string;
   list(): Promise<string[]>;
-  read(name: string): Promise<Buffer>;
+  read(name: string): Bytes;
   /** No reader sees a part of the file. */
-  write(name: string, content: Buffer): Promise<void>;
+  write(name: string, content: Bytes): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
@@ -38,8 +39,8 @@ export function folderAt(address: string, from: string): Store {
   return {
     address: (name) => `s3://${location.bucket}/${location.prefix}${name}${new URL(address).search}`,
     list: () => files.list(''),
-    read: (name) => files.readBytes(name),
-    write: (name, content) => files.write(name, content),
+    read: (name) => files.readStream(name),
+    write: (name, content) => files.writeStream(name, content),
     remove: (name) => files.remove(name),
   };
 }
@@ -72,16 +73,30 @@ function localStore(folder: string): Store {
     address,
     remove,
     list: () => readdir(folder),
-    read: (name) => readFile(address(name)),
-    write: async (name, content) => {
-      try {
-        await writeFile(address(name + PARTIAL), content, { mode: 0o600, flush: true });
-        await rename(address(name + PARTIAL), address(name));
-      } finally {
-        await remove(name + PARTIAL);
-      }
+    read: (name) => createReadStream(address(name)),
+    write: (name, content) => {
+      // One line for all the archives that a folder will get.
+      if (NAME.test(name)) keepMatchesOutOfGit(folder, '*.tar.gz.age*');
+      else keepOutOfGit(address(name));
+      return writePrivately(address(name), content);
     },
   };
+}
+
+/** Writes a file with mode 0600. It gets its name only when it is complete. */
+export async function writePrivately(file: string, content: Bytes): Promise<void> {
+  try {
+    const handle = await open(file + PARTIAL, 'w', 0o600);
+    try {
+      await writeFile(handle, content);
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await rename(file + PARTIAL, file);
+  } finally {
+    await rm(file + PARTIAL, { force: true });
+  }
 }
 
 /** Names of one cluster sort by their time. */
@@ -106,16 +121,39 @@ export async function prune(store: Store, saved: string, keep: number): Promise<
   return surplus;
 }
 
-/** Reads an archive, or the newest one of a folder. @throws Blocked. */
-export async function fetchArchive({ store, name }: Place): Promise<{ address: string; sealed: Buffer }> {
-  try {
-    const chosen = name ?? newest(await store.list());
-    return { address: store.address(chosen), sealed: await store.read(chosen) };
-  } catch (error) {
-    throw new Blocked(
-      `${store.address(name ?? '')}: expected an archive, found: ${messageOf(error)}. Nothing was written.`,
-    );
+/** The disk or the bucket has failed, which says nothing about the archive. */
+export class ReadFailure extends Blocked {
+  constructor(
+    address: string,
+    override readonly cause: unknown,
+  ) {
+    super(`${address}: expected an archive, found: ${messageOf(cause)}. Nothing was written.`);
   }
+}
+
+/** @throws ReadFailure. */
+export async function* storedBytes({ store, name }: Required<Place>): Bytes {
+  try {
+    yield* store.read(name);
+  } catch (error) {
+    throw new ReadFailure(store.address(name), error);
+  }
+}
+
+/** Finds an archive, or the newest one of a folder. @returns its first bytes, too. @throws ReadFailure. */
+export async function findArchive({
+  store,
+  name,
+}: Place): Promise<{ address: string; start: Buffer; read: () => Bytes }> {
+  const listed = (): Promise<string> =>
+    store
+      .list()
+      .then(newest)
+      .catch((error: unknown) => Promise.reject(new ReadFailure(store.address(''), error)));
+  const place = { store, name: name ?? (await listed()) };
+  let start = Buffer.alloc(0);
+  for await (const chunk of storedBytes(place)) if ((start = Buffer.concat([start, chunk])).length >= 64) break;
+  return { address: store.address(place.name), start, read: () => storedBytes(place) };
 }
 
 function newest(names: string[]): string {

@@ -1,5 +1,6 @@
 import { away } from './away';
 import { awayReal } from './awayReal';
+import { backup } from './backup';
 import { checkout } from './checkout';
 import { drain } from './drain';
 import { driver } from './driver';
@@ -25,6 +26,7 @@ const TOPICS: Record<string, () => Promise<string>> = {
   drain,
   driver,
   storage,
+  backup,
 };
 
 async function main(asked: string[]): Promise<void> {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { unpackArchive } from '../../driver/backup/archive';
 import { decrypt } from '../../driver/backup/encryption';
 import { writeArchive } from '../../driver/backup/save';
-import { archiveName, fetchArchive, placeAt, prune } from '../../driver/backup/store';
+import { archiveName, findArchive, placeAt, prune } from '../../driver/backup/store';
 import { freePorts } from '../../lab/kubernetes/ports';
 import { S3_REGION, S3Server } from '../../lab/s3/server';
 import { ensureTools } from '../../tools/index';
-import { emptyProject, SAMPLE } from '../driver/backup/sample';
+import { emptyProject, SAMPLE, snapshotOf, whole } from '../driver/backup/sample';
 
 describe('archives in a real S3 server', function () {
   this.timeout(600_000);
@@ -41,13 +41,22 @@ describe('archives in a real S3 server', function () {
     const { store } = folder;
     const names = [1, 2, 3].map((day) => archiveName({ ...SAMPLE.manifest, created: `2026-12-0${day}T00:00:00.000Z` }));
 
-    for (const name of names) await writeArchive(SAMPLE, { store, name }, { recipients });
+    // The last one is uploaded in three parts.
+    const large = { ...SAMPLE, etcd: snapshotOf(randomBytes(17 * 2 ** 20)) };
+
+    for (const name of names) await writeArchive(name === names[2] ? large : SAMPLE, { store, name }, { recipients });
+    const withChecksums = placeAt(
+      `${server.backendUrl('backups/other')}&request_checksum_calculation=when_supported`,
+      '.',
+    );
+    await writeArchive(large, { store: withChecksums.store, name: 'one.age' }, { recipients });
     await prune(store, names[2]!, 2);
 
     assert.deepEqual(await store.list(), names.slice(1));
-    const { address } = await fetchArchive(folder);
+    const { address } = await findArchive(folder);
     assert.equal(address, store.address(names[2]!));
-    const { sealed } = await fetchArchive(placeAt(address, '.'));
-    assert.deepEqual(await unpackArchive(await decrypt(sealed, { identities: [identity] }, address), address), SAMPLE);
+    const { read } = await findArchive(placeAt(address, '.'));
+    const found = await unpackArchive(() => decrypt(read(), { identities: [identity] }, address), address);
+    assert.deepEqual(await whole(found), await whole(large));
   });
 });

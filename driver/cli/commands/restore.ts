@@ -1,12 +1,13 @@
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { unpackArchive } from '../../backup/archive';
 import { decrypt, type DecryptionKey, needsPassphrase } from '../../backup/encryption';
 import { ageText, lastBackup } from '../../backup/lastBackup';
 import { restore, type Restored } from '../../backup/restore';
-import { fetchArchive, placeAt } from '../../backup/store';
+import { findArchive, placeAt } from '../../backup/store';
 import { projectDirectory } from '../../init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
+import { keepOutOfGit } from '../../run/outOfGit';
 import { runnable } from '../../run/hints';
 import { readIdentities } from '../../secrets/copy';
 import { answerTo, secretFrom } from '../ask';
@@ -25,9 +26,9 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
   const finish = (result: object, text: string): void =>
     printText(`${json ? JSON.stringify(result, null, 2) : runnable(text)}\n`);
-  const { address, sealed } = await fetchArchive(placeAt(file, process.cwd()));
-  const key = await keyFor(address, needsPassphrase(sealed, address), options);
-  const archive = await unpackArchive(await decrypt(sealed, key, address), address);
+  const { address, start, read } = await findArchive(placeAt(file, process.cwd()));
+  const key = await keyFor(address, needsPassphrase(start, address), options);
+  const archive = await unpackArchive(() => decrypt(read(), key, address), address);
   const { manifest } = archive;
   const { cluster, stack: stackName, created } = manifest;
   const wanted = options.stack ?? (process.env.PULUMI_STACK || stackName);
@@ -42,6 +43,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   }
   const directory = projectDirectory(options.cwd ?? process.cwd());
   const project = { directory, stackName, stackFile: join(directory, `Pulumi.${stackName}.yaml`) };
+  if (isAbsolute(address)) keepOutOfGit(address);
   const restored = await restore(project, archive, report);
   const last = lastBackup(project);
   if (!(await last.read())) await last.write({ address, created });

@@ -8,16 +8,23 @@ const LEAF = 0x02;
 
 export type Entry = [key: Buffer, value: Buffer];
 
+/** A file of which only the pages in use are in memory. */
+export interface BoltFile {
+  size: number;
+  /** Shorter at the end of the file. */
+  read(start: number, length: number): Buffer;
+}
+
 /** The file is damaged, or not a bolt database. */
 export class BoltError extends Error {
   override readonly name = 'BoltError';
 }
 
 /**
- * The keys and values of one bucket in their order; none if the bucket does not exist. The buffers are not copied.
+ * The keys and values of one bucket in their order; none if the bucket does not exist.
  * @throws BoltError.
  */
-export function* readBucket(file: Buffer, name: string): Generator<Entry> {
+export function* readBucket(file: BoltFile, name: string): Generator<Entry> {
   const pages = new Pages(file);
   for (const [key, value] of pages.below(pages.root)) {
     if (key.toString() !== name) continue;
@@ -33,11 +40,12 @@ class Pages {
   readonly root: bigint;
   private readonly size: number;
 
-  constructor(private readonly file: Buffer) {
-    if (file.length < 4096 || file.readUInt32LE(PAGE_HEADER) !== MAGIC) throw new BoltError('not a bolt database');
-    this.size = file.readUInt32LE(PAGE_HEADER + 8);
+  constructor(private readonly file: BoltFile) {
+    const first = file.read(0, 4096);
+    if (first.length < 4096 || first.readUInt32LE(PAGE_HEADER) !== MAGIC) throw new BoltError('not a bolt database');
+    this.size = first.readUInt32LE(PAGE_HEADER + 8);
     // There are two meta pages. The one with the later transaction is valid.
-    const metas = [0, this.size].map((start) => file.subarray(start + PAGE_HEADER, start + PAGE_HEADER + 64));
+    const metas = [0, this.size].map((start) => file.read(start + PAGE_HEADER, 64));
     const valid = metas.filter((meta) => meta.length === 64 && meta.readUInt32LE(0) === MAGIC);
     const [latest] = valid.sort((left, right) => Number(right.readBigUInt64LE(48) - left.readBigUInt64LE(48)));
     if (!latest) throw new BoltError('no meta page');
@@ -61,8 +69,10 @@ class Pages {
 
   private page(id: bigint): Buffer {
     const start = Number(id) * this.size;
-    if (start + this.size > this.file.length) throw new BoltError('a page is outside of the file');
-    return this.file.subarray(start, start + this.size * (1 + this.file.readUInt32LE(start + 12)));
+    if (start + this.size > this.file.size) throw new BoltError('a page is outside of the file');
+    const page = this.file.read(start, this.size);
+    const overflow = page.readUInt32LE(12);
+    return overflow === 0 ? page : this.file.read(start, this.size * (1 + overflow));
   }
 }
 

@@ -1,8 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { createHash } from 'node:crypto';
+import { readSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { verifySnapshot } from './snapshot.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { BoltError, readBucket, type Entry } from './bolt.js';
+import { BoltError, readBucket, type BoltFile, type Entry } from './bolt.js';
 
 /** What an etcd snapshot reveals about its cluster. Contains no secrets. */
 export interface SnapshotContents {
@@ -41,14 +42,13 @@ const KEY_TAG = 0x0a;
 const REVISION = 17;
 
 /**
- * Verifies the checksum of a snapshot and reads it. The whole file is loaded into memory. Its largest possible size is
- * 8 GiB in etcd, and 2 GiB in Talos.
+ * Verifies the checksum of a snapshot and reads it. It is read page by page, because it can have 8 GiB.
  * @throws PreconditionFailed if the snapshot is not complete.
  */
 export async function readSnapshot(file: string): Promise<SnapshotContents> {
   try {
     await verifySnapshot(file);
-    return contentsOf(await readFile(file));
+    return await contentsAt(file);
   } catch (error) {
     if (error instanceof PreconditionFailed) throw error;
     throw new PreconditionFailed(
@@ -60,9 +60,25 @@ export async function readSnapshot(file: string): Promise<SnapshotContents> {
   }
 }
 
-function contentsOf(file: Buffer): SnapshotContents {
-  const entries = [...readBucket(file, 'key')];
-  const latest = latestOf(entries);
+async function contentsAt(path: string): Promise<SnapshotContents> {
+  const handle = await open(path);
+  try {
+    const hash = createHash('sha256');
+    for await (const chunk of handle.createReadStream({ autoClose: false })) hash.update(chunk as Buffer);
+    const { size } = await handle.stat();
+    const read = (start: number, length: number): Buffer => {
+      const bytes = Buffer.alloc(Math.max(0, Math.min(length, size - start)));
+      readSync(handle.fd, bytes, 0, bytes.length, start);
+      return bytes;
+    };
+    return contentsOf({ size, read }, hash.digest('hex'));
+  } finally {
+    await handle.close();
+  }
+}
+
+function contentsOf(file: BoltFile, sha256: string): SnapshotContents {
+  const { latest, keys } = latestOf(readBucket(file, 'key'));
   const under = (prefix: string) => [...latest.keys()].filter((key) => key.startsWith(prefix));
   const names = (prefix: string) =>
     under(prefix)
@@ -72,9 +88,9 @@ function contentsOf(file: Buffer): SnapshotContents {
   const authority = PEM.exec(latest.get(AUTHORITY)?.toString('latin1') ?? '')?.[0];
   const uid = UID.exec(latest.get(SYSTEM)?.toString('latin1') ?? '')?.[0];
   return {
-    sha256: createHash('sha256').update(file).digest('hex'),
-    bytes: file.length,
-    keys: entries.length,
+    sha256,
+    bytes: file.size,
+    keys,
     etcd: versionOf(file),
     members: [...readBucket(file, 'members')].map(([, value]) => memberOf(value)),
     kubelets: [...new Set(kubelets)].sort(),
@@ -89,17 +105,19 @@ const EMPTY = Buffer.alloc(0);
 
 /**
  * The latest values of the keys that we read. Entries are in the order of their revisions, so later ones replace or
- * delete earlier ones.
+ * delete earlier ones. `keys` counts all entries.
  */
-function latestOf(entries: Entry[]): Map<string, Buffer> {
+function latestOf(entries: Iterable<Entry>): { latest: Map<string, Buffer>; keys: number } {
   const latest = new Map<string, Buffer>();
+  let keys = 0;
   for (const [revision, entry] of entries) {
+    keys++;
     const key = keyOf(entry);
     if (key !== AUTHORITY && !key.startsWith(NODES) && !key.startsWith(NAMESPACES)) continue;
     if (revision.length > REVISION) latest.delete(key);
     else latest.set(key, entry.subarray(key.length));
   }
-  return latest;
+  return { latest, keys };
 }
 
 /** Kubernetes keys are shorter than 16 KiB, so their length is a varint of at most two bytes. */
@@ -120,7 +138,7 @@ function kubeletOf(entry: Buffer): string | undefined {
 }
 
 /** Since etcd 3.6, the storage has its own version. Older releases only store the cluster's version. */
-function versionOf(file: Buffer): string {
+function versionOf(file: BoltFile): string {
   const values = (bucket: string) =>
     new Map([...readBucket(file, bucket)].map(([key, value]) => [key.toString(), value]));
   const version = values('meta').get('storageVersion') ?? values('cluster').get('clusterVersion');

@@ -1,11 +1,24 @@
+import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Archive } from '../../../driver/backup/archive';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import type { Archive, Snapshot } from '../../../driver/backup/archive';
 import type { Project } from '../../../driver/engine/project';
 import { REPOSITORY } from '../../support/stack-files';
 
 const file = (path: string, text: string, executable = false) => ({ path, content: Buffer.from(text), executable });
+
+export function snapshotOf(bytes: Buffer): Snapshot {
+  const sha256 = createHash('sha256').update(bytes).digest('hex');
+  return { size: bytes.length, sha256, read: () => Readable.from([bytes]) };
+}
+
+/** An archive with its snapshot in memory, to compare it. */
+export async function whole({ etcd: { read, ...etcd }, ...others }: Archive): Promise<object> {
+  return { ...others, ...etcd, etcd: await buffer(read()) };
+}
 
 /** The contents of test/fixtures/archives/format-1.age, whose passphrase is `sample`. Never write that file again. */
 export const SAMPLE: Archive = {
@@ -19,7 +32,7 @@ export const SAMPLE: Archive = {
   access: { proxmoxToken: 'a token', passphrase: 'of the state' },
   state: { version: 3, deployment: { resources: [{ urn: 'stack', type: 'pulumi:pulumi:Stack', custom: false }] } },
   secrets: 'cluster: {}\n',
-  etcd: Buffer.from([0, 255, 128, 10]),
+  etcd: snapshotOf(Buffer.from([0, 255, 128, 10])),
   files: [
     file('Pulumi.home.yaml', 'encryptionsalt: one\nconfig:\n  prox-ops:cluster: { name: home }\n'),
     file('checks/größe.sh', 'true\n', true),

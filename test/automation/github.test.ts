@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -68,6 +71,22 @@ describe('GitHub', () => {
         assert.match(error.message, /reading the comments: expected success, found 401 Bad credentials/);
         return !error.message.includes('ghs_');
       });
+    });
+
+    it('is reported if the server sends no answer, or only a part of it', async () => {
+      let requests = 0;
+      const server = createServer((_request, response) => {
+        if (requests++ > 0) response.writeHead(200, { 'content-type': 'application/json' }).write('[');
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const GITHUB_API_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const ask = () => upsertComment(repositoryFrom({ ...github.environment(), GITHUB_API_URL }, 200), 7, 'plan', 'x');
+      try {
+        await assert.rejects(ask(), /reading the comments: no answer within 0\.2 s/);
+        await assert.rejects(ask(), /reading the comments: no answer within 0\.2 s/);
+      } finally {
+        server.close().closeAllConnections();
+      }
     });
 
     it('is reported for a pull request that does not exist, and for a server that does not answer', async () => {

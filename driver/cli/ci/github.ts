@@ -4,6 +4,9 @@ import { secrets } from '../../run/secretFilter';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Milliseconds for one request with its whole answer. */
+const TIMEOUT = 30_000;
+
 /** A GitHub repository and an authenticated client. */
 export interface Repository {
   api: Octokit;
@@ -15,7 +18,7 @@ export interface Repository {
  * Finds the repository of the job from the variables that GitHub Actions sets. The workflow must pass GITHUB_TOKEN.
  * @throws CommandError that names every missing variable.
  */
-export function repositoryFrom(environment: Environment = process.env): Repository {
+export function repositoryFrom(environment: Environment = process.env, timeout = TIMEOUT): Repository {
   const wanted = ['GITHUB_API_URL', 'GITHUB_REPOSITORY', 'GITHUB_TOKEN'] as const;
   const missing = wanted.filter((name) => (environment[name] ?? '') === '');
   if (missing.length > 0)
@@ -28,7 +31,26 @@ export function repositoryFrom(environment: Environment = process.env): Reposito
   const silent = () => undefined;
   const warn = (message: string) => process.stderr.write(`${secrets.clean(message)}\n`);
   const log = { debug: silent, info: silent, warn, error: silent };
-  return { api: new Octokit({ auth, baseUrl, log, userAgent: 'prox-ops' }), owner, repo };
+  return {
+    api: new Octokit({ auth, baseUrl, log, userAgent: 'prox-ops', request: { fetch: fetchWithin(timeout) } }),
+    owner,
+    repo,
+  };
+}
+
+function fetchWithin(timeout: number): typeof fetch {
+  return async (url, options) => {
+    const limit = new AbortController();
+    const timer = setTimeout(() => limit.abort(new Error(`no answer within ${timeout / 1000} s`)), timeout);
+    try {
+      const response = await fetch(url, { ...options, signal: limit.signal });
+      // Octokit would take an answer that breaks off for an empty one.
+      await response.clone().arrayBuffer();
+      return response;
+    } finally {
+      clearTimeout(timer);
+    }
+  };
 }
 
 /** Calls GitHub. @throws CommandError that names the call, the answer and the permission that the token may lack. */

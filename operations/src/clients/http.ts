@@ -33,7 +33,12 @@ export async function exchange(
       });
     });
     // A limit for the whole exchange, because an idle timeout never ends if the server sends a byte from time to time.
-    const timer = setTimeout(() => sent.destroy(new Error(`no answer within ${timeout / 1000} s`)), timeout);
+    const timer = setTimeout(() => {
+      const error = new Error(`no answer within ${timeout / 1000} s`);
+      sent.destroy(error);
+      // A request that still waits for its agent's connection reports no error.
+      reject(error);
+    }, timeout);
     const fail = (error: NodeJS.ErrnoException): void => {
       clearTimeout(timer);
       const wasClosed = sent.reusedSocket && /^(ECONNRESET|EPIPE)$/.test(error.code ?? '');

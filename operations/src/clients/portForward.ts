@@ -4,15 +4,29 @@ import type { Kubeconfig } from './kubeconfig.js';
 
 type Library = typeof import('@kubernetes/client-node');
 
+/** Milliseconds. The API server waits for a kubelet that does not answer. */
+const OPEN_TIMEOUT = 30_000;
+
 /**
  * Opens a byte stream to a port of a pod through the API server. It opens no port on this machine, because other users
  * could connect to that. @throws Error if the API server refuses.
  */
-export async function openPort(config: Kubeconfig, namespace: string, pod: string, port: number): Promise<Duplex> {
+export async function openPort(
+  config: Kubeconfig,
+  namespace: string,
+  pod: string,
+  port: number,
+  timeout = OPEN_TIMEOUT,
+): Promise<Duplex> {
   // Only this module: the whole package takes half a second to load.
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- see above
   const { PortForward } = require('@kubernetes/client-node/dist/portforward.js') as Library;
-  const forward = new PortForward(config as KubeConfig);
+  const limited: Kubeconfig = {
+    getCurrentCluster: () => config.getCurrentCluster(),
+    // The library passes these options to its WebSocket.
+    applyToHTTPSOptions: (options) => config.applyToHTTPSOptions(Object.assign(options, { handshakeTimeout: timeout })),
+  };
+  const forward = new PortForward(limited as KubeConfig);
   const toPod = new PassThrough();
   const fromPod = new PassThrough();
   const errors = new PassThrough();

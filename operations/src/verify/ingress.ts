@@ -73,7 +73,8 @@ async function answers({ tls, address, port, host, path }: Target): Promise<stri
       ? httpsRequest({ ...options, servername: host, rejectUnauthorized: false })
       : httpRequest(options);
     request.on('response', (response) => {
-      response.resume();
+      // A stream of events or of a camera has no end.
+      response.destroy();
       const { statusCode = 0 } = response;
       resolve(statusCode >= 502 && statusCode <= 504 ? `answers ${statusCode}` : undefined);
     });

@@ -51,11 +51,11 @@ class PodAgent extends Agent {
       const found = pods?.map((pod) => pod.metadata.name).join(', ') || 'none';
       throw new Error(`expected a Ready pod for ${selector} in ${namespace}, found: ${found}`);
     }
-    const port = clientSecret === undefined ? PLAIN_PORT : TLS_PORT;
-    const stream = await this.kubernetes.openPort(namespace, ready.metadata.name, port);
-    if (clientSecret === undefined) return stream;
+    const openPort = (port: number): Promise<Duplex> => this.kubernetes.openPort(namespace, ready.metadata.name, port);
+    if (clientSecret === undefined) return openPort(PLAIN_PORT);
+    // First, because a failure would leave the port open.
     const certificate = await readClientCertificate(this.kubernetes, namespace, clientSecret);
     // The Piraeus operator creates the certificate for this name.
-    return encrypt(stream, `linstor-controller.${namespace}.svc`, certificate);
+    return encrypt(await openPort(TLS_PORT), `linstor-controller.${namespace}.svc`, certificate);
   }
 }

@@ -28,9 +28,18 @@ export async function readClientCertificate(
   );
 }
 
-/** Starts TLS on an open stream. @throws Error if one side does not trust the other. */
-export async function encrypt(stream: Duplex, servername: string, certificate: ClientCertificate): Promise<Duplex> {
+/** Milliseconds. */
+const HANDSHAKE_TIMEOUT = 30_000;
+
+/** Starts TLS on an open stream. @throws Error if one side does not trust the other, or does not answer. */
+export async function encrypt(
+  stream: Duplex,
+  servername: string,
+  certificate: ClientCertificate,
+  timeout = HANDSHAKE_TIMEOUT,
+): Promise<Duplex> {
   const socket = connect({ socket: stream, servername, ...certificate });
-  await once(socket, 'secureConnect');
+  const timer = setTimeout(() => socket.destroy(new Error(`no TLS handshake within ${timeout / 1000} s`)), timeout);
+  await once(socket, 'secureConnect').finally(() => clearTimeout(timer));
   return socket;
 }

@@ -11,29 +11,40 @@ import { ExitCode } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { readStackFile } from '../../stack/stackFile';
 
-/** The reason of a rollout that has not finished. */
-const shape = z.object({ why: z.string().optional() });
+const shape = z.object({
+  /** The reason of a rollout that has not finished. */
+  why: z.string().optional(),
+  /** None of its runs has begun a node. A run that is killed leaves this unset. */
+  untouched: z.boolean().optional(),
+});
 
 /**
- * Runs an unattended rollout if one is due, or if an earlier one has not finished: that may have left changes that no node
- * shows. @returns undefined if there was no reason to roll.
+ * Runs an unattended rollout if one is due, or if an earlier one has begun a node and not finished: that may have left
+ * changes that no node shows. @returns undefined if there was no reason to roll.
  */
 export async function rollIfDue(
   project: Project,
   roll: (why: string) => Promise<ExitCode>,
+  currentReason = reasonIn,
 ): Promise<ExitCode | undefined> {
   const note = new StackNote(project, 'workflow', shape);
-  const unfinished = (await note.read())?.why;
-  const why = unfinished ?? (await reasonIn(project));
+  const noted = (await note.read()) ?? {};
+  const unfinished = noted.untouched === true ? undefined : noted.why;
+  const why = unfinished ?? (await currentReason(project));
+  if (unfinished === undefined && (why ?? noted.why) !== undefined) await note.write({ why });
   if (why === undefined) return undefined;
-  if (unfinished === undefined) await note.write({ why });
   const earlier = await runIds(project.directory);
-  const exitCode = await roll(why);
-  // A run outside the maintenance windows has no event log.
-  const run = (await runIds(project.directory)).find((id) => !earlier.includes(id));
-  const events = exitCode === ExitCode.ok && run !== undefined ? await runEvents(project.directory, run) : [];
-  if (events.some((event) => event.type === 'run.finished' && event.outcome !== 'paused')) await note.write({});
-  return exitCode;
+  try {
+    return await roll(why);
+  } finally {
+    // A run outside the maintenance windows has no event log.
+    const run = (await runIds(project.directory)).find((id) => !earlier.includes(id));
+    const events = run === undefined ? [] : await runEvents(project.directory, run);
+    const end = events.findLast((event) => event.type === 'run.finished');
+    if (end?.exitCode === ExitCode.ok && end.outcome !== 'paused') await note.write({});
+    else if (unfinished === undefined && !events.some(({ type }) => type === 'node.started'))
+      await note.write({ why, untouched: true });
+  }
 }
 
 async function reasonIn(project: Project): Promise<string | undefined> {

@@ -4,7 +4,7 @@ import { hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { expectWithin, waitFor, watching, type Step } from '../lifecycle/step.js';
-import { podId } from '../workloads/replicas.js';
+import { boundClaims, podId } from '../workloads/replicas.js';
 import { cordon, readNode } from './cordon.js';
 import { EvictionOrder } from './evictionOrder.js';
 import { evictionOf, mayPass } from './evictionRequest.js';
@@ -177,15 +177,7 @@ async function waitUntilDetached(step: Step): Promise<void> {
 /** Volumes of DaemonSet pods stay attached as long as the machine runs. */
 async function volumesOfStayingPods(step: Step): Promise<Set<string>> {
   const { leave } = sortPods(await podsOf(step), step.settings);
-  const claims = leave
-    .filter((pod) => !hasEnded(pod))
-    .flatMap(({ metadata: { namespace }, spec }) =>
-      (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) => (claim ? { namespace, ...claim } : [])),
-    );
-  const found = await Promise.all(
-    claims.map(({ namespace, claimName }) =>
-      step.session.kubernetes.get<Claim>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claimName}`),
-    ),
-  );
-  return new Set(found.flatMap((claim) => claim?.spec?.volumeName ?? []));
+  const staying = leave.filter((pod) => !hasEnded(pod));
+  const claims = (await step.session.kubernetes.list<Claim>('/api/v1/persistentvolumeclaims')) ?? [];
+  return new Set(staying.flatMap((pod) => boundClaims(pod, claims)).flatMap(({ spec }) => spec?.volumeName ?? []));
 }

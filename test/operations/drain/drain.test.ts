@@ -255,6 +255,23 @@ describe('drain', () => {
     assert.doesNotMatch(world.log, /pv-staying|pv-elsewhere/);
   });
 
+  it('does not wait for the generic ephemeral volume of a DaemonSet pod', async () => {
+    world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/cache', {
+      spec: { nodeName: 'w1', source: { persistentVolumeName: 'pv-cache' } },
+    });
+    world.kubernetes.put('/api/v1/namespaces/default/persistentvolumeclaims/agent-cache', {
+      metadata: { namespace: 'default' },
+      spec: { volumeName: 'pv-cache' },
+    });
+    world.pod('agent', 'w1', {
+      metadata: { ownerReferences: [{ kind: 'DaemonSet', name: 'agent', controller: true }] },
+      spec: { volumes: [{ name: 'cache', ephemeral: {} }] },
+    });
+    world.set({ expendableVolumes: ['default/agent-cache'] });
+    await drain();
+    assert.match(world.log, /drain: drained/);
+  });
+
   it('fails if a volume is never detached', async () => {
     world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/stuck', { spec: { nodeName: 'w1' } });
     await expectStepError(drain(), /all volumes to be detached within 300 s/, /stuck/, /node uncordoned/);

@@ -1,7 +1,16 @@
 import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import type { ClusterObjects } from '../storage/backend.js';
 import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
-import { causeOf, codesOf, isAcceptable, isHarmless, isRecovery, reportedCodes } from '../storage/rookCeph/health.js';
+import {
+  causeOf,
+  codesOf,
+  isAcceptable,
+  isExternal,
+  isHarmless,
+  isRecovery,
+  isUnavailable,
+  reportedCodes,
+} from '../storage/rookCeph/health.js';
 import { skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
 
 export const cephCheck: Check = {
@@ -39,6 +48,7 @@ function problemOf(
   accepted: readonly string[],
 ): Omit<Problem, 'key'> | undefined {
   const health = ceph.status?.ceph?.health ?? 'no health reported';
+  if (isExternal(ceph) && !isUnavailable(ceph)) return undefined;
   const old = outdated(ceph, cluster.pods);
   if (old !== undefined)
     return { text: old, recovering: true, remedy: "wait a minute for the next status; Rook's operator must run" };

@@ -6,6 +6,35 @@ import { rollout } from '../../../config/shapes/rollout';
 const KEPT = { keepsDataDisk: true } as const;
 const DOWN = { conditions: [{ type: 'Ready', status: 'False' }] };
 
+describe('an external Ceph', () => {
+  const HOST_IS_DEAD = ['OSD_DOWN', 'MON_DOWN', 'PG_DEGRADED'];
+  const reporting = (health: string, codes: string[]): LivedIn => {
+    const home = new LivedIn();
+    const details = Object.fromEntries(codes.map((code) => [code, { message: '' }]));
+    const ceph = { spec: { external: { enable: true } }, status: { ceph: { health, details } } };
+    home.put('/apis/ceph.rook.io/v1', 'cephclusters', 'hosts', ceph);
+    return home;
+  };
+
+  it('only gets a warning while one of its hosts is dead', async () => {
+    const home = reporting('HEALTH_WARN', HOST_IS_DEAD);
+    assert.match(await home.plan(), /^warning - Ceph cluster default\/hosts: HEALTH_WARN, OSD_DOWN[^\n]*$/);
+    await home.firstStep();
+    const { ctx, deps } = home.world.run('run-1');
+    await home.world.clock.run(join('turn', home.world.inputs('w1'), ctx, deps));
+  });
+
+  for (const [health, code] of [
+    ['HEALTH_ERR', 'OSD_FULL'],
+    ['HEALTH_WARN', 'PG_AVAILABILITY'],
+  ] as const)
+    it(`blocks with ${code}`, async () => {
+      const home = reporting(health, [...HOST_IS_DEAD, code]);
+      assert.match(await home.plan(), /^blocker - ceph: [^\n]*$/);
+      await assert.rejects(home.firstStep(), new RegExp(code));
+    });
+});
+
 describe('Rook-Ceph: the plan and the steps agree', () => {
   let home: LivedIn;
   const daemon = (kind: string, node: string, status = {}, suffix = '') =>

@@ -35,6 +35,16 @@ export function isAcceptable(code: string): boolean {
   return !INCOMPLETE.includes(code) && !/^(OSD|MON)_\w*DOWN$/.test(code);
 }
 
+/** It runs outside the cluster, for example on the Proxmox hosts. No node holds its data. */
+export function isExternal({ spec }: Conditioned): boolean {
+  return (spec as { external?: { enable?: boolean } } | undefined)?.external?.enable === true;
+}
+
+/** Pods that move could not use their volumes again. */
+export function isUnavailable(ceph: Conditioned): boolean {
+  return ceph.status?.ceph?.health === 'HEALTH_ERR' || reportedCodes(ceph).includes('PG_AVAILABILITY');
+}
+
 export function reportedCodes({ status }: Conditioned): string[] {
   return Object.keys(status?.ceph?.details ?? {});
 }

@@ -18,11 +18,11 @@ import {
   type StorageBackend,
 } from '../backend.js';
 import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
-import { codesOf, DAMAGED, INCOMPLETE, isHarmless, reportedCodes } from './health.js';
+import { codesOf, DAMAGED, INCOMPLETE, isExternal, isHarmless, isUnavailable, reportedCodes } from './health.js';
 import { hasData, identityOf } from '../objects.js';
 
 interface CephCluster extends Conditioned {
-  spec?: Conditioned['spec'] & { external?: { enable?: boolean }; dataDirHostPath?: string };
+  spec?: Conditioned['spec'] & { dataDirHostPath?: string };
 }
 
 interface Pool {
@@ -54,7 +54,7 @@ export const rookCeph: StorageBackend = {
       kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
       kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
     ]);
-    const own = (clusters ?? []).filter(({ spec }) => spec?.external?.enable !== true);
+    const own = (clusters ?? []).filter((ceph) => !isExternal(ceph));
     const pools = owners.flatMap((found) => found ?? []);
     return {
       name: 'Rook-Ceph',
@@ -70,7 +70,7 @@ export const rookCeph: StorageBackend = {
       obstacles: (node, { others }) => own.flatMap((ceph) => obstacles(ceph, budgets ?? [], [node, cluster, others])),
       refusals: (node, departure) => own.flatMap((ceph) => refusals(ceph, departure, idle, [node, cluster, []])),
       notices: (node, departure) => own.flatMap((ceph) => deletedOsds(ceph, departure, [node, cluster, []])),
-      warnings: (clusters ?? []).flatMap(harmlessWarnings),
+      warnings: (clusters ?? []).flatMap((ceph) => (isExternal(ceph) ? externalWarnings : harmlessWarnings)(ceph)),
       rebuilds: (node) => own.flatMap((ceph) => rebuilds(ceph, [node, cluster, []])),
     };
   },
@@ -207,6 +207,13 @@ function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: 
         : purge,
     },
   ];
+}
+
+function externalWarnings(ceph: CephCluster): Notice[] {
+  if (ceph.status?.ceph?.health !== 'HEALTH_WARN' || isUnavailable(ceph)) return [];
+  const found = ['HEALTH_WARN', ...codesOf(ceph, reportedCodes(ceph))].join(', ');
+  const remedy = 'no node holds data of this external Ceph, so it does not stop the rollout. See ceph health detail';
+  return [{ object: `Ceph cluster ${fullName(ceph)}`, expected: 'HEALTH_OK', found, remedy }];
 }
 
 function harmlessWarnings(ceph: CephCluster): Notice[] {

@@ -1,6 +1,8 @@
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
+import { unconfiguredExtensions } from './patches/extensionSettings';
 import { overwrittenSettings } from './patches/overwritten';
 import { Problem } from './problem';
+import { volumesWithoutDisk } from './rules/dataDisks';
 import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from './conditions';
@@ -20,6 +22,8 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...overwrittenSettings(config),
     ...shutdownTime(config),
     ...tooFewDriverHosts(config),
+    ...unconfiguredExtensions(config),
+    ...volumesWithoutDisk(config),
   ];
 }
 

@@ -30,7 +30,10 @@ export function systemDiskSlot(vm: VmArguments): string {
   return vm.disks?.system?.interface ?? 'scsi0';
 }
 
-/** The system disk, as Talos names it. */
+/**
+ * The value of `machine.install.disk`. Linux may give this name to a data disk, which does no harm: a machine that boots
+ * from the image is never installed, and an upgrade finds the real system disk.
+ */
 export function installDisk(vm: VmArguments): string {
   return systemDiskSlot(vm) === 'virtio0' ? '/dev/vda' : '/dev/sda';
 }

@@ -1,72 +1,112 @@
-import { hardwareOf } from '../placement';
+import { receivedPatches, type Patch, type Received } from '../patches/receivers';
+import { dataDisksOf } from '../placement';
 import { Problem } from '../problem';
+import { mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
-import { nodesOf, rule, type Rule } from './rule';
 import { installDisk, vmArgumentsOf } from '../vmArguments';
-import type { VmArguments } from '../shapes/vm';
+import { rule, type Rule } from './rule';
 
-type Patch = Record<string, unknown>;
 type Part = Pick<StackConfig, 'talos' | 'proxmox' | 'roles' | 'nodes'>;
+type Trap = [expected: string, found: string] | undefined;
 
 /** Volumes of the system that Talos finds by their label on any disk. */
 const SYSTEM_VOLUMES = new Set(['EPHEMERAL', 'ETCD', 'KUBELET', 'CRI']);
+const OWN_VOLUME = /^(User|Raw|Swap)VolumeConfig$/;
+const GIB = 2 ** 30;
 
-/** A replaced node gets its old data disk, so nothing on it may need the old system disk, or be wiped at a start. */
+/** Every machine must be able to create and open its volumes. A replaced node gets its old data disk, but no old keys. */
 export const DATA_DISK_RULES: Rule[] = [
   rule(['talos', 'proxmox', 'roles', 'nodes'], (config) =>
-    patchesOfDataNodes(config).flatMap(([path, patch, nodes]) => {
-      const problem = nodes
-        .map((node) => trapIn(patch, vmArgumentsOf(config, node)))
-        .find((trap) => trap !== undefined);
-      return problem === undefined ? [] : [new Problem(path, ...problem)];
+    receivedPatches(config).flatMap(({ at, patch, nodes }) => {
+      const traps = nodes.map(([name, node]) => {
+        const sizes = dataDisksOf(config, node).map(({ size }) => size);
+        if (sizes.length === 0) return tpmTrap(config, node, patch);
+        return dataDiskTrap(config, node, patch) ?? tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, sizes);
+      });
+      const trap = traps.find((one) => one !== undefined);
+      return trap === undefined ? [] : [new Problem(at, ...trap)];
     }),
   ),
 ];
 
-type Applied = [path: string[], patch: Patch, nodes: NodeConfig[]];
-
-/** All patches, each with the nodes that get it and have a data disk. */
-function patchesOfDataNodes(config: Part): Applied[] {
-  const nodes = nodesOf(config).filter(([, node]) => hardwareOf(config, node).dataDisk !== undefined);
-  const ofKind = (kind: string): NodeConfig[] =>
-    nodes.map(([, node]) => node).filter(({ role, variant }) => ['cluster', role, variant].includes(kind));
-  return [
-    ...Object.entries(config.talos.patches).flatMap(([kind, patches]) =>
-      applied(['talos', 'patches', kind], patches, ofKind(kind)),
-    ),
-    ...nodes.flatMap(([name, node]) => applied(['nodes', name, 'patches'], node.patches, [node])),
-  ];
+/** Only a warning: a patch for a whole role may be meant for some of its nodes. */
+export function volumesWithoutDisk(config: Part): Problem[] {
+  return receivedPatches(config).flatMap(({ at, patch, nodes }: Received) => {
+    const names = nodes
+      .filter(([, node]) => needsDataDisk(node, patch) && dataDisksOf(config, node).length === 0)
+      .map(([name]) => name);
+    if (names.length === 0) return [];
+    const found = `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`;
+    return [new Problem(at, `a dataDisk for the volume ${String(patch['name'])}`, found)];
+  });
 }
 
-function applied(path: string[], patches: Patch[], nodes: NodeConfig[]): Applied[] {
-  return patches.map((patch, index) => [[...path, String(index)], patch, nodes]);
-}
-
-/** @returns what was expected, and what was found. */
-function trapIn(patch: Patch, vm: VmArguments): [expected: string, found: string] | undefined {
-  const { kind, name, provisioning, machine } = patch as {
-    kind?: string;
-    name?: string;
-    provisioning?: { diskSelector?: { match?: string } };
-    machine?: { install?: { disk?: string } };
-  };
-  const selector = provisioning?.diskSelector?.match;
-  if (kind === 'VolumeConfig' && SYSTEM_VOLUMES.has(name ?? '') && selector !== undefined && selector !== 'system_disk')
+function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
+  const selector = selectorOf(patch);
+  const name = String(patch['name']);
+  if (patch['kind'] === 'VolumeConfig' && SYSTEM_VOLUMES.has(name) && ![undefined, 'system_disk'].includes(selector))
     return [
-      `${name ?? ''} on the system disk, because a new machine would get the old one from its data disk`,
-      selector,
+      `${name} on the system disk, because a new machine would get the old one from its data disk`,
+      selector ?? '',
     ];
-  if (JSON.stringify(patch).includes('"lockToState":true'))
-    return ['lockToState: false, because a new machine could not open its data disk', 'true'];
-  if (vm.tpmState && /^(User|Raw)VolumeConfig$/.test(kind ?? '') && hasOnlyTpmKeys(patch))
-    return ['a key of the kind nodeID, static or kms, because a new machine has a new TPM', 'only tpm'];
-  const disk = machine?.install?.disk;
-  if (disk !== undefined && disk !== installDisk(vm))
-    return [`the system disk ${installDisk(vm)}, because the installer wipes the disk`, disk];
+  const keys = OWN_VOLUME.test(String(patch['kind'])) ? keysAt(patch, ['encryption']) : [];
+  if (keys.length > 0 && keys.every((key) => isInTpm(key) || key['lockToState'] === true))
+    return keys.every(isInTpm)
+      ? ['a key of the kind nodeID, static or kms, because a new machine has a new TPM', 'only tpm']
+      : [
+          'a key without lockToState, because a new machine could not open its data disk',
+          'none. If the volume exists, keep its key as it is, and add the new one in another slot',
+        ];
+  const disk = valueAt(patch, ['machine', 'install', 'disk']);
+  const own = installDisk(vmArgumentsOf(config, node));
+  if (typeof disk === 'string' && disk !== own)
+    return [`the system disk ${own}, because the installer wipes the disk`, disk];
   return undefined;
 }
 
-function hasOnlyTpmKeys({ encryption }: Patch): boolean {
-  const keys = (encryption as { keys?: unknown } | null | undefined)?.keys;
-  return Array.isArray(keys) && keys.length > 0 && keys.every((key) => JSON.stringify(key).includes('"tpm":'));
+/** Talos seals a key to the signature of a Secure Boot image, which our templates are not. It then uses another key. */
+function tpmTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
+  const ofSystem = ['state', 'ephemeral'].map((volume) => ['machine', 'systemDiskEncryption', volume]);
+  const lists = [['encryption'], ...ofSystem].map((at) => keysAt(patch, at)).filter((keys) => keys.some(isInTpm));
+  if (lists.length > 0 && !vmArgumentsOf(config, node).tpmState)
+    return ['keys of the kinds nodeID, static or kms, because the VM has no TPM', 'tpm'];
+  if (lists.some((keys) => keys.every(isInTpm)))
+    return ['a key of the kind nodeID, static or kms, because Talos cannot use a TPM without Secure Boot', 'only tpm'];
+  return undefined;
+}
+
+function sizeTrap(name: string, node: NodeConfig, patch: Patch, sizes: number[]): Trap {
+  const least = valueAt(patch, ['provisioning', 'minSize']);
+  const largest = Math.max(...sizes);
+  // The partition table needs some of the disk.
+  if (!needsDataDisk(node, patch) || bytesOf(least) < largest * GIB) return undefined;
+  return [`a minSize below the ${largest} GiB of the largest data disk of ${name}`, String(least)];
+}
+
+/** A device that is passed through may bring disks that the stack file does not list. */
+function needsDataDisk({ pci, usb }: NodeConfig, patch: Patch): boolean {
+  const selector = selectorOf(patch) ?? '';
+  const isElsewhere = /!\s*system_disk|_data\d*'|-scsi[1-9]/.test(selector);
+  return OWN_VOLUME.test(String(patch['kind'])) && isElsewhere && pci.length + usb.length === 0;
+}
+
+function selectorOf(patch: Patch): string | undefined {
+  const match = valueAt(patch, ['provisioning', 'diskSelector', 'match']);
+  return typeof match === 'string' ? match : undefined;
+}
+
+function keysAt(patch: Patch, at: string[]): Patch[] {
+  const keys = valueAt(patch, [...at, 'keys']);
+  return Array.isArray(keys) ? keys.map(mapping) : [];
+}
+
+function isInTpm(key: Patch): boolean {
+  return 'tpm' in key;
+}
+
+/** `10GB`, `1.5 TiB`, or a number of bytes. 0 for anything else, which talosctl validates later. */
+function bytesOf(size: unknown): number {
+  const [, number = '0', unit = '', binary] = /^([\d.]+) *(?:([kmgtp])(i)?)?b?$/i.exec(String(size)) ?? [];
+  const power = unit === '' ? 0 : 'kmgtp'.indexOf(unit.toLowerCase()) + 1;
+  return (Number(number) || 0) * (binary ? 1024 : 1000) ** power;
 }

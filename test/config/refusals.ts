@@ -68,7 +68,7 @@ export const REFUSALS: Record<string, string> = {
   'data-disk-installed':
     'line 16, prox-ops:talos.patches.worker.0: expected the system disk /dev/sda, because the installer wipes the disk, found /dev/sdb',
   'data-disk-locked-to-state':
-    'line 16, prox-ops:talos.patches.worker.0: expected lockToState: false, because a new machine could not open its data disk, found true',
+    'line 16, prox-ops:talos.patches.worker.0: expected a key without lockToState, because a new machine could not open its data disk, found none. If the volume exists, keep its key as it is, and add the new one in another slot',
   'data-disk-with-ephemeral':
     "line 16, prox-ops:talos.patches.worker.0: expected EPHEMERAL on the system disk, because a new machine would get the old one from its data disk, found disk.serial == 'data'",
   'gpu-without-mapping':

@@ -1,0 +1,24 @@
+import { nodesOf } from '../rules/rule';
+import type { NodeConfig, StackConfig } from '../schema';
+
+export type Patch = Record<string, unknown>;
+
+/** A patch of the stack file, with the nodes that get it. */
+export interface Received {
+  at: string[];
+  patch: Patch;
+  nodes: [name: string, node: NodeConfig][];
+}
+
+export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): Received[] {
+  const all = nodesOf(config);
+  const each = (at: string[], patches: Patch[], nodes: Received['nodes']): Received[] =>
+    patches.map((patch, index) => ({ at: [...at, String(index)], patch, nodes }));
+  return [
+    ...Object.entries(config.talos.patches).flatMap(([group, patches]) => {
+      const nodes = all.filter(([, { role, variant }]) => ['cluster', role, variant].includes(group));
+      return each(['talos', 'patches', group], patches, nodes);
+    }),
+    ...all.flatMap(([name, node]) => each(['nodes', name, 'patches'], node.patches, [[name, node]])),
+  ];
+}

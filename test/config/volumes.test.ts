@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { adviceFor } from '../../config/advice';
+import { inspect, validate } from '../../config/validate';
+import { twoHosts, type Edits } from '../support/two-hosts';
+
+const TPM = { slot: 0, tpm: {} };
+const OWN = { slot: 1, nodeID: {} };
+const LOCKED = { slot: 0, nodeID: {}, lockToState: true };
+const DATA_DISK = { 'roles.worker.dataDisk': 10 };
+const HAS_TPM = { 'proxmox.vm.tpmState.version': 'v2.0' };
+
+const patched = (patch: object): Edits => ({ 'talos.patches.worker': [{ apiVersion: 'v1alpha1', ...patch }] });
+const system = (...keys: object[]): Edits => ({
+  'talos.patches.cluster': [{ machine: { systemDiskEncryption: { state: { provider: 'luks2', keys } } } }],
+});
+const encrypted = (kind: string, name: string, ...keys: object[]): Edits =>
+  patched({ kind, name, encryption: { provider: 'luks2', keys } });
+const sized = (minSize: string, match = '!system_disk'): Edits =>
+  patched({ kind: 'UserVolumeConfig', name: 'data', provisioning: { diskSelector: { match }, minSize } });
+
+describe('volumes in patches', () => {
+  const problemsOf = (edits: Edits): string[] => inspect(twoHosts(edits)).problems.map(({ message }) => message);
+  const adviceOn = (edits: Edits): string =>
+    adviceFor(validate(twoHosts(edits)))
+      .map(({ message }) => message)
+      .join('\n');
+
+  const REFUSED: [what: string, edits: Edits, message: RegExp][] = [
+    ['a TPM key for the system disk of a VM without a TPM', system(TPM), /the VM has no TPM/],
+    ['the same in a VolumeConfig', encrypted('VolumeConfig', 'EPHEMERAL', TPM, OWN), /the VM has no TPM/],
+    ['only a TPM key for the system disk', { ...system(TPM), ...HAS_TPM }, /without Secure Boot/],
+    [
+      'only keys that are deleted with the VM',
+      { ...DATA_DISK, ...HAS_TPM, ...encrypted('RawVolumeConfig', 'osd', LOCKED, { ...TPM, slot: 1 }) },
+      /keep its key as it is/,
+    ],
+    ['a volume above the largest data disk', { ...sized('10GB'), 'roles.worker.dataDisk': [4, 8] }, /the 8 GiB .*10GB/],
+    ['a volume as large as the disk', { ...sized('10GiB'), ...DATA_DISK }, /below the 10 GiB/],
+  ];
+  for (const [what, edits, message] of REFUSED)
+    it(`refuses ${what}`, () => {
+      const [problem = '', ...more] = problemsOf(edits);
+      assert.match(problem, message);
+      assert.deepEqual(more, []);
+    });
+
+  const ACCEPTED: [what: string, edits: Edits][] = [
+    ['a second key beside a locked one', { ...DATA_DISK, ...encrypted('UserVolumeConfig', 'data', LOCKED, OWN) }],
+    ['a locked key on the system disk', { ...DATA_DISK, ...encrypted('VolumeConfig', 'EPHEMERAL', LOCKED) }],
+    ['a second key beside the TPM', { ...system(TPM, OWN), ...HAS_TPM }],
+    ['10 GB on 10 GiB', { ...sized('10GB'), ...DATA_DISK }],
+    ['a large volume on the system disk', { ...sized('12GB', 'system_disk'), ...DATA_DISK }],
+  ];
+  for (const [what, edits] of ACCEPTED) it(`accepts ${what}`, () => assert.deepEqual(problemsOf(edits), []));
+
+  it('warns about a node that has no data disk for its volume', () => {
+    assert.match(adviceOn(sized('1GB')), /a dataDisk for the volume data, found none on work-1/);
+    assert.doesNotMatch(adviceOn({ ...sized('1GB'), ...DATA_DISK }), /dataDisk/);
+  });
+
+  it('warns about an extension that would wait for its configuration', () => {
+    const edits = { 'talos.extensions.standard': ['siderolabs/tailscale'] };
+    const configured = patched({ kind: 'ExtensionServiceConfig', name: 'tailscale' });
+    assert.match(
+      adviceOn({ ...edits, ...configured }),
+      /ExtensionServiceConfig named tailscale, found none for ctrl-1:/,
+    );
+  });
+});

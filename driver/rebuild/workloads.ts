@@ -2,7 +2,6 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import {
   awaitHealthy,
   connect,
-  dataDiskPaths,
   followFlux,
   probeOnRequest,
   realClock,
@@ -13,6 +12,7 @@ import {
   type StorageReport,
   type Talos,
 } from '@prox-ops/operations';
+import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { Session } from '../run/session';
@@ -66,8 +66,12 @@ export async function reportStorage(
 
 async function newDisks(talos: Talos, config: StackConfig, { made, since, kept }: RebuildRecord): Promise<NewDisks> {
   const withData = planCluster(config).nodes.filter(({ name }) => kept.includes(name));
-  const paths = withData.map(async ({ name, address }) => [name, await dataDiskPaths(talos, address)] as const);
-  return { nodes: made, since, kept: Object.fromEntries(await Promise.all(paths)) };
+  const all = await Promise.all(
+    withData.map(async (node) => ({ node, ...(await readKeptPlaces(talos, node.address)) })),
+  );
+  const byNode = (key: 'paths' | 'deletedDevices'): Record<string, string[]> =>
+    Object.fromEntries(all.map((places) => [places.node.name, places[key]]));
+  return { nodes: made, since, kept: byNode('paths'), deletedDevices: byNode('deletedDevices') };
 }
 
 /** One line for each problem that needs attention. */

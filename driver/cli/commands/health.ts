@@ -8,6 +8,7 @@ import {
   runChecks,
   type HealthReport,
 } from '@prox-ops/operations';
+import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { ExitCode } from '../../run/exit';
@@ -52,7 +53,7 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
     clock: realClock,
     ...(probe && { probe: probeOnRequest(session, access, signal) }),
   };
-  const checks = [...CHECKS, ...ownChecks(context.settings)];
+  const checks = [...CHECKS, userVolumesCheck, ...ownChecks(context.settings)];
   if (!wait) return runChecks(context, checks);
   return awaitHealthy(context, { signal, checks, report: (message) => void process.stderr.write(`${message}\n`) });
 }

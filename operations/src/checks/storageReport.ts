@@ -15,6 +15,8 @@ export interface NewDisks {
   since: number;
   /** Directories on the data disks that outlived the VMs, by node. Without an entry, the node's data disk is new, too. */
   kept: Record<string, string[]>;
+  /** See `KeptPlaces`, by node. */
+  deletedDevices?: Record<string, string[]>;
 }
 
 /** The state of a cluster's replicated volumes, each as text with its PersistentVolumeClaim. */
@@ -74,12 +76,14 @@ function note(report: StorageReport, view: LinstorView, { name, text, newDisks }
 }
 
 /** Compares the age of the replica with that of the disk, because DRBD can report UpToDate for an empty disk, too. */
-function isEmpty(replica: LinstorResource, { pools }: LinstorView, { nodes, since, kept }: NewDisks): boolean {
+function isEmpty(replica: LinstorResource, { pools }: LinstorView, newDisks: NewDisks): boolean {
+  const { nodes, since, kept } = newDisks;
   const { create_timestamp: created, node_name: name } = replica;
   const node = nodes.find((renewed) => sameName(renewed, name));
   if (node === undefined || created === undefined || created >= since) return false;
   const paths = kept[node];
-  return paths === undefined || !isOnDataDisk(placeOfReplica(replica, pools), paths);
+  const deletedDevices = newDisks.deletedDevices?.[node] ?? [];
+  return paths === undefined || !isOnDataDisk(placeOfReplica(replica, pools), { paths, deletedDevices });
 }
 
 function stateOf(empty: (replica: LinstorResource) => boolean): (replica: LinstorResource) => string {

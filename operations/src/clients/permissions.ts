@@ -47,6 +47,7 @@ const TABLE = [
   // Plan: on which nodes volumes can be used; volumes that would be lost with a node.
   ['cluster', '/api/v1', 'persistentvolumes', 'list'],
   // Whether the cluster has LINSTOR data that the stack file does not mention.
+  ['cluster', '/apis/piraeus.io/v1', 'linstorclusters', 'list'],
   ['cluster', '/apis/piraeus.io/v1', 'linstorsatellites', 'list'],
   // Plan: pod affinity that selects namespaces by label. Rebuild: progress.
   ['cluster', '/api/v1', 'namespaces', 'list'],

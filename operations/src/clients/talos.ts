@@ -87,7 +87,18 @@ export class TalosCli {
   /** The volumes that Talos manages: system partitions and user volumes. */
   async volumes(address: string): Promise<output.TalosVolume[]> {
     const found = output.parseVolumes(await this.run(address, ['get', 'volumestatuses', '-o', 'json'], QUICK));
-    return answered(found.length > 0 ? found : undefined, address, 'volumes');
+    const isDue = ({ id, phase, disk }: output.TalosVolume): boolean =>
+      id.startsWith('u-') && phase === 'ready' && disk !== '';
+    if (!found.some(isDue)) return answered(found.length > 0 ? found : undefined, address, 'volumes');
+    // A volume stays ready if its mount fails. Two kinds of resources have the short name `mountstatuses`.
+    const mounts = await this.run(address, ['get', 'mountstatuses.block.talos.dev', '-o', 'json'], QUICK);
+    const mounted = output.parseMounts(mounts);
+    return found.map((one) => (isDue(one) && !mounted.includes(one.id) ? { ...one, unmounted: true } : one));
+  }
+
+  /** See `parseLoopPools`. */
+  async loopPools(address: string): Promise<string[]> {
+    return output.parseLoopPools(await this.run(address, ['get', 'discoveredvolumes', '-o', 'json'], QUICK));
   }
 
   /** What identifies the contents of its data disk, see `parseDataDisk`. */

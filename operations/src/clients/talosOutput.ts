@@ -74,6 +74,19 @@ export interface TalosVolume {
   phase: string;
   /** The disk that it is on, e.g. /dev/sdb; empty for a directory. */
   disk: string;
+  /** Why Talos could not prepare it. */
+  error?: string;
+  /** A user volume that is ready, but that Talos has not mounted. */
+  unmounted?: true;
+  /** Of an encrypted volume, as it was when Talos opened it. */
+  encryption?: {
+    /** Kinds of its keys: kms, nodeID, static, tpm. */
+    keys: string[];
+    /** The key that opened it needs a secret on the system disk. */
+    lockedToState: boolean;
+    /** Talos' messages about keys that it could not write to the volume. */
+    unwritten: string[];
+  };
 }
 
 /** The output of talosctl does not have the expected format. */
@@ -112,12 +125,30 @@ export function parseExtensions(text: string): Extension[] {
   });
 }
 
+interface VolumeSpec {
+  phase?: string;
+  type?: string;
+  location?: string;
+  parentLocation?: string;
+  errorMessage?: string;
+  configuredEncryptionKeys?: string[];
+  encryptionLockedToState?: boolean;
+  encryptionFailedSyncs?: string[];
+}
+
 export function parseVolumes(text: string): TalosVolume[] {
-  type Spec = { phase?: string; type?: string; location?: string; parentLocation?: string };
-  type Shape = { metadata?: { id?: string }; spec?: Spec };
-  return parseObjects<Shape>(text).flatMap(({ metadata, spec }) =>
-    metadata?.id === undefined ? [] : [{ id: metadata.id, phase: spec?.phase ?? '', disk: diskOf(spec ?? {}) }],
-  );
+  return parseObjects<{ metadata?: { id?: string }; spec?: VolumeSpec }>(text).flatMap(({ metadata, spec = {} }) => {
+    if (metadata?.id === undefined) return [];
+    const { phase = '', errorMessage: error, configuredEncryptionKeys: keys = [] } = spec;
+    const { encryptionLockedToState: lockedToState = false, encryptionFailedSyncs: unwritten = [] } = spec;
+    const encryption = (keys.length > 0 || lockedToState) && { encryption: { keys, lockedToState, unwritten } };
+    return [{ id: metadata.id, phase, disk: diskOf(spec), ...(error && { error }), ...encryption }];
+  });
+}
+
+/** The ids of the volumes that are mounted. */
+export function parseMounts(text: string): string[] {
+  return parseObjects<{ metadata?: { id?: string } }>(text).flatMap(({ metadata }) => metadata?.id ?? []);
 }
 
 /**
@@ -130,21 +161,32 @@ function isDataDisk(link: string, slot: number): boolean {
 
 /**
  * UUIDs of everything on the data disk that has one: the partition table, file systems, LVM physical volumes. Talos
- * reports the UUID of the latter as their label.
+ * reports the UUID of the latter as their label. Swap is left out, because it gets a new UUID at each boot.
  */
 export function parseDataDisk(disks: string, discovered: string, slots: readonly number[] = [1]): string[] {
   type Disk = { metadata?: { id?: string }; spec?: { symlinks?: string[] } };
-  type Found = { metadata?: { id?: string }; spec?: { uuid?: string; label?: string; parent?: string } };
   const own = parseObjects<Disk>(disks)
     .filter(({ spec }) => spec?.symlinks?.some((link) => slots.some((slot) => isDataDisk(link, slot))))
     .map(({ metadata }) => metadata?.id);
-  return parseObjects<Found>(discovered)
-    .filter(({ metadata, spec }) => own.includes(spec?.parent || metadata?.id))
+  return parseObjects<Discovered>(discovered)
+    .filter(({ metadata, spec }) => own.includes(spec?.parent || metadata?.id) && spec?.name !== 'swap')
     .flatMap(({ spec }) => spec?.uuid || spec?.label || []);
 }
 
+interface Discovered {
+  metadata?: { id?: string };
+  spec?: { name?: string; uuid?: string; label?: string; parent?: string };
+}
+
+/** Loop devices that hold an LVM volume group or a ZFS pool. Their data is in a file, and Talos does not say where. */
+export function parseLoopPools(discovered: string): string[] {
+  return parseObjects<Discovered>(discovered)
+    .filter(({ metadata, spec }) => metadata?.id?.startsWith('loop') && ['lvm2-pv', 'zfs'].includes(spec?.name ?? ''))
+    .map(({ metadata }) => `/dev/${metadata?.id ?? ''}`);
+}
+
 /** A partition has a parent. A whole disk has none. A directory is on no disk that Talos names. */
-function diskOf({ type, location = '', parentLocation = '' }: Record<string, string | undefined>): string {
+function diskOf({ type, location = '', parentLocation = '' }: VolumeSpec): string {
   return type === 'disk' ? location : parentLocation;
 }
 

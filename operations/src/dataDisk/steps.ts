@@ -1,4 +1,5 @@
 import { TalosError } from '../clients/talos.js';
+import type { TalosVolume } from '../clients/talosOutput.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import {
   checkHandOver,
@@ -14,7 +15,9 @@ import { refuseOwnedDisk } from './ownedDisk.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../lifecycle/step.js';
-import { seenDataDisk, type SeenDisk } from '../storage/dataDisk.js';
+import { refuseBlockers } from '../preflight/finding.js';
+import { unopenableVolumes } from './keys.js';
+import { describeMissing, missingVolumes, mountPointOf, type SeenDisk } from '../storage/dataDisk.js';
 import { readNode } from '../drain/cordon.js';
 import { keepsDataDisk } from '../storage/keptStorage.js';
 import type { NodeInProgress } from '../lease/leaseRecord.js';
@@ -24,6 +27,8 @@ import { eachDisk, keyOf } from './slots.js';
 
 /** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
 const FOUND_WITHIN = 120;
+/** The same once the node is Ready. */
+const MOUNTED_WITHIN = 20;
 
 /** The step as it is for a VM without a data disk, if only the node's next VM gets one: nothing is kept for that VM. */
 export async function ofPresentDisk(step: Step): Promise<Step> {
@@ -42,10 +47,28 @@ export async function ofPresentDisk(step: Step): Promise<Step> {
  */
 export async function checkDataDisk(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
+  await checkKeys(step);
   if (keepsDataDisk(step)) for (const disk of eachDisk(userOf(step))) await checkHandOver(writer, disk);
   // The driver drains the members of a batch before the engine has decided about their disks.
   else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
   else await refuseLostDisks(step);
+}
+
+/**
+ * A dead machine cannot be asked, and must remain replaceable. For it, only the rules of the stack file apply.
+ * @throws PreconditionFailed if the next machine could not open a volume on the data disk.
+ */
+export async function checkKeys(step: Step): Promise<void> {
+  const { node, ctx, session } = step;
+  if (!keepsDataDisk(step)) return;
+  const volumes = await session.talos.volumes(node.address).catch(noVolumes);
+  const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
+  refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), 'npx prox-ops roll');
+}
+
+function noVolumes(error: unknown): [] {
+  if (error instanceof TalosError) return [];
+  throw error;
 }
 
 /** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
@@ -69,7 +92,10 @@ async function refuseLostDisks(step: Step): Promise<void> {
 /** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
 export async function noteShutdown(step: Step): Promise<void> {
   const { dataDisk } = (await requireLease(step)).progress;
-  if (dataDisk) await recordProgress(step, { dataDisk: { paths: dataDisk.paths, contents: dataDisk.contents } });
+  if (!dataDisk) return;
+  const seen = { ...dataDisk };
+  delete seen.boot;
+  await recordProgress(step, { dataDisk: seen });
 }
 
 /** The last action before the VM is deleted. @throws PreconditionFailed if a disk that should stay would be lost. */
@@ -125,18 +151,46 @@ export async function waitForData(step: Step, boots: boolean): Promise<void> {
   step.report('its data disk has the same contents as before');
 }
 
-async function lookForData(step: Step, before: Pick<SeenDisk, 'paths' | 'contents'>): Promise<Look<void>> {
+async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
   try {
-    const { contents, missing } = await seenDataDisk(step.session.talos, step.node.address, step.node.dataSlots);
+    const { talos } = step.session;
+    const { address, dataSlots } = step.node;
+    const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, dataSlots)]);
     const lost = before.contents.filter((id) => !contents.includes(id));
-    if (lost.length > 0)
+    // Earlier releases also recorded the UUIDs of swap, which never return.
+    const swaps = before.deletedDevices ? 0 : volumes.filter(({ id, disk }) => id.startsWith('s-') && disk).length;
+    if (lost.length > Math.min(swaps, before.contents.length - 1) && lost.length > 0)
       return { waiting: `its data disk with the UUIDs ${listed(lost)}; found ${listed(contents) || 'none'}` };
-    const unmounted = missing.filter((path) => before.paths.includes(path));
-    return unmounted.length === 0 ? { done: undefined } : { waiting: `${listed(unmounted)} to be mounted` };
+    const missing = missingVolumes(volumes).filter((volume) => before.paths.includes(mountPointOf(volume)));
+    if (missing.length === 0) return { done: undefined };
+    const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
+    return { waiting: `${listed(missing.map(mountPointOf))} to be mounted${errors}` };
   } catch (error) {
     if (error instanceof TalosError) return { waiting: messageOf(error) };
     throw error;
   }
+}
+
+/**
+ * Names the user volumes that a new machine lacks. This stops nothing: a volume may never have worked, and
+ * `waitForData` guards those that did.
+ */
+export async function reportMissingVolumes(step: Step): Promise<void> {
+  let missing: TalosVolume[] = [];
+  const look = async (): Promise<Look<void>> => {
+    missing = missingVolumes(await step.session.talos.volumes(step.node.address).catch(noVolumes));
+    const due = missing.filter(({ phase }) => phase !== 'failed').map(mountPointOf);
+    return due.length === 0 ? { done: undefined } : { waiting: `${listed(due)} to be mounted` };
+  };
+  await waitFor(step, {
+    timeout: Math.min(MOUNTED_WITHIN, step.settings.nodeReadyTimeout),
+    look,
+    onTimeout: () => undefined,
+  });
+  for (const volume of missing)
+    step.report(
+      `${describeMissing(volume)}. Pods that use it fail, or write to the system disk. Check its UserVolumeConfig`,
+    );
 }
 
 async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {

@@ -4,6 +4,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../lifecycle/step.js';
 import { nodePath, readNode } from './cordon.js';
+import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
 
@@ -32,7 +33,7 @@ export function isSilent(node: Node): boolean {
 /**
  * Sets the out-of-service taint on a node whose kubelet does not report and whose VM is off. While the VM runs, no pod
  * is deleted by force: the drain waits as for any other node. @throws PreconditionFailed when the VM is not the planned
- * one.
+ * one, or when the taint would cost the node its LINSTOR satellite.
  * @param isRepeat then a VM that runs is not reported again.
  */
 export async function declareIfOff(step: Step, isRepeat = false): Promise<void> {
@@ -45,6 +46,7 @@ export async function declareIfOff(step: Step, isRepeat = false): Promise<void> 
         'stop its VM in Proxmox',
     );
   }
+  await refuseRemoval(step.session.kubernetes, step.node.name, OUT_OF_SERVICE);
   await changeTaints(step, (taints) => [...taints, OUT_OF_SERVICE], step.ctx.runId);
   step.report(
     'its kubelet does not report and its VM is off: tainted out-of-service, so that Kubernetes removes its pods',

@@ -31,7 +31,7 @@ export interface NodeInProgress {
   /** Storage systems whose copies on the node stay on its data disk. Absent: not decided, or the disk is not kept. */
   keeps?: string[];
   /** Its data disk, as the machine reported it while it ran. `boot`: until it is shut down. */
-  dataDisk?: Pick<SeenDisk, 'paths' | 'contents'> & { boot?: string };
+  dataDisk?: SeenDisk & { boot?: string };
   /** Settings of storage systems that are changed until the node's copies are complete again. */
   held?: HeldSetting[];
   longhornDisks?: DeletedDisks;

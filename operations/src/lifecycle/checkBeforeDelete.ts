@@ -4,7 +4,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { readNode } from '../drain/cordon.js';
 import { drainNode, podsOf } from '../drain/drain.js';
 import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
-import { noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
+import { checkKeys, noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
 import { noteDeletedDisks } from '../storage/longhorn/disks.js';
 import { endMemberships } from '../vm/memberships.js';
 import { memberOf } from '../checks/etcdView.js';
@@ -40,7 +40,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     // First, because it may take minutes, in which the node can get a volume.
     if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
     const storage = await trustedStorage(step);
-    await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage)]);
+    await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
     if (node) await noteDeletedDisks(step, node);
     await endMemberships(step);
     // Its kubelet may have registered a deleted node again, which then got pods.

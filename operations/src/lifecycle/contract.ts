@@ -86,6 +86,8 @@ export interface Settings {
    * node, or on its kept data disk. Absent: none.
    */
   safeDrivers?: string[];
+  /** A patch may put a raw volume on the system disk. Used for machines that cannot be asked. */
+  rawVolumeOnSystemDisk?: true;
   /** Codes of Ceph's warnings that do not stop a rollout. Absent: only the harmless ones. */
   acceptedCephWarnings?: string[];
   /** The user's own checks. Absent: none. */

@@ -34,10 +34,27 @@ export interface StackSettings {
   rollout: Partial<Settings> & { networkProbe?: boolean };
   linstor?:
     { guardEnabled: boolean; storagePool: string; evacuationTimeout: number; settleTimeout: number } | undefined;
+  talos?: { patches: Record<string, object[]> };
+  nodes?: Record<string, { patches: object[] }>;
+}
+
+/** Talos fills the system disk, so a raw volume fits there only if a patch limits the size of EPHEMERAL. */
+function hasRawVolumeOnSystemDisk({ talos, nodes = {} }: StackSettings): boolean {
+  type Patch = {
+    kind?: string;
+    name?: string;
+    provisioning?: { maxSize?: unknown; diskSelector?: { match?: string } };
+  };
+  const patches = [...Object.values(talos?.patches ?? {}), ...Object.values(nodes).map((node) => node.patches)];
+  const all = patches.flat() as Patch[];
+  const mayBeThere = ({ kind, provisioning }: Patch): boolean =>
+    kind === 'RawVolumeConfig' && !/!\s*system_disk|symlinks/.test(provisioning?.diskSelector?.match ?? '');
+  return all.some(mayBeThere) && all.some(({ name, provisioning }) => name === 'EPHEMERAL' && provisioning?.maxSize);
 }
 
 /** The settings that the lifecycle steps of a stack run with. */
-export function stepSettings({ rollout, linstor }: StackSettings): Settings {
+export function stepSettings(stack: StackSettings): Settings {
+  const { rollout, linstor } = stack;
   const known = Object.entries(rollout).filter(([name]) => name in DEFAULT_SETTINGS);
   const {
     networkProbe = true,
@@ -57,6 +74,7 @@ export function stepSettings({ rollout, linstor }: StackSettings): Settings {
     ...(acceptMissing.length > 0 && { acceptMissing }),
     ...(operatorBudgets.length > 0 && { operatorBudgets }),
     ...(acceptedCephWarnings.length > 0 && { acceptedCephWarnings }),
+    ...(hasRawVolumeOnSystemDisk(stack) && { rawVolumeOnSystemDisk: true }),
     ...(checks.length > 0 && { checks }),
     ...(linstor && {
       linstorGuardEnabled: linstor.guardEnabled,

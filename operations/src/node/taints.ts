@@ -2,6 +2,7 @@ import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { LifecycleInputs } from '../lifecycle/contract.js';
 import { nodePath } from '../drain/cordon.js';
+import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 
 export interface Taint {
   key: string;
@@ -24,6 +25,7 @@ const WRITE_TRIES = 10;
  * outlives a replacement.
  */
 export async function setTaints(kubernetes: Kubernetes, name: string, wanted: Taint[]): Promise<void> {
+  for (const taint of wanted) await refuseRemoval(kubernetes, name, taint);
   for (let attempt = 1; ; attempt++) {
     const node = await kubernetes.get<Node>(nodePath(name));
     const patch = node && patchOf(node, wanted);

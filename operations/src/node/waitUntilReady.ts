@@ -7,6 +7,7 @@ import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { schematicOf } from './runningRelease.js';
 import { waitFor, watching, type Step } from '../lifecycle/step.js';
+import { reportMissingVolumes } from '../dataDisk/steps.js';
 import { readNode } from '../drain/cordon.js';
 import { withdraw } from '../drain/outOfService.js';
 import { isLearner } from '../etcd/etcd.js';
@@ -28,7 +29,9 @@ const LOOK_EVERY = 2_000;
  */
 export async function joinReady(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   try {
-    return await awaitMachine(step, pendingRestore);
+    const found = await awaitMachine(step, pendingRestore);
+    await reportMissingVolumes(step);
+    return found;
   } catch (error) {
     // Only a node that is at fault itself may be rolled back.
     if (pendingRestore && error instanceof PreconditionFailed) await recordProgress(step, { fault: error.found });

@@ -128,7 +128,7 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
   const { systems } = storage;
   const others = names.filter((name) => name !== node);
   const expected = 'to be available while the host is away';
-  const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, []);
+  const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, { paths: [] });
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others }).map(
     ({ object, found, remedy, temporary }) =>
       temporary

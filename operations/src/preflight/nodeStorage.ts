@@ -1,8 +1,9 @@
 import { hasEnded } from '../clients/podLife.js';
+import { unopenableVolumes } from '../dataDisk/keys.js';
 import { listed } from '../runtime/errors.js';
 import { isAccepted } from '../storage/acceptance.js';
 import type { Departure, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
-import { sortLastCopies, staysOnDataDisk } from '../storage/dataDisk.js';
+import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
 import { uses } from '../storage/objects.js';
@@ -50,9 +51,13 @@ function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): 
 }
 
 /** Whether the system's copies need not be moved away, because they are on a data disk that outlives the VM. */
-export function stays(system: StorageSystem, change: NodeChange, { dataDisks }: Snapshot): boolean {
+export function stays(system: StorageSystem, change: NodeChange, snapshot: Snapshot): boolean {
   if (change.keepsDataDisk !== true) return false;
-  return change.keepsVm === true || staysOnDataDisk(system, change.name, dataDisks[change.name] ?? []);
+  return change.keepsVm === true || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot));
+}
+
+function keptOn(node: string, { disks, dataDisks }: Snapshot): KeptPlaces {
+  return { ...disks?.[node]?.places, paths: dataDisks[node] ?? [] };
 }
 
 /**
@@ -73,7 +78,7 @@ export function nodeStorageFindings(
     .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
   const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
   const copies = others.flatMap((system) => system.lastCopies(node, [], earlier));
-  const kept = keepsDataDisk ? sortLastCopies(copies, snapshot.dataDisks[node] ?? []) : { lost: copies, waiting: [] };
+  const kept = keepsDataDisk ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
   const departure = departureIn(change, snapshot);
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, earlier });
   const lost = keepsVm ? [] : kept.lost;
@@ -117,7 +122,8 @@ export function nodeStorageFindings(
         }),
       ),
   ];
-  return findings.map((finding) => afterBrokenNode(finding, before[0], snapshot));
+  const volumes = keepsDataDisk && !keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
+  return [...unopenableVolumes(node, volumes), ...findings.map((one) => afterBrokenNode(one, before[0], snapshot))];
 }
 
 /** Volumes that no system replicates, and that a pod on another node would find empty. */
@@ -157,9 +163,9 @@ export function storageWarnings(snapshot: Snapshot): Finding[] {
   return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map(warning));
 }
 
-function departureIn({ name, action, keepsVm, keepsDataDisk }: NodeChange, { dataDisks }: Snapshot): Departure {
+function departureIn({ name, action, keepsVm, keepsDataDisk }: NodeChange, snapshot: Snapshot): Departure {
   const way = { keepsVm: keepsVm === true, keepsDataDisk: keepsDataDisk === true, returns: action !== 'remove' };
-  return departureOf(way, dataDisks[name] ?? []);
+  return departureOf(way, keptOn(name, snapshot));
 }
 
 /** The copies of a broken node do not count, so later nodes seem to have the last ones. No loss needs to be accepted yet. */

@@ -15,12 +15,14 @@ import type {
   KubeObject,
   VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import type { StorageSource } from '../storage/backend.js';
-import { dataDiskPaths } from '../storage/dataDisk.js';
+import type { TalosVolume } from '../clients/talosOutput.js';
+import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { workloadOf } from '../storage/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
@@ -51,8 +53,10 @@ export interface Snapshot {
   proxmox: Read<ProxmoxSite>;
   /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
   linstor?: Read<LinstorView>;
-  /** Directories on the nodes' data disks, by node. Only for nodes that keep volumes in directories. */
+  /** Directories on the nodes' data disks, by node. Only for machines that answer. */
   dataDisks: Record<string, string[]>;
+  /** What would outlive each node's VM, and the volumes that its machine reports. */
+  disks?: Record<string, { places: KeptPlaces; volumes: TalosVolume[] }>;
   /** Result of the health checks that run before each replacement; absent if they did not run. */
   health?: HealthReport;
   /** The same for `rollout.checks`. */
@@ -64,7 +68,7 @@ export interface Snapshot {
 /** Only reads, and never throws: an error becomes part of the snapshot. */
 export async function takeSnapshot(
   session: Session,
-  settings: Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled'>,
+  settings: Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>,
   controlPlanes: string[],
   now: number,
 ): Promise<Snapshot> {
@@ -84,24 +88,42 @@ export async function takeSnapshot(
     read(() => session.proxmox.site()),
     view,
   ]);
-  const dataDisks = 'value' in kubernetes ? await readDataDisks(session.talos, kubernetes.value) : {};
+  const disks = 'value' in kubernetes && (await readDataDisks(session.talos, kubernetes.value, settings));
   const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
-  return { at: now, kubernetes, etcd, apiServers, proxmox, ...(storage && { linstor: storage }), dataDisks };
+  return {
+    at: now,
+    kubernetes,
+    etcd,
+    apiServers,
+    proxmox,
+    ...(storage && { linstor: storage }),
+    dataDisks: {},
+    ...disks,
+  };
 }
 
-/** A machine that does not answer is left out: then its volumes count as lost with its VM. */
-async function readDataDisks(talos: Session['talos'], state: KubernetesState): Promise<Record<string, string[]>> {
-  const { systems } = state.storage;
-  const found = state.nodes.map(async ({ metadata: { name }, status }): Promise<[string, string[]][]> => {
-    const places = systems
-      .flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])])
-      .map(({ place }) => place);
-    const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-    if (address === undefined || places.every((place) => typeof place === 'string')) return [];
-    const paths = await dataDiskPaths(talos, address).catch(() => undefined);
-    return paths ? [[name, paths]] : [];
-  });
-  return Object.fromEntries((await Promise.all(found)).flat());
+/** A machine that does not answer is left out of `dataDisks`: then its directories count as lost with its VM. */
+async function readDataDisks(
+  talos: Session['talos'],
+  { nodes, storage }: KubernetesState,
+  settings: Pick<Settings, 'rawVolumeOnSystemDisk'>,
+): Promise<Pick<Snapshot, 'dataDisks' | 'disks'>> {
+  const found = { dataDisks: {} as Snapshot['dataDisks'], disks: {} as NonNullable<Snapshot['disks']> };
+  const ask = async (node: Node): Promise<void> => {
+    const { name } = node.metadata;
+    found.disks[name] = { places: unconfirmedPlaces(settings), volumes: [] };
+    const copies = storage.systems.flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])]);
+    const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+    // A dead machine would cost a timeout.
+    if (address === undefined || (copies.length === 0 && !holds(node, 'Ready'))) return;
+    const usesDevices = copies.some(({ place }) => place === 'device');
+    const [volumes, loops] = await Promise.all([talos.volumes(address), usesDevices ? talos.loopPools(address) : []]);
+    const places = keptPlaces(volumes, loops);
+    found.disks[name] = { places, volumes };
+    found.dataDisks[name] = places.paths;
+  };
+  await Promise.allSettled(nodes.map(ask));
+  return found;
 }
 
 async function read<T>(ask: () => Promise<T>): Promise<Read<T>> {

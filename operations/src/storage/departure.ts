@@ -1,10 +1,9 @@
 import type { Absence, Departure, Earlier, LastCopy, Notice, Obstacle, StorageSystem } from './backend.js';
-import { isOnDataDisk, mayBeOnDataDisk } from './dataDisk.js';
+import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
 import { type Accepting, isAccepted, missingConsent } from './acceptance.js';
 
-/** @param paths directories on the node's data disk */
-export function departureOf(way: Omit<Departure, 'deletes'>, paths: readonly string[]): Departure {
-  return { ...way, deletes: (place) => !way.keepsVm && !(way.keepsDataDisk && isOnDataDisk(place, paths)) };
+export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): Departure {
+  return { ...way, deletes: (place) => !way.keepsVm && !(way.keepsDataDisk && isOnDataDisk(place, kept)) };
 }
 
 interface Circumstances {

@@ -3,7 +3,7 @@ import { TalosError } from '../clients/talos.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import type { Obstacle, Rebuild, StorageSystem } from './backend.js';
-import { seenDataDisk, staysOnDataDisk } from './dataDisk.js';
+import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from './dataDisk.js';
 import { departureOf, obstaclesToLeaving } from './departure.js';
 import { waitFor, type Step } from '../lifecycle/step.js';
 import { readNode } from '../drain/cordon.js';
@@ -22,23 +22,27 @@ const POLL = 10_000;
 const PERCENT_STEP = 5;
 
 /**
- * Directories on the data disk, from the lease if an earlier run has recorded them: by now, the machine may be off. None
- * if it does not answer: then data in directories counts as lost.
+ * What stays on the data disk, from the lease if an earlier run has recorded it: by now, the machine may be off. If it
+ * does not answer, data in directories counts as lost.
  */
-export async function keptPaths(step: Step): Promise<string[]> {
+export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   const { progress } = await requireLease(step);
-  if (progress.dataDisk) return progress.dataDisk.paths;
+  if (progress.dataDisk) return { ...unconfirmedPlaces(step.settings), ...progress.dataDisk };
   try {
+    const { talos } = step.session;
     // Not the contents of a disk that the next VM gives up: its join would wait for them.
     const { dataSlots } = step.ctx.successor ?? step.node;
-    const { paths, contents } = await seenDataDisk(step.session.talos, step.node.address, dataSlots);
+    const [places, contents] = await Promise.all([
+      readKeptPlaces(talos, step.node.address),
+      talos.dataDiskContents(step.node.address, dataSlots),
+    ]);
     const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
-    await recordProgress(step, { dataDisk: { paths, contents, ...(boot !== undefined && { boot }) } });
-    return paths;
+    await recordProgress(step, { dataDisk: { ...places, contents, ...(boot !== undefined && { boot }) } });
+    return places;
   } catch (error) {
     if (!(error instanceof TalosError)) throw error;
     step.report(`cannot find out which directories are on its data disk: ${messageOf(error)}`);
-    return [];
+    return unconfirmedPlaces(step.settings);
   }
 }
 
@@ -60,12 +64,12 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
   if (!keepsDataDisk(step)) return [];
   const { progress } = await requireLease(step);
   if (progress.keeps && !again) return progress.keeps;
-  const [{ systems }, paths] = await Promise.all([trustedStorage(step), keptPaths(step)]);
+  const [{ systems }, places] = await Promise.all([trustedStorage(step), keptPlacesOf(step)]);
   const { name } = step.node;
   const keeps = systems
     .filter(({ evacuation }) => !(evacuation && progress.evacuated))
     // An in-place change keeps all disks.
-    .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, paths))
+    .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, places))
     .map((system) => system.name);
   await recordProgress(step, { keeps });
   for (const system of systems.filter((one) => keeps.includes(one.name) && one.copies(name).length > 0))
@@ -116,7 +120,7 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
   const { node, ctx } = step;
   const others = await otherMembersOut(step);
   const way = { keepsVm: ctx.keepsVm === true, keepsDataDisk: keepsDataDisk(step), returns: ctx.successor !== null };
-  const departure = departureOf(way, way.keepsDataDisk ? await keptPaths(step) : []);
+  const departure = departureOf(way, way.keepsDataDisk ? await keptPlacesOf(step) : { paths: [] });
   const systems = await waitForObstacles(step, (all) =>
     obstaclesToLeaving(all, node.name, departure, { settings: step.settings, others }),
   );

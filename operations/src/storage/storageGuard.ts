@@ -4,7 +4,7 @@ import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from './acceptance.j
 import type { LastCopy } from './backend.js';
 import { mayBeOnDataDisk, sortLastCopies } from './dataDisk.js';
 import { describeCopy, type StorageSnapshot } from './guard.js';
-import { keepsDataDisk, keptPaths, keptSystems } from './keptStorage.js';
+import { keepsDataDisk, keptPlacesOf, keptSystems } from './keptStorage.js';
 import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../lifecycle/batch.js';
 import { refuseBlockers } from '../preflight/finding.js';
@@ -17,7 +17,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   const { settings, node } = step;
   const copies = storage.lastCopies(node.name, await otherMembersOut(step));
   const kept = keepsDataDisk(step) && copies.length > 0;
-  const sorted = kept ? sortLastCopies(copies, await keptPaths(step)) : { lost: copies, waiting: [] };
+  const sorted = kept ? sortLastCopies(copies, await keptPlacesOf(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isAccepted(copy, settings));
   if (lost.length === 0) {
     reportLosses(step, sorted.lost);

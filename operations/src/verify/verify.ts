@@ -2,6 +2,7 @@ import type { Check, CheckContext } from '../checks/check.js';
 import { etcdCheck } from '../checks/etcd.js';
 import { kubernetesNodesCheck } from '../checks/nodes.js';
 import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
+import { userVolumesCheck } from '../checks/userVolumes.js';
 import { certificatesCheck } from './certificates.js';
 import { clocksCheck, imagesCheck, versionsCheck } from './versions.js';
 import { diskBackupsCheck } from './diskBackups.js';
@@ -36,6 +37,7 @@ export function verifyChecks(expected: ExpectedCluster, readers: VerifyReaders):
     linksCheck(expected, machines),
     vlansCheck(expected, readers.proxmox),
     multusCheck(expected, machines),
+    userVolumesCheck,
     ...health('storage'),
     ...health('longhorn'),
     replicasCheck,

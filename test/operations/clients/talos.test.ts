@@ -47,6 +47,7 @@ describe('the contents of the data disk that talosctl prints', () => {
     ['sdb', { name: 'gpt', uuid: 'b0' }],
     ['sdb1', { name: 'lvm2-pv', label: 'b1', parent: 'sdb' }],
     ['sdb2', { parent: 'sdb' }],
+    ['sdb3', { name: 'swap', uuid: 'new-at-each-boot', parent: 'sdb' }],
     ['sdc', { name: 'ext4', uuid: 'c0' }],
   ]);
 
@@ -99,6 +100,35 @@ describe('talosctl client', () => {
     const file = args[args.indexOf('--talosconfig') + 1] ?? '';
     assert.equal(existsSync(file), false);
     assert.equal(existsSync(join(file, '..')), false);
+  });
+
+  it('reports the errors and keys of volumes, and those that are ready but not mounted', async () => {
+    const ready = { phase: 'ready', type: 'partition', parentLocation: '/dev/sdb' };
+    const specs = {
+      'u-data': { ...ready, configuredEncryptionKeys: ['nodeID'], encryptionLockedToState: true },
+      'u-late': ready,
+      'u-large': { phase: 'failed', errorMessage: '1 have not enough space' },
+    };
+    const volumes = Object.entries(specs).map(([id, spec]) => JSON.stringify({ metadata: { id }, spec }));
+    const mounts = JSON.stringify({ metadata: { id: 'u-data' } });
+    const answers = { volumestatuses: volumes.join('\n'), 'mountstatuses.block.talos.dev': mounts };
+    program(`process.stdout.write(${JSON.stringify(answers)}[args[1]]);`);
+    const encryption = { keys: ['nodeID'], lockedToState: true, unwritten: [] };
+    assert.deepEqual(await talos.volumes('10.0.0.1'), [
+      { id: 'u-data', phase: 'ready', disk: '/dev/sdb', encryption },
+      { id: 'u-late', phase: 'ready', disk: '/dev/sdb', unmounted: true },
+      { id: 'u-large', phase: 'failed', disk: '', error: '1 have not enough space' },
+    ]);
+  });
+
+  it('reports the loop devices that hold a volume group', async () => {
+    const found = { loop0: 'squashfs', loop7: 'lvm2-pv', sdb: 'lvm2-pv' };
+    prints(
+      Object.entries(found)
+        .map(([id, name]) => JSON.stringify({ metadata: { id }, spec: { name } }))
+        .join('\n'),
+    );
+    assert.deepEqual(await talos.loopPools('10.0.0.1'), ['/dev/loop7']);
   });
 
   it('sends the request directly to the node', async () => {

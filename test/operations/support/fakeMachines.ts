@@ -31,6 +31,8 @@ export interface FakeMachine {
   dataDisk?: string | undefined;
   /** Its user volumes are not mounted. */
   unmounted?: boolean;
+  moreVolumes?: TalosVolume[];
+  loopPools?: string[];
   /** Absent: no etcd runs there. */
   member?: EtcdMember & { raftIndex: number; raftAppliedIndex: number; errors: string };
   /** Its member has left, so etcd is stopped until the next boot. */
@@ -82,7 +84,7 @@ export class FakeTalos implements Talos {
   }
 
   async volumes(address: string): Promise<TalosVolume[]> {
-    const { userVolumes = [], unmounted } = this.reached(address);
+    const { userVolumes = [], unmounted, moreVolumes = [] } = this.reached(address);
     const state = unmounted ? { phase: 'waiting', disk: '' } : { phase: 'ready', disk: '/dev/sdb' };
     const data = userVolumes.map((name) => ({ id: `u-${name}`, ...state }));
     // A user volume of the type `directory` is on the system disk.
@@ -90,7 +92,12 @@ export class FakeTalos implements Talos {
       { id: 'EPHEMERAL', phase: 'ready', disk: '/dev/sda' },
       { id: 'u-scratch', phase: 'ready', disk: '' },
       ...data,
+      ...moreVolumes,
     ]);
+  }
+
+  async loopPools(address: string): Promise<string[]> {
+    return Promise.resolve(this.reached(address).loopPools ?? []);
   }
 
   async dataDiskContents(address: string): Promise<string[]> {

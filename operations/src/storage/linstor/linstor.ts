@@ -28,6 +28,7 @@ import type {
   Rebuild,
   Setting,
   StorageBackend,
+  StorageSource,
   StorageSystem,
 } from '../backend.js';
 import { claimOf, stayingUsers, usersOf } from '../objects.js';
@@ -36,6 +37,8 @@ import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
 import type { Finding } from '../../preflight/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
+import { removalBy } from './satelliteRemoval.js';
+import { isSilent, OUT_OF_SERVICE } from '../../drain/outOfService.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -55,7 +58,7 @@ export const linstor: StorageBackend = {
     const view = await source.linstor();
     if (view === 'ignored') return undefined;
     const evidence = await readEvidence(source.kubernetes, cluster.volumes);
-    if (view !== 'unconfigured') return new LinstorSystem(view, cluster, evidence);
+    if (view !== 'unconfigured') return new LinstorSystem(view, cluster, evidence, await removalsOf(source, cluster));
     const found = missingSection(evidence);
     if (found === undefined) return undefined;
     return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [unguarded(found)] };
@@ -74,6 +77,16 @@ export const linstor: StorageBackend = {
   },
 };
 
+/** The drain of a dead node taints it. @returns the harm of that, by node. */
+async function removalsOf({ kubernetes }: StorageSource, { nodes }: ClusterObjects): Promise<Removals> {
+  const dead = nodes.filter(isSilent).map(({ metadata }) => metadata.name);
+  return new Map(
+    await Promise.all(dead.map(async (name) => [name, await removalBy(kubernetes, name, OUT_OF_SERVICE)] as const)),
+  );
+}
+
+type Removals = ReadonlyMap<string, Obstacle | undefined>;
+
 /** LINSTOR's answers. @param cluster to name the claims of its volumes. */
 export class LinstorSystem implements StorageSystem {
   readonly name = LINSTOR;
@@ -84,6 +97,7 @@ export class LinstorSystem implements StorageSystem {
     readonly view: LinstorView,
     private readonly cluster: ClusterObjects,
     private readonly evidence: LinstorEvidence,
+    private readonly removals: Removals = new Map(),
   ) {
     this.evacuation = evacuationOf(view);
     this.batches = batchRulesOf(view);
@@ -144,6 +158,8 @@ export class LinstorSystem implements StorageSystem {
 
   /** The VM is not deleted while a replica that stays on its data disk is in use. */
   refusals(node: string, { keepsDataDisk, keepsVm }: Departure): Obstacle[] {
+    const removal = this.removals.get(node);
+    if (removal) return [removal];
     if (!keepsDataDisk || keepsVm) return [];
     return this.on(node)
       .filter(({ state }) => state?.in_use)

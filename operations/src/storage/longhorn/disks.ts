@@ -17,7 +17,7 @@ import {
 } from './objects.js';
 import { waitFor, type Step } from '../../lifecycle/step.js';
 import { readNode } from '../../drain/cordon.js';
-import { keepsDataDisk, keptPaths } from '../keptStorage.js';
+import { keepsDataDisk, keptPlacesOf } from '../keptStorage.js';
 import { fenced, recordProgress, requireLease } from '../../lease/rolloutLease.js';
 
 /** Seconds for Longhorn's manager to start on the new machine, look at its disks, and accept the changes. */
@@ -31,11 +31,11 @@ const WAS_USED = 'prox-ops.io/disk-was-used';
 export async function noteDeletedDisks(step: Step, node: Node): Promise<void> {
   const found = await readLonghornNode(step);
   if (!found) return;
-  const paths = keepsDataDisk(step) ? await keptPaths(step) : [];
+  const kept = keepsDataDisk(step) ? await keptPlacesOf(step) : { paths: [] };
   // A dead machine does not say which directories are on its data disk: their replicas must not be removed.
   if (keepsDataDisk(step) && !(await requireLease(step)).progress.dataDisk) return;
   const uuids = Object.entries(found.status?.diskStatus ?? {})
-    .filter(([name]) => !isOnDataDisk(placeOfDisk(found.spec?.disks?.[name]?.path), paths))
+    .filter(([name]) => !isOnDataDisk(placeOfDisk(found.spec?.disks?.[name]?.path), kept))
     .flatMap(([, { diskUUID }]) => diskUUID ?? []);
   const machineId = node.status?.nodeInfo?.machineID ?? '';
   if (uuids.length > 0) await recordProgress(step, { longhornDisks: { machineId, uuids } });

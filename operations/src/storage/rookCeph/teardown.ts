@@ -25,7 +25,8 @@ export async function cephLostWithVms(
     const kept = await Promise.all(
       daemonsOf(MONITOR, ceph, pods).map(async ({ spec }) => {
         const address = addresses[spec?.nodeName ?? ''];
-        return address !== undefined && isOnDataDisk({ path }, await dataDiskPaths(talos, address).catch(() => []));
+        const paths = address === undefined ? [] : await dataDiskPaths(talos, address).catch(() => []);
+        return isOnDataDisk({ path }, { paths });
       }),
     );
     return kept.filter(Boolean).length > kept.length / 2 ? [] : [`${fullName(ceph)} (${path})`];

@@ -1,0 +1,205 @@
+import assert from 'node:assert/strict';
+import { userVolumesCheck } from '../../../operations/src/checks/userVolumes';
+import {
+  join,
+  leave,
+  runChecks,
+  stepSettings,
+  type LifecycleStep,
+  type TalosVolume,
+} from '../../../operations/src/index';
+import { setTaints } from '../../../operations/src/node/taints';
+import { LEASE } from '../support/world';
+import { admitting, LivedIn } from './livedIn';
+
+const KEPT = { keepsDataDisk: true } as const;
+const ON_DATA_DISK = { phase: 'ready', disk: '/dev/sdb' };
+const RAW: TalosVolume = { id: 'r-lvm', phase: 'ready', disk: '/dev/sda' };
+
+describe('data counts as kept only if that is proven', () => {
+  let home: LivedIn;
+  const machine = () => home.world.machine('w1');
+  const steps = async (act: typeof leave | typeof join, ...names: LifecycleStep[]): Promise<void> => {
+    const { ctx, deps } = home.world.run('run-1');
+    for (const name of names) await home.world.clock.run<unknown>(act(name, home.world.inputs('w1', KEPT), ctx, deps));
+  };
+  const isRefused = async (why: RegExp): Promise<void> => {
+    assert.match(await home.plan(['w1'], KEPT), new RegExp(`^blocker w1 .*${why.source}`, 'm'));
+    await assert.rejects(home.firstStep(KEPT), why);
+  };
+  const isAllowed = async (how = {}): Promise<void> => {
+    assert.doesNotMatch(await home.plan(['w1'], { ...KEPT, ...how }), /blocker/);
+    await home.firstStep({ ...KEPT, ...how });
+  };
+
+  beforeEach(() => {
+    home = new LivedIn();
+  });
+
+  describe('a volume on a device', () => {
+    beforeEach(() => home.volume('db', { csi: { driver: 'topolvm.io', volumeHandle: 'db' }, ...admitting('w1') }));
+
+    it('is lost if the system disk has a raw volume', async () => {
+      machine().moreVolumes = [RAW];
+      await isRefused(/may be on the raw volume lvm on the system disk/);
+    });
+
+    it('is lost if a loop device has a volume group', async () => {
+      machine().loopPools = ['/dev/loop7'];
+      await isRefused(/may be on the loop device \/dev\/loop7/);
+    });
+
+    it('stays if the raw volume is on the data disk', async () => {
+      machine().moreVolumes = [{ ...RAW, ...ON_DATA_DISK }];
+      await isAllowed();
+    });
+
+    it('stays on a silent machine, unless the patches put a raw volume on the system disk', async () => {
+      machine().reachable = false;
+      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker/);
+      const cluster = [
+        { kind: 'VolumeConfig', name: 'EPHEMERAL', provisioning: { maxSize: '20GiB' } },
+        { kind: 'RawVolumeConfig', name: 'lvm', provisioning: { diskSelector: { match: 'system_disk' } } },
+      ];
+      const { rawVolumeOnSystemDisk } = stepSettings({ rollout: {}, talos: { patches: { cluster } } });
+      home.world.set({ rawVolumeOnSystemDisk: rawVolumeOnSystemDisk! });
+      await isRefused(/a raw volume that a patch puts on the system disk/);
+    });
+  });
+
+  it('moves the replicas of LINSTOR away if the system disk has a raw volume', async () => {
+    machine().moreVolumes = [RAW];
+    for (const node of ['w1', 'w2']) home.world.linstor.replica('pvc-1', node, 100);
+    await steps(leave, 'turn', 'drain', 'evacuation');
+    assert.match(home.world.log, /evacuated: no replica left/);
+  });
+
+  it('counts a directory as lost if its user volume is ready, but not mounted', async () => {
+    home.volume('photos', { local: { path: '/var/mnt/data/photos' }, ...admitting('w1') });
+    machine().moreVolumes = [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }];
+    await isRefused(/default\/photos/);
+  });
+
+  describe('an encrypted volume', () => {
+    const encrypted = (keys: string[], more = {}, disk = '/dev/sdb'): void => {
+      const encryption = { keys, lockedToState: false, unwritten: [], ...more };
+      machine().moreVolumes = [{ id: 'u-data', phase: 'ready', disk, encryption }];
+    };
+
+    it('blocks while Talos has opened it with a key that is locked to the system disk', async () => {
+      encrypted(['nodeID'], { lockedToState: true });
+      await isRefused(/lockToState.*add a key without it in another slot.*prox-ops reboot w1/s);
+    });
+
+    it('blocks if its only key is in the TPM, or its other key was never written', async () => {
+      encrypted(['tpm']);
+      await isRefused(/in the VM's TPM/);
+      encrypted(['kms', 'tpm'], { unwritten: ['error adding key slot 1 *keys.KMSKeyHandler: no route'] });
+      await isRefused(/could not write its other key/);
+    });
+
+    it('blocks if its key is made from a UUID that changes', async () => {
+      encrypted(['nodeID']);
+      const { ctx, deps } = home.world.run('run-1');
+      const inputs = home.world.inputs('w1', KEPT);
+      const run = leave('turn', inputs, { ...ctx, successor: { ...inputs.node, uuid: 'another' } }, deps);
+      await assert.rejects(home.world.clock.run(run), /UUID, which changes/);
+      await isAllowed();
+    });
+
+    it('is checked again right before the VM is deleted', async () => {
+      await steps(leave, 'turn', 'drain', 'evacuation');
+      encrypted(['nodeID'], { lockedToState: true });
+      await assert.rejects(steps(leave, 'gate'), /lockToState/);
+    });
+
+    it('does not block a change in place', async () => {
+      encrypted(['nodeID'], { lockedToState: true });
+      await isAllowed({ keepsVm: true });
+    });
+
+    it('does not block on the system disk', async () => {
+      encrypted(['tpm'], { lockedToState: true }, '/dev/sda');
+      await isAllowed();
+    });
+  });
+
+  describe('a new machine', () => {
+    const FAILED = { id: 'u-large', phase: 'failed', disk: '', error: '1 have not enough space' };
+    const named = /\/var\/mnt\/large is not mounted \(failed: 1 have not enough space\)/;
+
+    it('gets no pods while a volume that it had is ready, but not mounted', async () => {
+      Object.assign(machine(), { dataDisk: 'a1', userVolumes: ['data'] });
+      await steps(leave, 'turn', 'drain', 'evacuation', 'gate');
+      Object.assign(machine(), { userVolumes: [], moreVolumes: [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }] });
+      await assert.rejects(steps(join, 'drain'), /\/var\/mnt\/data to be mounted/);
+    });
+
+    it('is not held back by the UUID of swap in the lease of an earlier release', async () => {
+      Object.assign(machine(), { dataDisk: 'a1', moreVolumes: [{ id: 's-swap', ...ON_DATA_DISK }] });
+      await steps(leave, 'turn', 'drain', 'evacuation', 'gate');
+      const { annotations } = home.world.kubernetes.at(LEASE).metadata;
+      annotations['prox-ops.io/data-disk'] = JSON.stringify({ paths: [], contents: ['a1', 'swap'] });
+      machine().dataDisk = 'b1';
+      await assert.rejects(steps(join, 'drain'), /its data disk with the UUIDs a1/);
+      machine().dataDisk = 'a1';
+      await steps(join, 'drain');
+    });
+
+    it('names a volume that Talos cannot create, and so does the health check', async () => {
+      machine().moreVolumes = [FAILED];
+      await steps(join, 'gate');
+      assert.match(home.world.log, named);
+      const { summary } = await home.world.clock.run(runChecks(await home.context(), [userVolumesCheck]));
+      assert.match(summary, new RegExp(`^0/1 checks passed; volumes: w1: ${named.source}$`));
+    });
+  });
+
+  describe('a LINSTOR satellite', () => {
+    const isTainted = (): boolean => JSON.stringify(home.world.node('w1').spec ?? {}).includes('out-of-service');
+    const piraeus = (deletionPolicy: string, tolerations: object[] = []): void => {
+      const { kubernetes } = home.world;
+      kubernetes.put('/apis/piraeus.io/v1/linstorclusters/linstor', { spec: { tolerations } });
+      kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {
+        spec: { deletionPolicy, clusterRef: { name: 'linstor' } },
+      });
+    };
+    const dies = (): void => {
+      home.world.kubernetes.at('/api/v1/nodes/w1').status.conditions = [{ type: 'Ready', status: 'Unknown' }];
+      home.world.proxmox.off.add(home.world.inputs('w1').node.vmId);
+    };
+
+    for (const policy of ['Delete', 'Evacuate'])
+      it(`blocks the replacement of its dead node with deletionPolicy: ${policy}`, async () => {
+        piraeus(policy);
+        dies();
+        await isRefused(new RegExp(`deletionPolicy: ${policy}.*deletionPolicy: Retain`, 's'));
+      });
+
+    it('is not given up if its node dies after the first step', async () => {
+      piraeus('Delete');
+      await isAllowed();
+      dies();
+      await assert.rejects(steps(leave, 'drain'), /make LINSTOR forget its replicas/);
+      assert.equal(isTainted(), false);
+    });
+
+    for (const [policy, tolerations] of [
+      ['Retain', []],
+      ['Delete', [{ operator: 'Exists' }]],
+    ] as const)
+      it(`survives the taint with ${policy} and ${tolerations.length} tolerations`, async () => {
+        piraeus(policy, [...tolerations]);
+        dies();
+        await steps(leave, 'turn', 'drain');
+        assert.equal(isTainted(), true);
+      });
+
+    it('is not given up for a NoExecute taint of the stack file', async () => {
+      piraeus('Delete');
+      const taint = (effect: string) => setTaints(home.world.kubernetes, 'w1', [{ key: 'gpu', effect }]);
+      await assert.rejects(taint('NoExecute'), /the taint gpu would make Piraeus delete the satellite/);
+      await taint('NoSchedule');
+    });
+  });
+});

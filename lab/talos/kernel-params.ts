@@ -23,8 +23,9 @@ export async function logMissingSysctls(boot: Boot, configuration: MachineConfig
   const count = missing.length === 1 ? '1 error' : `${missing.length} errors`;
   const errors = missing.map((key) => `\t* open ${pathOf(key)}: no such file or directory\n`).join('');
   for (let pause = BACKOFF.first; boot.configuration === configuration; pause *= BACKOFF.factor) {
-    boot.logs.controllerFailed('runtime.KernelParamSpecController', `${count} occurred:\n${errors}\n`);
-    await boot.fleet.world.clock.delay(Math.min(pause, BACKOFF.longest), boot.signal);
+    const wait = Math.min(pause, BACKOFF.longest);
+    boot.logs.controllerFailed('runtime.KernelParamSpecController', `${count} occurred:\n${errors}\n`, wait);
+    await boot.fleet.world.clock.delay(wait, boot.signal);
   }
 }
 

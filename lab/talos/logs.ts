@@ -22,9 +22,16 @@ export class ServiceLogs {
   }
 
   /** Talos colors the level, also without a terminal. */
-  controllerFailed(controller: string, error: string): void {
-    const fields = `{"component": "controller-runtime", "controller": "${controller}", "error": ${JSON.stringify(error)}}`;
-    this.add('controller-runtime', `${this.time()} \u001b[31mERROR\u001b[0m controller failed ${fields}`);
+  controllerFailed(controller: string, error: string, restartsAfter: number): void {
+    const fields = `"component": "controller-runtime", "controller": "${controller}"`;
+    this.add(
+      'controller-runtime',
+      `${this.time()} \u001b[31mERROR\u001b[0m controller failed {${fields}, "error": ${JSON.stringify(error)}}`,
+    );
+    this.add(
+      'controller-runtime',
+      `${this.time()} \u001b[35mDEBUG\u001b[0m restarting controller in ${restartsAfter / 1000}s {${fields}}`,
+    );
   }
 
   /** @returns the line, in the format of klog. */

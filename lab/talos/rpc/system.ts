@@ -7,6 +7,7 @@ import { notFound, unimplemented, unknown } from './status.js';
 import { isSystemDisk } from '../../world/world.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+const NO_KUBELET = 'Get "http://127.0.0.1:10248/healthz": dial tcp 127.0.0.1:10248: connect: connection refused';
 const M = '/machine.MachineService';
 
 /** System information, services, events and files. */
@@ -49,11 +50,12 @@ function stopContainer({ boot, node }: Guest, { id }: { id: string }): object {
 
 function serviceInfo({ id, state, healthy, changed, history }: Service): object {
   const at = timestamp(changed);
+  const message = id === 'kubelet' && healthy === false ? NO_KUBELET : '';
   return {
     id,
     state,
     events: { events: history.map((event) => ({ msg: event.message, state: event.state, ts: timestamp(event.at) })) },
-    health: { unknown: healthy === undefined, healthy: healthy === true, last_message: '', last_change: at },
+    health: { unknown: healthy === undefined, healthy: healthy === true, last_message: message, last_change: at },
   };
 }
 

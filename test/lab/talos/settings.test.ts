@@ -106,7 +106,7 @@ describe('talos: changed settings', function () {
     assert.match(statuses, /proc\.sys\.vm\.max_map_count +1 +2 /);
     assert.doesNotMatch(statuses, /max_map_cont/);
     assert.match(
-      await output('logs', 'controller-runtime', '--tail', '1'),
+      await output('logs', 'controller-runtime', '--tail', '2'),
       /controller failed .*KernelParamSpecController.*open \/proc\/sys\/vm\/max_map_cont: no such file or directory/,
     );
   });

@@ -5,10 +5,11 @@ import {
   type ClusterAccess,
   type Kubernetes,
   type Session,
-  type Settings,
 } from '@prox-ops/operations';
+import type { BootSettings } from '@prox-ops/operations/preflight/bootNeeds';
 import { resolve } from 'node:path';
 import { linstorAccess } from '../../config/linstorAccess';
+import { bootNeeds } from '../../config/bootNeeds';
 import { planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { pastedToken, PROXMOX_TOKEN } from '../../config/secretKeys';
@@ -44,12 +45,13 @@ export async function talosAccess(stack: ReadableStack): Promise<string> {
 }
 
 /** The settings of the lifecycle steps. The engine runs them in the program's directory, which may not be the stack's. */
-export function settingsOfSteps(stack: ReadableStack, config: StackConfig): Settings {
+export function settingsOfSteps(stack: ReadableStack, config: StackConfig): BootSettings {
   const snapshotDirectory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const hasCommand = config.rollout.checks.some(({ command }) => command !== undefined);
   return {
     ...stepSettings(config),
     snapshotDirectory,
+    bootNeeds: bootNeeds(config),
     ...(hasCommand && { checkDirectory: resolve(stack.workspace.workDir) }),
   };
 }

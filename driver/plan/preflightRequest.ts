@@ -1,4 +1,5 @@
 import { stepSettings, type PreflightRequest, type PreparedTemplate, type NodeChange } from '@prox-ops/operations';
+import { bootNeeds } from '../../config/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { Change } from '../engine/changes';
@@ -10,10 +11,11 @@ import { dataDiskSlots, placeOf } from '../../config/placement';
 export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, config: StackConfig): PreflightRequest {
   const cluster = planCluster(config);
   const { linstor } = config;
+  const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config) };
   return {
     changes: plan.nodes.map((node) => nodeChange(node, cluster)),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
-    settings: stepSettings(config),
+    settings,
     kubeletArgs: config.talos.kubelet.extraArgs,
     ...(linstor && { linstorController: { namespace: linstor.namespace, selector: linstor.controllerSelector } }),
   };

@@ -1,3 +1,4 @@
+import { whyUnusable } from '../node/usable.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
 import { isEmpty, type Served } from '../workloads/served.js';
@@ -5,7 +6,20 @@ import { textOf, verdict, type Check } from './check.js';
 
 /** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
 export function afterChange(checks: readonly Check[], records: readonly Served[]): Check[] {
-  return [...checks, ...(records.every(isEmpty) ? [] : [workloadsCheck(records)])].map(withoutAcceptedProblems);
+  const own = checks.map((check) => (check.id === 'nodes' ? withUsableNodes(check, records) : check));
+  return [...own, ...(records.every(isEmpty) ? [] : [workloadsCheck(records)])].map(withoutAcceptedProblems);
+}
+
+function withUsableNodes(check: Check, records: readonly Served[]): Check {
+  const run: Check['run'] = async (ctx) => {
+    const result = await check.run(ctx);
+    if (result.outcome === 'fail' && result.problems === undefined) return result;
+    const unusable = (await Promise.all(records.map((served) => whyUnusable(ctx.session.kubernetes, served)))).flat();
+    if (unusable.length === 0) return result;
+    const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
+    return verdict([...others, ...unusable], 'all nodes Ready and usable', '');
+  };
+  return { ...check, run };
 }
 
 function workloadsCheck(records: readonly Served[]): Check {

@@ -98,6 +98,12 @@ const TABLE = [
   // Verify: addresses that must be reachable from outside.
   ['everywhere', '/apis/networking.k8s.io/v1', 'ingresses', 'list'],
   ['everywhere', '/apis/gateway.networking.k8s.io/v1', 'gateways', 'list'],
+  // Plan: servers in the cluster that a machine needs to boot; addresses that Cilium announces.
+  ['everywhere', '/api/v1', 'services', 'list'],
+  ['everywhere', '/apis/gateway.networking.k8s.io/v1', 'httproutes', 'list'],
+  ['cluster', '/apis/cilium.io/v2alpha1', 'ciliuml2announcementpolicies', 'list'],
+  // Health: whether a new kubelet has its serving certificate.
+  ['cluster', '/apis/certificates.k8s.io/v1', 'certificatesigningrequests', 'list'],
   // Verify: network links that pods use (Multus).
   ['everywhere', '/apis/k8s.cni.cncf.io/v1', 'network-attachment-definitions', 'list'],
   // Plan: objects that Kubernetes 1.32 no longer serves.

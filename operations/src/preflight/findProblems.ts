@@ -3,6 +3,8 @@ import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
 import type { ClusterAccess } from '../lifecycle/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
+import { announcedAddressFindings } from './announcedAddresses.js';
+import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding } from './finding.js';
 import { isHeld, leaseFindings } from './lease.js';
@@ -133,7 +135,15 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
     ...drains.flatMap(({ drain }) => podFindings(drain, state, request, now)),
     ...drains.flatMap(({ change, drain }) => drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change) })),
     ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
+    ...drains.flatMap(({ change: { name, keepsVm, from, release }, drain }) => {
+      const hasImages = keepsVm === true && from === release?.talos;
+      return bootFindings(name, needsOf(name, settings, hasImages), [drain], state);
+    }),
     ...podWarnings(drains.map(({ drain }) => drain)),
+    ...announcedAddressFindings(
+      drains.map(({ drain }) => drain),
+      state,
+    ),
     ...drains.flatMap(({ change, drain }) => nodeStorageFindings(change, snapshot, request, movingPods(drain))),
   ];
 }

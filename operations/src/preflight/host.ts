@@ -3,7 +3,9 @@ import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import type { NodeTarget, Settings } from '../lifecycle/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
+import { announcedAddressFindings } from './announcedAddresses.js';
 import { cephConflict } from './batchWorkloads.js';
+import { bootFindings, needsOf } from './bootNeeds.js';
 import { budgetFindings } from './budgets.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { majorityFindings } from './etcd.js';
@@ -161,6 +163,7 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
   const each = drains.flatMap((drain) => [
     ...podFindings(drain, state, { ...request, changes: [], prepare: [] }, now),
     ...drainWaitFindings(drain, state, settings, { now, vmRuns: runs(drain.node) }),
+    ...bootFindings(drain.node, needsOf(drain.node, settings, true), drains, state),
   ]);
   const unplaceable = (drain: Drain): Pod[] => drain.recreated.filter((pod) => drain.fits.get(pod)?.nodes.length === 0);
   const all = { evict: drains.flatMap(({ evict }) => evict), unplaceable: drains.flatMap(unplaceable) };
@@ -177,5 +180,6 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...together,
     ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, remedy })]),
     ...podWarnings(drains),
+    ...announcedAddressFindings(drains, state),
   ];
 }

@@ -17,6 +17,7 @@ import type {
 } from '../clients/kubernetesObjects.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
+import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../lifecycle/contract.js';
 import { messageOf } from '../runtime/errors.js';
@@ -36,6 +37,7 @@ export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
   controllers: Controllers;
   attachments: VolumeAttachment[];
+  exposed: Exposed;
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks. */
   storage: StorageSnapshot;
@@ -151,17 +153,19 @@ async function readKubernetes(source: StorageSource, leaseNamespace: string): Pr
     ],
   );
   const cluster = { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
-  const [controllers, attachments = []] = await Promise.all([
+  const [controllers, attachments = [], exposed] = await Promise.all([
     readControllers(kubernetes, [
       ...cluster.pods.map(workloadOf),
       ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
     ]),
     kubernetes.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
+    readExposed(kubernetes),
   ]);
   return {
     ...cluster,
     controllers,
     attachments,
+    exposed,
     storage: await readStorage(source, cluster),
     namespaces: namespaces ?? [],
     classes: classes ?? [],

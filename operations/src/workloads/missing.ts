@@ -88,7 +88,7 @@ function missingDaemon(name: string, node: string, pods: Pod[], now: number): Mi
 }
 
 /** Until the scheduler has found room for it, only its affinity names its node. */
-function nodeOfDaemon({ spec }: Pod): string | undefined {
+export function nodeOfDaemon({ spec }: Pod): string | undefined {
   const [term] = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
   return spec?.nodeName ?? term?.matchFields?.[0]?.values?.[0];
 }

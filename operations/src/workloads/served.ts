@@ -21,6 +21,20 @@ export interface Served {
   devices: Record<string, { count: number; used: boolean }>;
   /** Its CSI drivers. */
   drivers: string[];
+  /** Only while the node is in progress. Absent in a lease of an earlier release. */
+  machine?: UsableMachine;
+}
+
+export interface UsableMachine {
+  /** The uid of its Node object. */
+  uid: string;
+  boot: string;
+  /** KEY:EFFECT */
+  taints: string[];
+  /** See `pluginStarts`. */
+  plugins: Record<string, string>;
+  /** Nobody had issued the serving certificate that its kubelet asked for. */
+  lacksCertificate: boolean;
 }
 
 /** A node that is not Ready serves nothing, whatever its last status shows. */

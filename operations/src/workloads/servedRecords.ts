@@ -1,6 +1,7 @@
 import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
 import { textOf } from '../checks/check.js';
 import { cordonedByUs } from '../checks/nodes.js';
+import { describeUsable } from '../node/usable.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { waitFor, type Step } from '../lifecycle/step.js';
 import { howToAccept } from './accepted.js';
@@ -28,7 +29,8 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
     kubernetes.list<Pod>('/api/v1/pods'),
     kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
   ]);
-  await recordProgress(step, { served: servedBy(node, { pods, csiNodes }, step.ctx.clock.now()) });
+  const served = servedBy(node, { pods, csiNodes }, step.ctx.clock.now());
+  await recordProgress(step, { served: { ...served, machine: await describeUsable(kubernetes, node, pods) } });
   return true;
 }
 
@@ -97,7 +99,9 @@ export async function releaseWithRecord(step: Step, how: 'healthy' | 'removed'):
     const due = inProgress.length > 1;
     const removed = how === 'removed' && { dueUntil: clock.now() + REMOVAL_COUNTS_FOR };
     const others = earlier.map((one) => (one.due && batch.includes(one.node) ? { ...one, run, due } : one));
-    return [...others, ...(served ? [{ ...served, run, due, ...removed }] : [])]
+    const own = served && { ...served, run, due, ...removed };
+    delete own?.machine;
+    return [...others, ...(own ? [own] : [])]
       .map((one) => withoutAccepted(one, step.settings))
       .filter((one) => !isEmpty(one));
   });

@@ -1,0 +1,82 @@
+import { cordonedByUs } from '../checks/nodes.js';
+import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
+import { readNode } from '../drain/cordon.js';
+import { requireLease } from '../lease/rolloutLease.js';
+import { waitFor, type Step } from '../lifecycle/step.js';
+import { orRollBack } from '../lifecycle/stepError.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import { ownerOf, workloadOf } from '../storage/objects.js';
+import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
+import { nodeOfDaemon } from '../workloads/missing.js';
+import { whyNotReady } from '../workloads/podState.js';
+import { byWorkload } from '../workloads/replicas.js';
+import type { Served } from '../workloads/served.js';
+
+const CNI_DIRECTORY = /^\/(etc|opt)\/cni(\/|$)/;
+
+/** Identifies the running containers of each network plugin on the node, by DaemonSet. */
+export function pluginStarts(node: string, pods: readonly Pod[]): Record<string, string> {
+  const here = pods.filter((pod) => isNetworkPlugin(pod) && pod.spec?.nodeName === node && startOf(pod) !== '');
+  return Object.fromEntries(here.map((pod) => [workloadOf(pod), startOf(pod)]));
+}
+
+/**
+ * Waits until the DaemonSets that install network plugins run on a cordoned node. A node is Ready with the first of them,
+ * and a pod that starts before the others stays without its second interface or its proxy. Other DaemonSets are awaited
+ * after the uncordon, because they may need a pod that only this node can run. @throws PreconditionFailed.
+ */
+export async function waitForNetworkPlugins(step: Step): Promise<void> {
+  const { node, settings, session } = step;
+  let subjects: string[] = [];
+  const look = async (): Promise<Look<void>> => {
+    const [{ progress }, found] = await Promise.all([requireLease(step), readNode(step)]);
+    if (!found || !cordonedByUs(found) || !progress.served) return { done: undefined };
+    const pods = (await session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+    const late = latePlugins(found, progress.served, pods).filter(({ subject }) => !isAccepted(subject, settings));
+    subjects = late.map(({ subject }) => subject);
+    return late.length === 0 ? { done: undefined } : { waiting: listed(late.map(({ text }) => text)) };
+  };
+  await waitFor<void>(step, {
+    timeout: settings.healthTimeout,
+    look: () =>
+      look().catch((error: unknown) => {
+        // The address of the API moves while a control plane joins.
+        if (error instanceof KubernetesUnreachable) return { waiting: 'the Kubernetes API to answer' };
+        throw error;
+      }),
+    onTimeout: ({ waiting }) => {
+      const accept = subjects.length > 0 ? `. To continue without it: npx prox-ops roll ${howToAccept(subjects)}` : '';
+      throw new PreconditionFailed(
+        `the network plugins of ${node.name} to run within ${settings.healthTimeout} s (rollout.healthTimeout), before it gets pods`,
+        waiting,
+        `fix the problem, then npx prox-ops roll${orRollBack(node.name)}${accept}`,
+      );
+    },
+  });
+}
+
+function latePlugins(node: Node, { daemons, machine }: Served, pods: Pod[]): { subject: string; text: string }[] {
+  const hasBooted = machine?.boot !== node.status?.nodeInfo?.bootID;
+  return [...byWorkload(pods.filter(isNetworkPlugin))].flatMap(([name, all]) => {
+    const here = all.filter((pod) => nodeOfDaemon(pod) === node.metadata.name);
+    // A dead node served nothing. Then the other nodes show which plugins work.
+    const hasWorked = daemons.length > 0 ? daemons.includes(name) : all.some(isServing);
+    // Until the new kubelet reports the pod, its status is that of the old machine.
+    const runs = (pod: Pod): boolean => isServing(pod) && !(hasBooted && startOf(pod) === machine?.plugins[name]);
+    const [first] = here;
+    if (!first || !hasWorked || here.some(runs)) return [];
+    return { subject: subjectOf(name), text: `the network plugin ${name} does not run yet (${whyNotReady(first)})` };
+  });
+}
+
+function isNetworkPlugin(pod: Pod): boolean {
+  const installs = pod.spec?.volumes?.some(({ hostPath }) => CNI_DIRECTORY.test(hostPath?.path ?? '')) === true;
+  return installs && ownerOf(pod)?.kind === 'DaemonSet';
+}
+
+function startOf({ status }: Pod): string {
+  return (status?.containerStatuses ?? []).flatMap(({ state }) => state?.running?.startedAt ?? []).join();
+}

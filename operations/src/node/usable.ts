@@ -1,0 +1,84 @@
+import type { Problem } from '../checks/check.js';
+import type { Kubernetes } from '../clients/kubernetes.js';
+import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
+import { listIfAllowed } from '../clients/listIfAllowed.js';
+import { cordon, nodePath } from '../drain/cordon.js';
+import { requireLease } from '../lease/rolloutLease.js';
+import type { Step } from '../lifecycle/step.js';
+import { subjectOn } from '../workloads/accepted.js';
+import type { Served, UsableMachine } from '../workloads/served.js';
+import { pluginStarts } from './networkPlugins.js';
+
+type CertificateRequest = KubeObject<{ username?: string }, { certificate?: string; conditions?: Condition[] }>;
+
+/** Other checks report what these stand for. The role of a node follows the stack file. */
+const OF_KUBERNETES = /^node\.kubernetes\.io\/|^node-role\.kubernetes\.io\/control-plane$/;
+/** They list the keys of the taints that the stack file asks for. */
+const OWNED_TAINTS = ['prox-ops.io/owned-taints', 'talos.dev/owned-taints'];
+
+/** What the next machine of the node is compared with. */
+export async function describeUsable(kubernetes: Kubernetes, node: Node, pods: Pod[]): Promise<UsableMachine> {
+  const { name, uid = '' } = node.metadata;
+  return {
+    uid,
+    boot: node.status?.nodeInfo?.bootID ?? '',
+    taints: taintsOf(node).map(({ id }) => id),
+    plugins: pluginStarts(name, pods),
+    lacksCertificate: (await openRequest(kubernetes, name)) !== undefined,
+  };
+}
+
+/** A cloud controller deletes the Node while its VM is gone. The kubelet then registers one without our cordon. */
+export async function cordonIfRecreated(step: Step, node: Node): Promise<void> {
+  if (node.spec?.unschedulable === true) return;
+  const before = (await requireLease(step)).progress.served?.machine;
+  if (before && before.uid !== (node.metadata.uid ?? '')) await cordon(step, node);
+}
+
+/** Why a node that has booted is of less use than before, although it is Ready. */
+export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: Served): Promise<Problem[]> {
+  const node = machine && (await kubernetes.get<Node>(nodePath(name)));
+  if (!machine || !node || node.status?.nodeInfo?.bootID === machine.boot) return [];
+  const problems = taintsOf(node)
+    .filter(({ id }) => !machine.taints.includes(id))
+    .map(({ key, id }): Problem => {
+      const text = `${name} has the new taint ${id}, which keeps pods away`;
+      return { key: text, text, node: name, subject: subjectOn(name, key) };
+    });
+  const request = machine.lacksCertificate ? undefined : await openRequest(kubernetes, name);
+  if (!request) return problems;
+  // Without `node`, because the machine of a rollback would need a certificate, too.
+  const subject = subjectOn(name, 'serving-certificate');
+  const text = `logs, exec and metrics fail on ${name}, because its kubelet has no serving certificate: ${stateOf(request)}`;
+  return [...problems, { key: subject, subject, text }];
+}
+
+/** Those that keep pods away, and that neither Kubernetes nor the stack file has set. */
+function taintsOf({ metadata: { annotations = {} }, spec }: Node): { key: string; id: string }[] {
+  const isOwned = (key: string): boolean => OWNED_TAINTS.some((list) => annotations[list]?.includes(`"${key}"`));
+  return (spec?.taints ?? [])
+    .filter(({ key, effect }) => effect !== 'PreferNoSchedule' && !OF_KUBERNETES.test(key) && !isOwned(key))
+    .map(({ key, effect }) => ({ key, id: `${key}:${effect}` }));
+}
+
+/** The kubelet's newest request for a serving certificate, unless it is issued. By default a kubelet signs its own. */
+async function openRequest(kubernetes: Kubernetes, node: string): Promise<CertificateRequest | undefined> {
+  const all = await listIfAllowed<CertificateRequest>(
+    kubernetes,
+    '/apis/certificates.k8s.io/v1/certificatesigningrequests',
+    { fieldSelector: 'spec.signerName=kubernetes.io/kubelet-serving' },
+  );
+  const newest = all
+    .filter(({ spec }) => spec?.username === `system:node:${node}`)
+    .sort((a, b) => (a.metadata.creationTimestamp ?? '').localeCompare(b.metadata.creationTimestamp ?? ''))
+    .at(-1);
+  return newest?.status?.certificate ? undefined : newest;
+}
+
+function stateOf(request: CertificateRequest): string {
+  const { name } = request.metadata;
+  const refusal = request.status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
+  if (refusal) return `the CertificateSigningRequest ${name} was refused (${refusal.message ?? refusal.type})`;
+  if (holds(request, 'Approved')) return `the CertificateSigningRequest ${name} is approved, but not signed`;
+  return `nobody has approved its CertificateSigningRequest (kubectl certificate approve ${name})`;
+}

@@ -1,5 +1,8 @@
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
 import { unconfiguredExtensions } from './patches/extensionSettings';
+import { appendedLists } from './patches/appended';
+import { repeatedInterfaces } from './patches/interfaces';
+import { loadBalancerLabel } from './patches/loadBalancerLabel';
 import { overwrittenSettings } from './patches/overwritten';
 import { Problem } from './problem';
 import { volumesWithoutDisk } from './rules/dataDisks';
@@ -20,6 +23,9 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...controlPlaneSpread(config),
     ...mixedGpus(config),
     ...overwrittenSettings(config),
+    ...appendedLists(config),
+    ...repeatedInterfaces(config),
+    ...loadBalancerLabel(config),
     ...shutdownTime(config),
     ...tooFewDriverHosts(config),
     ...unconfiguredExtensions(config),

@@ -38,6 +38,22 @@ export class Problem {
   }
 }
 
+/** A warning about a valid stack file, in sentences. JSON has `expected` and `found`, too. */
+export class Advice extends Problem {
+  constructor(
+    at: PropertyKey[],
+    expected: string,
+    found: string,
+    private readonly text: string,
+  ) {
+    super(at, expected, found);
+  }
+
+  override get message(): string {
+    return withoutSecret(this.text);
+  }
+}
+
 /** All problems of a stack file. It is thrown before anything is changed. */
 export class ConfigError extends Error {
   constructor(readonly problems: Problem[]) {

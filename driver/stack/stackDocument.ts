@@ -1,7 +1,7 @@
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { ciliumFileProblems } from '../../config/ciliumRelease';
 import { knownKey } from '../../config/issues';
-import { Problem } from '../../config/problem';
+import { Advice, Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
 import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
 import type { StackConfig } from '../../config/schema';
@@ -23,6 +23,8 @@ export interface FileProblem {
   path: string;
   expected: string;
   found: string;
+  /** What a person reads instead of `expected` and `found`. */
+  message?: string;
 }
 
 export interface CheckedStack {
@@ -68,7 +70,10 @@ export function checkStackText(text: string, directory?: string): CheckedStack {
     ),
     warnings: disputed.map(placed),
     patchFiles: files,
-    locate: (problem) => placed(fromTop(asWritten(problem))),
+    locate: (problem) => ({
+      ...placed(fromTop(asWritten(problem))),
+      ...(problem instanceof Advice && { message: problem.message }),
+    }),
   };
 }
 

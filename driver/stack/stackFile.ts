@@ -82,9 +82,9 @@ export function problemText(problems: FileProblem[]): string {
   return [`${counted(problems.length, 'problem')}:`, ...problems.map(problemLine)].join('\n  ');
 }
 
-export function problemLine({ line, path, expected, found }: FileProblem): string {
+export function problemLine({ line, path, expected, found, message }: FileProblem): string {
   const where = [line === undefined ? '' : `line ${line}`, path].filter((part) => part !== '').join(', ');
-  return `${where}: expected ${expected}, found ${found}`;
+  return `${where}: ${message ?? `expected ${expected}, found ${found}`}`;
 }
 
 /**

@@ -7,8 +7,9 @@ import { newSecrets, renderMachine, TalosRefusal } from './renderMachine';
 
 /** Settings that prox-ops writes, and that Talos refuses to get from a second document. */
 const OWN_SETTINGS: [inMessage: RegExp, instead: string][] = [
-  [/nameservers|SearchDomain/i, 'Use cluster.nameservers, or patch machine.network'],
-  [/time/i, 'Use cluster.timeServers, or patch machine.time'],
+  [/nameservers/i, 'Use cluster.nameservers'],
+  [/SearchDomain/i, 'Use cluster.nameservers, and patch machine.network.searchDomains'],
+  [/time/i, 'Use cluster.timeServers'],
   [/hostname/i, 'The name of a node is its hostname'],
 ];
 

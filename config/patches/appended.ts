@@ -1,0 +1,73 @@
+import { isDeepStrictEqual } from 'node:util';
+import { Advice, type Problem } from '../problem';
+import { isMapping, mapping, valueAt } from '../reading/values';
+import type { StackConfig } from '../schema';
+import { inLayers, isDeletedAfter, isDeletion, listOf, type Layer } from './layers';
+
+/** The keys of the stack file from which prox-ops writes its lists. */
+const KEYS: [setting: RegExp, key: string][] = [
+  [/\.nameservers$/, 'cluster.nameservers'],
+  [/\.time\.servers$/, 'cluster.timeServers'],
+  [/\.(validSubnets|advertisedSubnets)$/, 'cluster.subnet'],
+  [/\.registries\.mirrors\./, 'talos.registryMirrors'],
+];
+
+/** Talos replaces the subnets, and more names in a certificate do no harm. interfaces.ts examines the interfaces. */
+const NOT_EXAMINED = /\.(podSubnets|serviceSubnets|certSANs|interfaces)$/;
+
+/** Lists of the stack's patches that Talos joins with one of prox-ops, although the user expects only their own. */
+export function appendedLists(config: StackConfig): Problem[] {
+  return inLayers(config, appendedIn);
+}
+
+function appendedIn(layers: Layer[]): Problem[] {
+  const own = layers.flatMap(({ patch, at }, index) =>
+    at ? [] : listsOf(patch).filter(([setting]) => !isDeletedAfter(layers, index, setting)),
+  );
+  return own.flatMap(([setting, ours]) => {
+    const name = setting.join('.');
+    if (NOT_EXAMINED.test(name)) return [];
+    return layers.flatMap(({ patch, at }, index) => {
+      const theirs = listOf(valueAt(patch, setting));
+      if (!at || isDeletedAfter(layers, index, setting)) return [];
+      if (name !== 'machine.kernel.modules') return joinedList([...at, ...setting], name, ours, theirs);
+      const all = layers.flatMap((layer) => listOf(valueAt(layer.patch, setting)));
+      return repeatedModules([...at, ...setting], ours, theirs, all.filter(isDeletion));
+    });
+  });
+}
+
+function joinedList(at: PropertyKey[], name: string, ours: unknown[], theirs: unknown[]): Problem[] {
+  // An entry with ! excludes addresses from our subnet.
+  const added = theirs.filter((entry) => !String(entry).startsWith('!'));
+  if (added.length === 0 || isDeepStrictEqual(added.slice(0, ours.length), ours)) return [];
+  const key = KEYS.find(([setting]) => setting.test(name))?.[1];
+  const entries = ours.map(String).join(', ');
+  const source = key === undefined ? 'prox-ops writes' : `comes from ${key}`;
+  const remedy = key === undefined || key === 'cluster.subnet' ? '' : ` Move your entries to ${key}.`;
+  const text = `The nodes use ${entries} first, because Talos adds this list to the one that ${source}.${remedy}`;
+  return [new Advice(at, 'a list that prox-ops does not write', `one that Talos adds to ${entries}`, text)];
+}
+
+/** Further modules work. The kernel loads each one only once. */
+function repeatedModules(at: PropertyKey[], ours: unknown[], theirs: unknown[], deleted: unknown[]): Problem[] {
+  const nameOf = (module: unknown): string => String(mapping(module).name);
+  const parametersOf = (module: unknown): string => listOf(mapping(module).parameters).join(' ');
+  const names = theirs
+    .filter((one) => ours.some((other) => nameOf(other) === nameOf(one) && parametersOf(other) !== parametersOf(one)))
+    .map(nameOf)
+    .filter((name) => !deleted.map(nameOf).includes(name))
+    .join(', ');
+  if (names === '') return [];
+  const text =
+    `prox-ops loads ${names} too, with other parameters, and only one of the two entries takes effect. ` +
+    'Remove it from this patch, and set the parameters in talos.kernelModules or talos.kernelArgs.';
+  return [new Advice(at, 'modules that prox-ops does not load', names, text)];
+}
+
+function listsOf(patch: object): [setting: string[], entries: unknown[]][] {
+  return Object.entries(patch).flatMap(([key, value]): [string[], unknown[]][] => {
+    if (isMapping(value)) return listsOf(value).map(([path, entries]) => [[key, ...path], entries]);
+    return Array.isArray(value) ? [[[key], value]] : [];
+  });
+}

@@ -1,0 +1,140 @@
+import { isIP } from 'node:net';
+import { addressNumber, familyOf } from '../ip';
+import type { NodePlan } from '../plan';
+import { Advice, type Problem } from '../problem';
+import { mapping, valueAt, type Mapping } from '../reading/values';
+import type { StackConfig } from '../schema';
+import { inLayers, isDeletedAfter, isDeletion, listOf, type Layer } from './layers';
+
+const INTERFACES = ['machine', 'network', 'interfaces'];
+
+/** What an entry of machine.network.interfaces, or a network document, configures. */
+interface Link {
+  /** With the virtual address. */
+  addresses: unknown[];
+  routes: unknown[];
+  /** Names or selectors of the links that it takes into a bond or a bridge. */
+  members: unknown[];
+  /** Name or selector of the link on which it turns DHCP on. */
+  dhcp?: unknown;
+}
+
+/** The entry that prox-ops writes for a NIC. */
+interface OwnLink extends Link {
+  mac: string;
+  /** Its position among the NICs of the VM. */
+  index: number;
+}
+
+/** Patches that take over a NIC which prox-ops configures, or give its address, route or VIP to a link once more. */
+export function repeatedInterfaces(config: StackConfig): Problem[] {
+  return inLayers(config, repeatedIn);
+}
+
+function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
+  const own = ownLinks(layers);
+  const aliases = layers.map(({ patch }) => mapping(patch)).filter(({ kind }) => kind === 'LinkAliasConfig');
+  return layers.flatMap(({ patch, at }, index) => {
+    if (!at || (!('kind' in patch) && isDeletedAfter(layers, index, INTERFACES))) return [];
+    const found = new Set(linksOf(patch).flatMap((link) => own.flatMap((nic) => conflicts(link, nic, aliases))));
+    if (found.size === 0) return [];
+    const what = new Intl.ListFormat('en-GB').format(found);
+    const text =
+      `The network of ${node.name} may not work, because this patch ${what}. prox-ops always configures the NICs itself. ` +
+      "Remove that from the patch, and use the node's address and networks, cluster.gateway, cluster.vip or cluster.dhcp.";
+    return [new Advice(at, 'settings that prox-ops does not write for a NIC', `a patch that ${what}`, text)];
+  });
+}
+
+/** Without those that a later patch deletes, and without a trunk, which has no address to lose. */
+function ownLinks(layers: Layer[]): OwnLink[] {
+  const index = layers.findIndex(({ patch, at }) => !at && entriesOf(patch).length > 0);
+  if (isDeletedAfter(layers, index, INTERFACES)) return [];
+  const deleted = JSON.stringify(layers.slice(index + 1).flatMap(({ patch }) => entriesOf(patch).filter(isDeletion)));
+  return entriesOf(layers[index]?.patch)
+    .map((entry, position) => ({
+      ...ofEntry(entry),
+      mac: String(mapping(entry.deviceSelector).hardwareAddr),
+      index: position,
+    }))
+    .filter(({ mac, addresses, dhcp }) => !deleted.includes(mac) && (addresses.length > 0 || dhcp !== undefined));
+}
+
+function entriesOf(patch: unknown): Mapping[] {
+  return listOf(valueAt(patch, INTERFACES)).map(mapping);
+}
+
+function linksOf(patch: object): Link[] {
+  if ('kind' in patch) return isDeletion(patch) ? [] : [ofDocument(mapping(patch))];
+  const entries = entriesOf(patch).filter((entry) => !isDeletion(entry));
+  return [...entries, ...entries.flatMap(({ vlans }) => listOf(vlans).map(mapping))].map(ofEntry);
+}
+
+function ofEntry({ addresses, cidr, vip, routes, bond, bridge, dhcp, ...link }: Mapping): Link {
+  const self = link.interface ?? link.deviceSelector;
+  const members = [bond, bridge]
+    .map(mapping)
+    .flatMap((group) => [group.interfaces, group.deviceSelectors].flatMap(listOf));
+  return {
+    addresses: [...listOf(addresses), cidr, mapping(vip).ip].filter((address) => address !== undefined),
+    routes: listOf(routes),
+    members: link.bridgePort === undefined ? members : [...members, self],
+    ...(String(dhcp) === 'true' && { dhcp: self }),
+  };
+}
+
+function ofDocument({ kind, name, addresses, routes, links }: Mapping): Link {
+  return {
+    addresses: kind === 'Layer2VIPConfig' ? [name] : listOf(addresses).map((entry) => mapping(entry).address),
+    routes: listOf(routes),
+    members: kind === 'BondConfig' || kind === 'BridgeConfig' ? listOf(links) : [],
+    ...(kind === 'DHCPv4Config' && { dhcp: name }),
+  };
+}
+
+/** @returns ends of the sentence "this patch ...". */
+function conflicts(link: Link, nic: OwnLink, aliases: Mapping[]): string[] {
+  const isNic = (other: unknown): boolean => other !== undefined && selects(other, nic, aliases);
+  const own = nic.addresses.map(addressOf);
+  const repeated = link.addresses.filter(
+    (address) => addressOf(address) !== undefined && own.includes(addressOf(address)),
+  );
+  const families = nic.routes.flatMap(defaultRoute);
+  return [
+    ...(link.members.some(isNic) ? [`takes the NIC ${nic.mac} into a bond or a bridge`] : []),
+    ...repeated.map((address) => `repeats the address ${String(address)}`),
+    ...(link.routes.flatMap(defaultRoute).some((family) => families.includes(family))
+      ? ['adds a second default route']
+      : []),
+    ...(nic.dhcp === undefined && isNic(link.dhcp) ? [`turns on DHCP for the NIC ${nic.mac}`] : []),
+  ];
+}
+
+function addressOf(text: unknown): bigint | undefined {
+  const [address = ''] = String(text).split('/');
+  return isIP(address) === 0 || /:.*\.|%/.test(address) ? undefined : addressNumber(address);
+}
+
+/** @returns the IP family of a default route. One with its own metric or table does not compete with ours. */
+function defaultRoute(route: unknown): number[] {
+  const { network, destination = network ?? '/0', gateway, metric, table } = mapping(route);
+  const isDefault = typeof destination === 'string' && /^$|\/0$/.test(destination);
+  if (!isDefault || typeof gateway !== 'string' || metric !== undefined || table !== undefined) return [];
+  return [familyOf(gateway)];
+}
+
+const MAC = /(?:[0-9a-f]{2}:){5}[0-9a-f]{2}/;
+
+/** @param link a name, an alias or a selector. A selector without a hardware address is taken to match the first NIC. */
+function selects(link: unknown, { mac, index }: OwnLink, aliases: Mapping[]): boolean {
+  const alias = aliases.find(({ name }) => name === link || String(name).replace('%d', '0') === link);
+  if (typeof link === 'string' && !alias) {
+    // Proxmox puts the NICs into the PCI slots from 18 on.
+    const names = [`eth${index}`, `ens${18 + index}`, `enp0s${18 + index}`, `enp6s${18 + index}`];
+    return [...names, `enx${mac.replaceAll(':', '')}`].includes(link);
+  }
+  const selector = JSON.stringify(alias?.selector ?? link).toLowerCase();
+  if (MAC.test(selector)) return selector.includes(mac);
+  // Another driver is that of a card which is passed through.
+  return index === 0 && (!selector.includes('driver') || selector.includes('virtio'));
+}

@@ -47,7 +47,7 @@ export async function* encrypt(plain: Bytes, encrypter: Encrypter): Bytes {
 async function* through(input: Bytes, change: (stream: Chunks) => Promise<Chunks>): Bytes {
   const chunks = input[Symbol.asyncIterator]();
   try {
-    yield* await change(WebStream.from({ [Symbol.asyncIterator]: () => chunks }) as Chunks);
+    yield* await change(WebStream.from({ [Symbol.asyncIterator]: () => chunks }));
   } finally {
     await chunks.return?.();
   }

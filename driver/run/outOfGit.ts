@@ -32,7 +32,7 @@ export function keepMatchesOutOfGit(folder: string, pattern: string): void {
   protect(realPath(folder), pattern, true);
 }
 
-/** The same for a file that the shell has opened with `<` or `>`. Only Linux tells its name. */
+/** The same for a file that the shell has opened with `<` or `>`. Only Linux shows its name. */
 export function keepRedirectionOutOfGit(descriptor: 0 | 1): void {
   const link = `/proc/self/fd/${descriptor}`;
   if (statSync(link, { throwIfNoEntry: false })?.isFile() === true) keepOutOfGit(link);

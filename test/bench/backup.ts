@@ -14,7 +14,7 @@ import { ratioTable, type Ratio } from './report';
 const MB = 1e6;
 const GOAL = 300 * MB;
 
-/** Peak memory of saving, with its verification, and of restoring, with the check of `rebuild`. Each runs in a process of its own. */
+/** Peak memory of saving, with its verification, and of restoring, with the check of `rebuild`. Each runs in a separate process. */
 export async function backup(): Promise<string> {
   const identity = await generateX25519Identity();
   const key = { recipients: [await identityToRecipient(identity)], identities: [identity] };

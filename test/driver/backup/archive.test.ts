@@ -98,7 +98,7 @@ describe('an archive', function () {
     assert.deepEqual(readdirSync(project.directory), []);
   });
 
-  it('tells damage within its snapshot from a failed read, and notices a change between two reads', async () => {
+  it('reports damage within its snapshot and a failed read differently, and notices a change between two reads', async () => {
     const key = { identities: [identity] };
     await writeArchive({ ...SAMPLE, etcd: snapshotOf(randomBytes(MIB)) }, place(), { recipients });
     const { address, read } = await findArchive(place());

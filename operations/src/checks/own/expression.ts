@@ -16,7 +16,7 @@ function environment(): cel.Environment {
 
 const BAD_PATTERN = 'a pattern of matches() is not valid';
 
-/** The library's `matches` knows no flags like `(?i)`, and cannot be replaced. */
+/** The library's `matches` has no flags like `(?i)`, and cannot be replaced. */
 function matchesWithFlags(text: string, pattern: string): boolean {
   const [prefix = '', flags] = /^\(\?([ims]+)\)/.exec(pattern) ?? [];
   try {
@@ -54,7 +54,7 @@ export function compile(expression: string): (object: KubeObject) => string | un
 }
 
 function asCelValue(_key: string, value: unknown): unknown {
-  // The library tells the type of a value by this property.
+  // The library finds the type of a value in this property.
   if (value instanceof Object && Object.hasOwn(value, 'constructor')) return new Map(Object.entries(value));
   // CEL does not mix integers and doubles in arithmetic, and takes every number of JavaScript for a double.
   return typeof value === 'number' && Number.isInteger(value) ? BigInt(value) : value;

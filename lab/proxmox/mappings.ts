@@ -41,8 +41,30 @@ export class PciMappings {
 }
 
 /** The mapping that an option of a VM names, if any. */
-export function mappingIn(key: string, value: string): { type: 'pci' | 'usb' | 'dir'; id: string } | undefined {
+export function mappingIn(key: string, value: string): { type: MappingKind; id: string } | undefined {
   const type = ({ hostpci: 'pci', usb: 'usb', virtiofs: 'dir' } as const)[key.replace(/\d+$/, '')];
   const id = type && (type === 'dir' ? /(?:^|,)(?:dirid=)?([^,=]+)(?:,|$)/ : /(?:^|,)mapping=([^,]+)/).exec(value)?.[1];
   return type && id !== undefined ? { type, id } : undefined;
 }
+
+export type MappingKind = 'pci' | 'usb' | 'dir';
+
+/** Mappings whose device is missing on a host, although the mapping still names it. */
+export class AbsentDevices {
+  private readonly absent = new Set<string>();
+
+  set(host: string, kind: MappingKind, id: string, isAbsent: boolean): void {
+    this.absent[isAbsent ? 'add' : 'delete'](`${host} ${kind} ${id}`);
+  }
+
+  /** What Proxmox says about the device; undefined if it is present. */
+  problem(host: string, kind: MappingKind, id: string): string | undefined {
+    return this.absent.has(`${host} ${kind} ${id}`) ? NOT_FOUND[kind] : undefined;
+  }
+}
+
+const NOT_FOUND = {
+  pci: 'pci device not found',
+  usb: "usb device '10c4:ea60' not found",
+  dir: 'Path /srv does not exist',
+};

@@ -35,6 +35,10 @@ export class Memberships {
   rules: HaRule[] = [];
   replication: ReplicationJob[] = [];
   backup: BackupJob[] = [];
+  /** The VM, by its generation, whose disks replication has copied to a host. The key is `HOST VMID`. */
+  readonly copies = new Map<string, number>();
+  /** Why the last run of a replication job failed, by its id. */
+  readonly replicationErrors = new Map<string, string>();
   /** Removed resources that the HA manager still manages. */
   private readonly leaving = new Set<string>();
 
@@ -45,6 +49,20 @@ export class Memberships {
     const seen = [...new Set([...this.ha.map(({ sid }) => sid), ...this.leaving])];
     this.leaving.clear();
     return seen;
+  }
+
+  /** One round of the scheduler: runs each replication job, and removes those that are marked. */
+  replicate(generationOf: (vmid: number) => number | undefined, isOffline: (host: string) => boolean): void {
+    for (const job of this.replication) {
+      const [place, generation] = [`${job.target} ${job.guest}`, generationOf(job.guest)];
+      if (generation === undefined || isOffline(String(job.target))) continue;
+      this.replicationErrors.delete(job.id);
+      if (job.remove_job !== undefined) {
+        if (job.remove_job === 'full') this.copies.delete(place);
+        this.replication = this.replication.filter((other) => other !== job);
+      } else if ((this.copies.get(place) ?? generation) === generation) this.copies.set(place, generation);
+      else this.replicationErrors.set(job.id, 'No common base snapshot on volume(s)');
+    }
   }
 
   /** Without purge a VM that is still used here can't be removed. @throws PveError, worded as in Proxmox. */

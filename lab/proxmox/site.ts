@@ -4,7 +4,7 @@ import { refusal } from './errors.js';
 import { Figures } from './figures.js';
 import { Hosts } from './hosts.js';
 import { LockFiles } from './locks.js';
-import { PciMappings } from './mappings.js';
+import { AbsentDevices, PciMappings } from './mappings.js';
 import { Memberships } from './memberships.js';
 import { Tokens } from './http/tokens.js';
 import { Pools } from './pools.js';
@@ -43,6 +43,7 @@ export class Site {
   readonly locks: LockFiles;
   readonly figures: Figures;
   readonly mappings: PciMappings;
+  readonly absentDevices = new AbsentDevices();
   readonly pools = new Pools();
   readonly memberships = new Memberships();
   readonly tokens = new Tokens();

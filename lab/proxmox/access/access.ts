@@ -1,5 +1,5 @@
 import type { Faults } from '../../world/faults.js';
-import { badParameters, PveError, refusal } from '../errors.js';
+import { PveError, refusal } from '../errors.js';
 import { DOCUMENTED, PRIVILEGES } from './privileges.js';
 
 /** One line of the access control list. */
@@ -86,8 +86,9 @@ export class Access {
     const own = this.permissions(token, entry.path);
     const more = role.some((name) => own[name] === undefined) || entry.roleid === 'NoAccess';
     if (own['Permissions.Modify'] === undefined && more) {
-      const needs = `requires 'Permissions.Modify' or superset of privileges.`;
-      throw badParameters({ role: `Cannot ${remove ? 'remove' : 'add'} role '${entry.roleid}' - ${needs}` });
+      const superset = entry.roleid === 'NoAccess' ? '' : ' or superset of privileges.';
+      const why = `Cannot ${remove ? 'remove' : 'add'} role '${entry.roleid}' - requires 'Permissions.Modify'${superset}`;
+      throw refusal(`ACL update failed: 400 Parameter verification failed.\nrole: ${why}`);
     }
     const same = (other: AclEntry): boolean =>
       other.path === entry.path && other.ugid === entry.ugid && other.roleid === entry.roleid;

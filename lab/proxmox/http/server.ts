@@ -101,12 +101,12 @@ function refuse(response: ServerResponse, error: unknown): void {
   reply(
     response,
     status,
-    reason,
+    reason.split('\n')[0]!,
     bare ? undefined : { data: null, message: `${reason}\n`, ...(errors ? { errors } : {}) },
   );
 }
 
-/** Proxmox puts the error message in the reason phrase. */
+/** Proxmox puts the first line of the error message in the reason phrase. */
 function reply(response: ServerResponse, status: number, reason: string, body: unknown): void {
   if (response.destroyed) return;
   const text = body === undefined ? '' : JSON.stringify(body);

@@ -17,7 +17,7 @@ export class Tokens {
     this.secrets.delete(id);
   }
 
-  /** The caller's token id. @throws PveError 401 with the reason. */
+  /** The caller's token id. @throws PveError 401. */
   authenticate(header: string | undefined): string {
     const given = /^PVEAPIToken[= ](.+)$/.exec(header ?? '')?.[1];
     if (given === undefined) throw new PveError(401, 'No ticket');
@@ -25,22 +25,13 @@ export class Tokens {
     if (!match) throw new PveError(401, 'no tokenid specified');
     const [, id, secret] = match as unknown as [string, string, string];
     const known = this.secrets.get(id);
-    const user = id.slice(0, id.indexOf('!'));
-    if (!known) throw new PveError(401, this.knowsUser(user) ? noToken(id, user) : `no such user ('${user}')`);
-    if (!timingSafeEqual(known, digest(secret))) throw new PveError(401, 'invalid token value!');
+    // Proxmox does not tell an unknown user, an unknown token and a wrong secret apart.
+    if (!known || !timingSafeEqual(known, digest(secret))) throw new PveError(401, 'Authentication failed!');
     return id;
-  }
-
-  private knowsUser(user: string): boolean {
-    return [...this.secrets.keys()].some((id) => id.startsWith(`${user}!`));
   }
 }
 
 const TOKEN = /^([^@\s]+@[^!\s]+![^=\s]+)=(\S+)$/;
-
-function noToken(id: string, user: string): string {
-  return `no such token '${id.slice(id.indexOf('!') + 1)}' for user '${user}'`;
-}
 
 /** Digests have equal length, which timingSafeEqual requires. */
 function digest(secret: string): Buffer {

@@ -1,4 +1,5 @@
 import { refusal } from '../errors.js';
+import { throughHa } from '../ha.js';
 import type { Call, Route } from '../http/router.js';
 import { vmOf } from '../http/router.js';
 import { guestInterfaces, vmStatus } from '../reports.js';
@@ -58,13 +59,14 @@ export const guestRoutes: Route[] = [
     method: 'POST',
     path: `${VM}/status/start`,
     params: { timeout: 'integer?', skiplock: 'flag?', machine: 'string?' },
-    run: (call) => startVm(call.site, vmOf(call), call.user),
+    run: (call) => switchTo('started', call, (vm) => startVm(call.site, vm, call.user)),
   },
   {
     method: 'POST',
     path: `${VM}/status/stop`,
     params: { timeout: 'integer?', skiplock: 'flag?', keepActive: 'flag?', 'overrule-shutdown': 'flag?' },
-    run: (call) => stopVm(call.site, vmOf(call), call.user, call.params.flag('overrule-shutdown')),
+    run: (call) =>
+      switchTo('stopped', call, (vm) => stopVm(call.site, vm, call.user, call.params.flag('overrule-shutdown'))),
   },
   {
     method: 'POST',
@@ -73,7 +75,7 @@ export const guestRoutes: Route[] = [
     run: (call) => {
       const timeout = call.params.number('timeout');
       const order = { forceStop: call.params.flag('forceStop'), ...(timeout === undefined ? {} : { timeout }) };
-      return shutdownVm(call.site, vmOf(call), order, call.user);
+      return switchTo('stopped', call, (vm) => shutdownVm(call.site, vm, order, call.user));
     },
   },
   {
@@ -105,6 +107,11 @@ export const guestRoutes: Route[] = [
     },
   },
 ];
+
+function switchTo(state: 'started' | 'stopped', call: Call, act: (vm: Vm) => string): string {
+  const vm = vmOf(call);
+  return throughHa(call.site, vm, state, call.user, () => act(vm));
+}
 
 /** Includes pending changes unless the current values are requested, as in Proxmox. */
 function readConfig(vm: Vm, current: boolean): Record<string, unknown> {

@@ -67,10 +67,39 @@ export const membershipRoutes: Route[] = [
     method: 'GET',
     path: '/cluster/ha/status/current',
     params: {},
-    run: ({ site }) => site.memberships.managed().map((sid) => ({ id: `service:${sid}`, type: 'service', sid })),
+    run: ({ site }) =>
+      site.memberships.managed().map((sid) => {
+        const resource = site.memberships.ha.find((one) => one.sid === sid);
+        const state = resource ? { request_state: resource.state ?? 'started' } : { state: 'deleting' };
+        return { id: `service:${sid}`, type: 'service', sid, ...state };
+      }),
   },
   { method: 'GET', path: '/cluster/ha/rules', params: {}, run: ({ site }) => site.memberships.rules },
-  { method: 'GET', path: '/cluster/replication', params: {}, run: ({ site }) => site.memberships.replication },
+  {
+    method: 'GET',
+    path: '/cluster/replication',
+    params: {},
+    run: ({ site: { memberships, vms, hosts } }) => {
+      const jobs = structuredClone(memberships.replication);
+      // The scheduler runs every minute. Here it runs after each look, so that a client sees every state once.
+      memberships.replicate(
+        (vmid) => vms.find(vmid)?.generation,
+        (host) => hosts.offline(host),
+      );
+      return jobs;
+    },
+  },
+  {
+    method: 'PUT',
+    path: '/cluster/replication/{id}',
+    params: { delete: 'string?' },
+    run: ({ site, user, vars, params }) => {
+      site.access.demand(user, `/vms/${vars.id!.split('-')[0]} VM.Replicate`);
+      const job = site.memberships.replication.find(({ id }) => id === vars.id);
+      if (!job) throw refusal(`no such job '${vars.id}'`);
+      delete job[params.text('delete')];
+    },
+  },
   {
     method: 'POST',
     path: '/cluster/replication',

@@ -15,6 +15,8 @@ export interface ConfigChange {
   /** Delete volumes instead of keeping them as unused. */
   force: boolean;
   digest?: string;
+  /** The lock to set; null: remove the present one. */
+  lock?: string | null;
 }
 
 /** Keys that a running guest applies at once, with the default hotplug of network, disk and usb. */
@@ -27,6 +29,9 @@ const NO_OPTIONS = new Set(['delete', 'force', 'digest', 'cdrom', 'skiplock', 'b
 /** Parses a PUT or POST of a configuration. @throws PveError for what is wrong regardless of the VM. */
 export function readChange(params: Record<string, string>): ConfigChange {
   const { force, digest, cdrom } = params;
+  // Real Proxmox removes a lock only for root@pam with `skiplock`. Here any token may play a backup.
+  if (params.delete === 'lock' || params.lock !== undefined)
+    return { set: {}, remove: [], force: false, lock: params.lock ?? null };
   const remove = splitList(params.delete ?? '').map((key) => (key === 'cdrom' ? 'ide2' : key));
   const options = Object.fromEntries(Object.entries(params).filter(([key]) => !NO_OPTIONS.has(key)));
   const set = normalise(cdrom === undefined ? options : { ...options, ide2: `${cdrom},media=cdrom` });
@@ -42,7 +47,9 @@ export function readChange(params: Record<string, string>): ConfigChange {
 
 /** Changes a VM's configuration once its lock file is free. @throws PveError, possibly after part of the changes. */
 export async function changeConfig(site: Site, vm: Vm, change: ConfigChange): Promise<void> {
+  if (change.lock === null) return void delete vm.lock;
   checkChange(vm, change);
+  if (change.lock !== undefined) return void (vm.lock = change.lock);
   await site.locks.hold(vm.vmid, () => {
     site.vms.assertPresent(vm);
     checkChange(vm, change);

@@ -54,9 +54,13 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
     const most = host.mtus?.[bridge ?? ''] ?? 1500;
     if (Number(mtu) > most) throw refusal(`netdev ${key}: MTU '${mtu}' is bigger than the bridge MTU '${most}'`);
   }
-  for (const { type, id } of Object.entries(vm.config).flatMap(([key, value]) => mappingIn(key, value) ?? []))
+  for (const { type, id } of Object.entries(vm.config).flatMap(([key, value]) => mappingIn(key, value) ?? [])) {
+    const kind = { pci: 'PCI', usb: 'USB', dir: 'Directory' }[type];
     if (type !== 'pci' && host[type]?.includes(id) !== true)
-      throw refusal(`${type === 'usb' ? 'USB' : 'Directory'} mapping for '${id}' not found on this host`);
+      throw refusal(`${kind} mapping for '${id}' not found on this host`);
+    const problem = site.absentDevices.problem(vm.host, type, id);
+    if (problem !== undefined) throw refusal(`${kind} Mapping invalid (hardware probably changed): ${problem}`);
+  }
   const pci = reservePci(site, vm);
   vm.power = {
     pid: 10_000 + vm.generation,

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { World } from '../../world/world.js';
 import { readImageUrl, readInstallerImage, type InstallerReference } from './images.js';
-import { extensionVersion, isKnownVersion } from './releases.js';
+import { extensionVersion, isKnownVersion, KNOWN_VERSIONS } from './releases.js';
 import { SchematicError, canonicalSchematic, sha256 } from './schematics.js';
 
 /** The factory cannot provide an image. `status` and message are its HTTP response. */
@@ -117,6 +117,7 @@ export class ImageFactory {
     const schematic = /^\/schematics\/([0-9a-f]{64})$/.exec(path);
     if (request.method === 'POST' && path === '/schematics') await this.createSchematic(request, response);
     else if (isRead && schematic) this.sendSchematic(schematic[1]!, response);
+    else if (isRead && path === '/versions') reply(response, 200, 'application/json', JSON.stringify(KNOWN_VERSIONS));
     else if (isRead && path.startsWith('/image/')) this.sendHeaders(path, response);
     else throw new ImageError(404, '404 page not found');
   }

@@ -1,9 +1,12 @@
 /** Latest patch of each minor release in the lab's image factory. */
 const NEWEST: Record<string, number> = { '1.9': 9, '1.10': 12, '1.11': 12, '1.12': 15, '1.13': 15, '1.14': 8 };
 
+export const KNOWN_VERSIONS = Object.entries(NEWEST).flatMap(([minor, newest]) =>
+  Array.from({ length: newest + 1 }, (_, patch) => `v${minor}.${patch}`),
+);
+
 export function isKnownVersion(version: string): boolean {
-  const [, minor = '', patch] = /^v(\d+\.\d+)\.(\d+)$/.exec(version) ?? [];
-  return Number(patch) <= (NEWEST[minor] ?? -1);
+  return KNOWN_VERSIONS.includes(version);
 }
 
 /** The official extensions with their versions. TALOS in a version is replaced by the Talos version. */

@@ -16,9 +16,9 @@ describe('Proxmox: the API', () => {
   for (const { who, token, reason } of [
     { who: 'no token', token: null, reason: 'No ticket' },
     { who: 'a token without its secret', token: id, reason: 'no tokenid specified' },
-    { who: 'a wrong secret', token: `${id}=${secret.replace('1', '9')}`, reason: 'invalid token value!' },
-    { who: 'an unknown token', token: `root@pam!x=${secret}`, reason: "no such token 'x' for user 'root@pam'" },
-    { who: 'an unknown user', token: `me@pve!x=${secret}`, reason: "no such user ('me@pve')" },
+    { who: 'a wrong secret', token: `${id}=${secret.replace('1', '9')}`, reason: 'Authentication failed!' },
+    { who: 'an unknown token', token: `root@pam!x=${secret}`, reason: 'Authentication failed!' },
+    { who: 'an unknown user', token: `me@pve!x=${secret}`, reason: 'Authentication failed!' },
   ]) {
     it(`refuses ${who} with 401 and the reason`, async () => {
       const answer = await lab.call('GET', 'version', {}, { token });

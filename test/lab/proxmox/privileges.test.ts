@@ -74,12 +74,12 @@ describe('Proxmox: privileges', () => {
   });
 
   it('refuses to grant more than the token’s own privileges', async () => {
-    const { status, body } = await call('PUT', 'access/acl', {
+    const { status, reason, body } = await call('PUT', 'access/acl', {
       path: '/vms/100',
       users: 'me@pve',
       roles: 'Administrator',
     });
-    assert.equal(status, 400);
-    assert.match(body.errors?.role ?? '', /^Cannot add role 'Administrator' - requires 'Permissions\.Modify'/);
+    assert.deepEqual([status, reason], [500, 'ACL update failed: 400 Parameter verification failed.']);
+    assert.match(body.message ?? '', /\nrole: Cannot add role 'Administrator' - requires 'Permissions\.Modify'/);
   });
 });

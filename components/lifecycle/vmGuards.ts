@@ -40,7 +40,9 @@ export function vmGuards(endpoint: string, token: pulumi.Output<string>): VmGuar
     { onDryRun: true },
   );
   const isComplete = new pulumi.ResourceHook('vm-is-whole', async ({ oldInputs, newInputs }: HookArgs) => {
-    const { assertComplete, assertNoOtherDisks } = operations();
+    const { assertComplete, assertNoOtherDisks, waitUntilChangeable } = operations();
+    const { vmId, name } = guardedVm(oldInputs);
+    await waitUntilChangeable(await access(), vmId, (message) => void pulumi.log.info(`[${name}] ${message}`));
     await assertComplete(await access(), guardedVm(oldInputs));
     if (!isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs)))
       await assertNoOtherDisks(await access(), guardedVm(newInputs));
@@ -52,9 +54,9 @@ export function vmGuards(endpoint: string, token: pulumi.Output<string>): VmGuar
     },
     { onDryRun: true },
   );
-  const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
+  const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ name, newInputs }: HookArgs) => {
     const { assertImageExists, removeStaleImage } = operations();
-    await assertImageExists(String(field(newInputs, 'url')));
+    await assertImageExists(String(field(newInputs, 'url')), /^image-([ab])-/.exec(name)?.[1]);
     await removeStaleImage(await access(), {
       host: String(field(newInputs, 'nodeName')),
       storage: String(field(newInputs, 'datastoreId')),

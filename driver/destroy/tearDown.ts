@@ -1,11 +1,4 @@
-import {
-  type Clock,
-  ProxmoxClient,
-  ProxmoxError,
-  type ProxmoxSite,
-  realClock,
-  type VmMemberships,
-} from '@prox-ops/operations';
+import { ProxmoxClient, ProxmoxError, type ProxmoxSite, realClock } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -21,6 +14,7 @@ import type { RunNode } from '../run/runLog';
 import type { Session } from '../run/session';
 import { stateEntries } from '../secrets/held';
 import { type Machine, machinesOf } from './machines';
+import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
 
 export interface TeardownPlan {
   machines: Machine[];
@@ -86,13 +80,12 @@ export async function tearDown(stack: Stack, config: StackConfig, session: Sessi
   await recordDeletedVms(stack, before.machines, report);
   const plan = await planTeardown(stack, config);
   if (plan.scope.deleted.length === 0) return plan;
-  const vms = plan.machines.filter(({ found, urn }) => found === 'ours' && plan.scope.deleted.includes(urn));
-  const { memberships } = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  await removeMemberships(
-    memberships,
-    vms.map(({ vmId }) => vmId),
-    realClock,
-  );
+  const vmIds = deletedVms(plan);
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const { log, signal } = session;
+  const wait = { clock: realClock, signal, report: log.progress };
+  await waitForLocks(proxmox, vmIds, wait);
+  await removeMemberships(proxmox.memberships, vmIds, wait);
   const progress = new ClusterProgress(session.log, runNodes(config), 'delete VM');
   await destroy(
     stack,
@@ -108,7 +101,14 @@ export async function tearDown(stack: Stack, config: StackConfig, session: Sessi
     },
     report,
   );
+  for (const message of await danglingSettings(proxmox, vmIds))
+    log.emit({ type: 'notice', subject: 'Proxmox', message });
   return plan;
+}
+
+/** The ids of the VMs and templates that a teardown deletes. */
+export function deletedVms({ machines, scope }: TeardownPlan): number[] {
+  return machines.filter(({ found, urn }) => found === 'ours' && scope.deleted.includes(urn)).map(({ vmId }) => vmId);
 }
 
 /** Removes VMs that no longer exist from the state. The provider would fail to delete them. */
@@ -127,28 +127,6 @@ export function runNodes(config: StackConfig): RunNode[] {
     from: release.talos,
     to: 'destroyed',
   }));
-}
-
-/** Milliseconds. The HA manager reads its configuration every 10 s. */
-const POLL_INTERVAL = 2_000;
-const HA_TIMEOUT = 120_000;
-
-/**
- * Removes the VMs from HA and replication. Otherwise Proxmox powers them off but refuses to delete them.
- * @throws CommandError if Proxmox refuses. No VM is deleted then.
- */
-export async function removeMemberships(memberships: VmMemberships, vmIds: number[], clock: Clock): Promise<void> {
-  try {
-    const found = await memberships.readAll(vmIds);
-    for (const [vmId, entries] of found) await memberships.end(vmId, entries);
-    const deadline = clock.elapsed() + HA_TIMEOUT;
-    // Until then, the HA manager could restart a VM that is being deleted.
-    for (const vmId of vmIds.filter((id) => found.get(id)?.ha))
-      while ((await memberships.isManaged(vmId)) && clock.elapsed() < deadline) await clock.delay(POLL_INTERVAL);
-  } catch (error) {
-    if (!(error instanceof ProxmoxError)) throw error;
-    throw new Blocked(`Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.`);
-  }
 }
 
 /** @returns why a resource must be kept; undefined: it is deleted. */

@@ -19,6 +19,8 @@ const LIST_OF_ONE = /\b1 error occurred:\s+\* /g;
 const ACTION_ON_URN = /\b((?:creat|updat|delet|read)ing )urn:pulumi:\S+::([\w.-]+)/g;
 /** Of our checks that run before or after a resource is changed. */
 const HOOK = /^(?:before|after) hook "[^"]+" failed: /gm;
+/** The engine adds this when a failure has cancelled the policies that it was still running. */
+const CANCELLED_POLICY = /failed to run remediation: .*context canceled/;
 
 function withoutFrame(message: string): string {
   return message.replaceAll(LIST_OF_ONE, '').replaceAll(ACTION_ON_URN, '$1$2').replaceAll(HOOK, '').trim();
@@ -41,7 +43,8 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
 
 /** Replaces the many messages about a killed engine or provider with one line that names the next step. */
 export function plainFailure(reported: string[], cause: string): string[] {
-  const messages = reported.map(withoutFrame);
+  const causes = reported.filter((message) => !CANCELLED_POLICY.test(message));
+  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame);
   const engine = ENGINE_ENDED.exec(cause)?.[1];
   const provider = messages.map((message) => PROVIDER_ENDED.exec(message)?.[1]).find((path) => path !== undefined);
   const broken = messages.some((message) => CALL_BROKEN.test(message));

@@ -34,13 +34,12 @@ export async function checkProxmox(client: ProxmoxClient): Promise<void> {
     if (error.status !== 401) throw refused(`${error.message}.`);
     const [name = ''] = token.split('=');
     const [user = '', id = ''] = name.split('!');
-    // Proxmox shows a secret only once, and refuses a second token with the same id.
-    const create = error.message.includes('no such')
-      ? CREATE_TOKEN
-      : `pveum user token add ${user} ${id}-2 --privsep 0`;
+    // Proxmox answers the same for an unknown user, an unknown token and a wrong secret. It shows a secret only once, and
+    // refuses a second token with the same id.
     throw refused(
-      `Expected ${endpoint} to accept the API token ${name}, found: ${error.message}. Copy the whole secret, or create ` +
-        `another token on a Proxmox host:\n${create}`,
+      `${endpoint} does not accept the API token ${name}: ${error.message}\n` +
+        `If you have not created its user yet, run on a Proxmox host:\n${CREATE_TOKEN}\n` +
+        `If ${user} exists, copy the whole secret, or create another token:\npveum user token add ${user} ${id}-2 --privsep 0`,
     );
   }
 }

@@ -72,6 +72,30 @@ export function membershipNeeds(vmId: number, { ha, replication, pool }: Members
   ];
 }
 
+/**
+ * Without Permissions.Modify, Proxmox lets a token grant only roles whose privileges it has itself, and never NoAccess. A
+ * lost NoAccess opens the VM to everyone with a role on all VMs, so it blocks.
+ */
+export function lostAccess(
+  { id, granted, memberships }: TokenAccess,
+  { name, vmId }: { name: string; vmId: number },
+): Finding[] {
+  // The entries of the VM itself are gone when they are to be restored.
+  const { names } = effective({ ...granted, [`/vms/${vmId}`]: undefined }, `/vms/${vmId}`);
+  if (names.includes('Permissions.Modify')) return [];
+  return (memberships.get(vmId)?.access ?? []).map(({ ugid, roleid }) => ({
+    severity: roleid === 'NoAccess' ? 'blocker' : 'warning',
+    topic: 'proxmox',
+    node: name,
+    object: `role ${roleid} of ${ugid} on VM ${vmId}`,
+    expected: 'the next VM to get it',
+    found: `the API token ${id} lacks Permissions.Modify, without which Proxmox refuses to restore most roles`,
+    remedy:
+      `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
+      `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,
+  }));
+}
+
 /** A token's privileges, and the HA, replication and pool entries of the VMs. */
 export interface TokenAccess {
   /** USER@REALM!ID */

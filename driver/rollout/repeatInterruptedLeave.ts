@@ -9,7 +9,10 @@ import {
 } from '@prox-ops/operations';
 import { provideHolders } from '@prox-ops/operations/dataDisk/steps';
 import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import { refuseAbsentDevices } from '@prox-ops/operations/preflight/hostDevices';
+import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
 import { targetOf } from '../../config/plan';
+import { vmHardware } from '../../config/vmHardware';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
 import {
   CONFIGURATION_TYPE,
@@ -43,7 +46,7 @@ export async function repeatSkippedSteps(
   const deleted = resources.filter(({ pendingReplacement }) => pendingReplacement).map(({ type }) => type);
   const skipped = LIFECYCLE.map(({ step }) => step).filter((step) => deleted.includes(lifecycleType(step)));
   if (skipped.length === 0) return;
-  const { inputs, planned } = await nodeInputs(stack, name);
+  const { config, inputs, planned } = await nodeInputs(stack, name);
   const successor = { ...targetOf(planned), ...(keepsDataDisk && { keepsDataDisk }) };
   const node = ownerOfVm(state, name) ?? inputs.node;
   const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
@@ -52,6 +55,10 @@ export async function repeatSkippedSteps(
   // If the VM still owns its disks, the steps need the holders that the update would create before them.
   if (keepsDataDisk && !state.keepsDataDisk(name) && state.hasVm(name))
     await steps.withoutLease('preflight', (step) => provideHolders(step, planned.dataDisks));
+  // Only the engine tells its steps which devices the next VM has.
+  const next = plannedOptions(vmHardware(config, planned));
+  if (state.hasVm(name))
+    await steps.withoutLease('preflight', (step) => refuseAbsentDevices({ ...step, node: successor }, next));
   await steps.leave(skipped, { successor, wantsDataDisk });
   // Its VM was deleted without the engine. The next one needs the configuration, even if that is the same.
   if (!state.hasVm(name) && skipped.includes('gate') && !deleted.includes(CONFIGURATION_TYPE))

@@ -1,4 +1,5 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
+import { LEFT_TO_DO } from '@prox-ops/operations/runtime/leftToDo';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type Recorded, type RunEvent } from './events';
@@ -42,6 +43,7 @@ export class RunLog {
   }
 
   emit(event: RunEvent): void {
+    if (event.type === 'run.finished') this.repeatLeftToDo();
     const at = new Date().toISOString();
     const recorded: Recorded = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
     this.events.push(recorded);
@@ -58,6 +60,16 @@ export class RunLog {
 
   listen(listener: (event: Recorded) => void): void {
     this.listeners.push(listener);
+  }
+
+  /** As progress, these lines would be lost among hundreds of others. */
+  private repeatLeftToDo(): void {
+    for (const event of this.events.filter(({ type }) => type === 'progress')) {
+      const { node: subject = 'cluster', message } = event as { node?: string; message: string };
+      const [, todo] = message.split(LEFT_TO_DO);
+      const isRepeated = this.events.some((other) => other.type === 'notice' && other.message === todo);
+      if (todo !== undefined && !isRepeated) this.emit({ type: 'notice', subject, message: todo });
+    }
   }
 
   private notify(event: Recorded): void {

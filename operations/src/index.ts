@@ -89,6 +89,7 @@ export {
   assertNoOtherDisks,
   assertHostHasParts,
   previewIdIsOurs,
+  waitUntilChangeable,
   type GuardedVm,
   type ProxmoxAccess,
 } from './vm/vmGuard.js';

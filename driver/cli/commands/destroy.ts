@@ -2,13 +2,15 @@ import { resolve } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { clusterAccess } from '../../engine/access';
+import { clusterAccess, proxmoxToken } from '../../engine/access';
 import { confirmed } from '../ask';
 import { splitUrn } from '../../run/urn';
 import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../../destroy/forget';
 import { keptDisks } from '../../destroy/keptDisks';
 import { lastSnapshot, type SourceReport, survey } from '../../destroy/survey';
-import { planTeardown, runNodes, tearDown } from '../../destroy/tearDown';
+import { refuseUndeletable } from '../../destroy/proxmoxSettings';
+import { readTokenAccess } from '../../plan/privileges';
+import { deletedVms, planTeardown, runNodes, tearDown } from '../../destroy/tearDown';
 import { planText } from '../../destroy/view';
 import { waitForStackLock } from '../../engine/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
@@ -46,6 +48,8 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     await checkExisting(held, resolve(options.secretsCopy));
   const teardown = await planTeardown(stack, config);
   const { machines, scope } = teardown;
+  const vmIds = deletedVms(teardown);
+  refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
   const [sources, disks] = await Promise.all([
     surveyOf(stack, config),
     keptDisks(config, machines, () => clusterAccess(stack, config)),

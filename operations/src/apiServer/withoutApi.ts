@@ -6,6 +6,7 @@ import { takeSnapshot } from '../etcd/snapshot.js';
 import type { Step } from '../lifecycle/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { plannedVm } from '../vm/plannedVm.js';
+import { waitForVmLock } from '../vm/vmLock.js';
 
 /*
  * If the new API server of the only control plane never starts, no guard can run and the lease cannot be read. A rollback
@@ -31,6 +32,7 @@ export async function onlyWithoutApi<T>(step: Step, write: () => Promise<T>): Pr
  */
 export async function discardNewVm(step: Step): Promise<void> {
   const { session, node, inputs } = step;
+  await waitForVmLock(step);
   const view = await readEtcd(session.talos, inputs.access.controlPlanes);
   if (!isOnlyMember(view, memberOf(view, node)))
     throw new PreconditionFailed(`${node.name} as the only etcd member`, `${view.members.length} member(s)`);

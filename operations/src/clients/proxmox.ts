@@ -114,18 +114,8 @@ export class ProxmoxClient {
 
   /** Sends a GET request. @param path below /api2/json. @throws ProxmoxError. */
   async get<T>(path: string): Promise<T> {
-    const { status, reason, text } = await requestProxmox(this, 'GET', path, this.timeout);
-    if (status !== 200) throw new ProxmoxError(`Proxmox GET ${path}: ${status} ${reason}`, status);
-    const { data } = parseAnswer<T>(path, text);
+    const data = await requestProxmox<T | null | undefined>(this, 'GET', path, this.timeout);
     if (data === null || data === undefined) throw new ProxmoxError(`Proxmox GET ${path}: expected data, found none`);
     return data;
-  }
-}
-
-function parseAnswer<T>(path: string, text: string): { data: T | null } {
-  try {
-    return JSON.parse(text) as { data: T | null };
-  } catch {
-    throw new ProxmoxError(`Proxmox GET ${path}: expected JSON, found another answer. Is this the address of Proxmox?`);
   }
 }

@@ -59,20 +59,34 @@ export class ProxmoxMemberships {
     return new Map(vmIds.map((vmId) => [vmId, membershipsOf(vmId)]));
   }
 
-  /** Removes the memberships that prevent the deletion of the VM. Safe to repeat. */
+  /**
+   * Removes the memberships that prevent the deletion of the VM. Safe to repeat. A replication job stays until Proxmox has
+   * deleted its copies, within minutes.
+   */
   async end(vmId: number, { ha, replication = [] }: Memberships): Promise<void> {
     const now = await this.read(vmId);
     if (ha && now.ha) await this.removeHa(`/cluster/ha/resources/vm:${vmId}`);
-    // Without `force`, the job is only marked for removal and still prevents the deletion of the VM.
+    // With `force`, the copies would stay on the target. The next VM could not be replicated, and HA would boot the old disk.
     for (const { id } of replication)
-      if (now.replication?.some((job) => job.id === id))
-        await this.api.call('DELETE', `/cluster/replication/${id}?force=1`);
+      if (now.replication?.some((job) => job.id === id)) await this.api.call('DELETE', `/cluster/replication/${id}`);
   }
 
   /** Whether the HA manager still controls the VM. It stops some seconds after its resource was removed. */
   async isManaged(vmId: number): Promise<boolean> {
-    const entries = await this.api.call<{ sid?: string }[]>('GET', '/cluster/ha/status/current');
-    return entries.some(({ sid }) => sid === `vm:${vmId}`);
+    return (await this.haStatus(vmId)) !== undefined;
+  }
+
+  /** Whether the HA manager would start the VM if it stopped. It takes an order to stop only some seconds after the request. */
+  async isKeptRunning(vmId: number): Promise<boolean> {
+    return (await this.haStatus(vmId))?.request_state === 'started';
+  }
+
+  private async haStatus(vmId: number): Promise<{ request_state?: string } | undefined> {
+    const entries = await this.api.call<{ sid?: string; request_state?: string }[]>(
+      'GET',
+      '/cluster/ha/status/current',
+    );
+    return entries.find(({ sid }) => sid === `vm:${vmId}`);
   }
 
   /** Ids of the backup jobs that include it. */
@@ -83,10 +97,15 @@ export class ProxmoxMemberships {
 
   /** Safe to repeat. @returns for each refused request, the command to run manually and the error. */
   async restore(vmId: number, { ha, replication = [], pool, access = [] }: Memberships): Promise<string[]> {
+    // Before the other read: a job that Proxmox removes between the two must count as missing.
+    const jobs = replication.length > 0 ? await this.api.call<Options[]>('GET', '/cluster/replication') : [];
     const now = await this.read(vmId);
+    const isPresent = ({ id }: Options): boolean => now.replication?.some((job) => job.id === id) === true;
+    const isMarked = ({ id }: Options): boolean => jobs.some((job) => job.id === id && 'remove_job' in job);
     const missing: [path: string, options: Options, command: string][] = [
       ...(ha && !now.ha ? [haResource(ha)] : []),
-      ...replication.filter(({ id }) => !now.replication?.some((job) => job.id === id)).map(replicationJob),
+      ...replication.filter((job) => !isPresent(job)).map(replicationJob),
+      ...replication.filter((job) => isPresent(job) && isMarked(job)).map(cancelledRemoval),
       ...(pool !== undefined && now.pool === undefined ? [poolMember(pool, vmId)] : []),
       ...access.filter((entry) => !now.access?.some((other) => isSame(entry, other))).map((one) => aclEntry(one, vmId)),
     ];
@@ -125,6 +144,10 @@ function replicationJob(job: Options): [string, Options, string] {
   return ['POST /cluster/replication', job, command];
 }
 
+function cancelledRemoval({ id }: Options): [string, Options, string] {
+  return [`PUT /cluster/replication/${id}`, { delete: 'remove_job' }, `pvesr update ${id} --delete remove_job`];
+}
+
 function poolMember(pool: string, vmId: number): [string, Options, string] {
   return ['PUT /pools', { poolid: pool, vms: vmId }, `pvesh set /pools --poolid ${pool} --vms ${vmId}`];
 }
@@ -135,7 +158,7 @@ function aclEntry({ type, ugid, roleid, propagate }: AccessEntry, vmId: number):
   return ['PUT /access/acl', { path, [`${type}s`]: ugid, roles: roleid, propagate }, command];
 }
 
-function isSame(left: AccessEntry, right: AccessEntry): boolean {
+export function isSame(left: AccessEntry, right: AccessEntry): boolean {
   return left.type === right.type && left.ugid === right.ugid && left.roleid === right.roleid;
 }
 

@@ -28,16 +28,42 @@ interface Access {
   token: string;
 }
 
+interface Body<T> {
+  data: T;
+  message?: unknown;
+  /** The reason for each wrong parameter. */
+  errors?: Record<string, unknown>;
+}
+
 /**
- * Sends a request to the Proxmox API. A read is repeated, because Proxmox closes connections that were idle.
- * @param path below /api2/json. @throws ProxmoxError if there is no answer.
+ * Sends a request to the Proxmox API. @param path below /api2/json.
+ * @returns the data of the answer. @throws ProxmoxError if there is no answer, or with the reason for a refusal.
  */
-export async function requestProxmox(
-  access: Access,
-  method: string,
-  path: string,
-  timeout: number,
-): Promise<HttpAnswer> {
+export async function requestProxmox<T>(access: Access, method: string, path: string, timeout: number): Promise<T> {
+  const { status, reason = '', text } = await answerTo(access, method, path, timeout);
+  const body = parseBody<T>(text);
+  const request = `Proxmox ${method} ${path}`;
+  if (status !== 200) throw new ProxmoxError(`${request}: ${status} ${explanation(reason, body)}`, status);
+  if (!body) throw new ProxmoxError(`${request}: expected JSON, found another answer. Is this the address of Proxmox?`);
+  return body.data;
+}
+
+function parseBody<T>(text: string): Body<T> | undefined {
+  try {
+    return (JSON.parse(text) as Body<T> | null) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The status line has only the first line of the message, and a proxy may have replaced it. */
+function explanation(reason: string, { message, errors }: Partial<Body<unknown>> = {}): string {
+  const parameters = Object.entries(errors ?? {}).map(([name, why]) => `${name}: ${String(why)}`);
+  return [typeof message === 'string' ? message : reason, ...parameters].join(' ').replaceAll(/\s+/g, ' ').trim();
+}
+
+/** A read is repeated, because Proxmox closes connections that were idle. */
+async function answerTo(access: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
   let trouble = '';
   for (let attempt = 0; attempt < (method === 'GET' ? READ_TRIES : 1); attempt++) {
     try {

@@ -29,7 +29,11 @@ export interface SiteHost {
   bridges?: string[];
   /** By bridge. SDN networks do not report theirs. */
   mtus?: Record<string, number>;
+  /** Why a mapped device of this host cannot be used, by the kind and name of its mapping: `usb/zigbee`. */
+  brokenMappings?: Record<string, string>;
 }
+
+export type MappingKind = 'pci' | 'usb' | 'dir';
 
 export interface SiteGuest {
   vmid: number;
@@ -74,9 +78,13 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
     readMappings(get, 'dir'),
     readIdRules(get),
   ]);
+  const byKind = { pci: mappings, usb: usbMappings, dir: directoryMappings };
+  const kindsOn = (host: string): MappingKind[] =>
+    (['pci', 'usb', 'dir'] as const).filter((kind) => [...(byKind[kind]?.values() ?? [])].flat().includes(host));
+  const hosts = rows.filter(({ type }) => type === 'node');
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
-    hosts: await Promise.all(rows.filter(({ type }) => type === 'node').map((row) => readHost(get, row))),
+    hosts: await Promise.all(hosts.map((row) => readHost(get, row, kindsOn(row.node)))),
     guests: (await readGuests(get, rows)).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
@@ -88,7 +96,7 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
 }
 
 /** Reading mappings needs the privilege Mapping.Audit, which a token may not have. */
-async function readMappings(get: Get, kind: string): Promise<Map<string, string[]> | undefined> {
+async function readMappings(get: Get, kind: MappingKind): Promise<Map<string, string[]> | undefined> {
   try {
     const found = await get<{ id: string; map: string[] }[]>(`/cluster/mapping/${kind}`);
     return new Map(found.map(({ id, map }) => [id, map.flatMap((device) => optionParts(device)['node'] ?? [])]));
@@ -97,13 +105,33 @@ async function readMappings(get: Get, kind: string): Promise<Map<string, string[
   }
 }
 
-async function readHost(get: Get, { node, status, maxcpu, maxmem, mem }: ResourceRow): Promise<SiteHost> {
+/** The list is named `errors` for USB, and `checks` for the other kinds. */
+type CheckedMapping = { id: string } & Partial<Record<'errors' | 'checks', { severity: string; message: string }[]>>;
+
+/** Asks the host whether its devices are still the mapped ones. It makes the same check when it starts a VM. */
+async function readBrokenMappings(get: Get, host: string, kinds: MappingKind[]): Promise<Record<string, string>> {
+  const broken: Record<string, string> = {};
+  for (const kind of kinds)
+    for (const { id, errors, checks } of await get<CheckedMapping[]>(`/cluster/mapping/${kind}?check-node=${host}`)) {
+      const error = (errors ?? checks)?.find(({ severity }) => severity === 'error');
+      if (error) broken[`${kind}/${id}`] = error.message.replace(/^Invalid configuration: /, '').trim();
+    }
+  return broken;
+}
+
+/** @param mapped the kinds of mappings that have a device on this host. */
+async function readHost(
+  get: Get,
+  { node, status, maxcpu, maxmem, mem }: ResourceRow,
+  mapped: MappingKind[],
+): Promise<SiteHost> {
   const online = status === 'online';
   const bridges = online ? await get<Bridge[]>(`/nodes/${node}/network?type=any_bridge`) : undefined;
   return {
     name: node,
     online,
     ...(bridges && { bridges: bridges.map(({ iface }) => iface).sort(), mtus: mtusOf(bridges) }),
+    ...(online && mapped.length > 0 && { brokenMappings: await readBrokenMappings(get, node, mapped) }),
     ...(maxcpu !== undefined && { cores: maxcpu }),
     ...(maxmem !== undefined && { memory: maxmem }),
     ...(mem !== undefined && { memoryUsed: mem }),

@@ -1,10 +1,11 @@
 import type { Clock } from '../lifecycle/contract.js';
-import { ProxmoxError, requestProxmox } from './proxmoxRequest.js';
+import { outwaitLock } from './proxmoxLocks.js';
+import { requestProxmox } from './proxmoxRequest.js';
 
 const TIMEOUT = 30_000;
 
-/** The provider waits for a clone as long as this. */
-const LOCK_TIMEOUT = 30 * 60_000;
+/** Our tasks copy no disk. The longest one deletes a VM on a storage that wipes its disks. */
+const TASK_MINUTES = 60;
 
 /** Sends requests to Proxmox that change something. */
 export class ProxmoxWriter {
@@ -14,15 +15,14 @@ export class ProxmoxWriter {
     private readonly clock: Clock,
   ) {}
 
-  async call<T>(method: string, path: string): Promise<T> {
-    const { status, reason, text } = await requestProxmox(this, method, path, TIMEOUT);
-    if (status !== 200) throw new ProxmoxError(`Proxmox ${method} ${path}: ${status} ${reason}`, status);
-    return (JSON.parse(text) as { data: T }).data;
+  call<T>(method: string, path: string): Promise<T> {
+    return requestProxmox<T>(this, method, path, TIMEOUT);
   }
 
-  /** Starts a task and waits until it ends. @throws Error with the exit status if it fails. */
+  /** Starts a task and waits until it ends. @throws Error with the exit status if it fails, or if it does not end. */
   async task(host: string, method: string, path: string): Promise<void> {
     const upid = await this.call<string>(method, path);
+    const end = this.clock.elapsed() + TASK_MINUTES * 60_000;
     for (;;) {
       const task = await this.call<{ status: string; exitstatus?: string }>(
         'GET',
@@ -32,6 +32,11 @@ export class ProxmoxWriter {
         if (task.exitstatus === 'OK' || task.exitstatus?.startsWith('WARNINGS')) return;
         throw new Error(`Proxmox ${method} ${path}: the task failed with ${task.exitstatus ?? 'no exit status'}`);
       }
+      if (this.clock.elapsed() > end)
+        throw new Error(
+          `Proxmox ${method} ${path}: the task still runs after ${TASK_MINUTES} minutes. ` +
+            `Its log shows why. On ${host}: pvenode task log '${upid}'`,
+        );
       // Proxmox has no event for the end of a task.
       await this.clock.delay(500);
     }
@@ -40,21 +45,16 @@ export class ProxmoxWriter {
   /**
    * Waits until the VM is unlocked. After a run was killed, its provider plugin may still clone the VM, which must end
    * before the VM can be deleted.
-   * @throws Error after 30 minutes. If a host crashed during a clone, the lock remains.
+   * @throws PreconditionFailed, see `outwaitLock`.
    */
   async untilUnlocked(path: string): Promise<void> {
-    const end = this.clock.elapsed() + LOCK_TIMEOUT;
-    for (;;) {
-      const { lock } = await this.call<{ lock?: string }>('GET', `${path}/status/current`);
-      if (lock === undefined) return;
-      if (this.clock.elapsed() > end) {
-        const [, host = '', vmId = ''] = /^\/nodes\/([^/]+)\/qemu\/(\d+)/.exec(path) ?? [];
-        throw new Error(
-          `VM ${vmId} on ${host} is still locked (${lock}) after 30 minutes. ` +
-            `If no task is working on it, run on ${host}: qm unlock ${vmId}. Then run this command again.`,
-        );
-      }
-      await this.clock.delay(500);
-    }
+    const [, host = '', vmId] = /^\/nodes\/([^/]+)\/qemu\/(\d+)/.exec(path) ?? [];
+    await outwaitLock(
+      async () => {
+        const { lock } = await this.call<{ lock?: string }>('GET', `${path}/status/current`);
+        return lock === undefined ? undefined : { vmId: Number(vmId), host, lock };
+      },
+      { clock: this.clock },
+    );
   }
 }

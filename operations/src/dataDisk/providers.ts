@@ -100,7 +100,7 @@ function writer({ proxmox: { endpoint, token } }: { proxmox: ProxmoxAccess }): P
  * @param size in GiB.
  */
 export async function growDataDisk(
-  api: Pick<ProxmoxWriter, 'call' | 'task'>,
+  api: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>,
   disk: Slots & { vmId: number; host: string; size: number },
 ): Promise<void> {
   const { vmId, host, size } = disk;
@@ -109,5 +109,6 @@ export async function growDataDisk(
   const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
   const found = sizeIn(config[key]);
   if (found === undefined || found >= size || isCsiVolume(config[key], vmId)) return;
+  await api.untilUnlocked(path);
   await api.task(host, 'PUT', `${path}/resize?disk=${key}&size=${size}G`);
 }

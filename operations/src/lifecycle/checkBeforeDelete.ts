@@ -11,6 +11,8 @@ import { memberOf } from '../checks/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVm } from '../vm/plannedVm.js';
+import { waitForVmLock } from '../vm/vmLock.js';
+import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { sortPods } from '../drain/podFilters.js';
 import { trustedStorage } from '../storage/stepStorage.js';
 import { assertEvacuated, refuseLastCopies } from '../storage/storageGuard.js';
@@ -18,11 +20,13 @@ import { requireLease } from '../lease/rolloutLease.js';
 
 /**
  * The last check before the VM is deleted. Proxmox and Kubernetes must show the planned machine under this id, and it
- * must hold no replica and no last copy of a volume, except on a data disk that outlives the VM.
+ * must hold no replica and no last copy of a volume, except on a data disk that outlives the VM. The next VM must be able to
+ * start. After a long wait for Proxmox, all checks are repeated.
  * @throws PreconditionFailed when one of these is false or cannot be checked.
  */
 export async function checkBeforeDelete(step: Step): Promise<void> {
   await requireLease(step);
+  await waitForVmLock(step);
   const vm = await plannedVm(step);
   const node = await readNode(step);
   const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
@@ -42,15 +46,22 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     const storage = await trustedStorage(step);
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
     if (node) await noteDeletedDisks(step, node);
-    await endMemberships(step);
+    await refuseAbsentDevices(step);
+    if (await endMemberships(step)) return checkBeforeDelete(step);
     // Its kubelet may have registered a deleted node again, which then got pods.
     const registered = node ? undefined : await readNode(step);
     if (registered) await assertDrained(step, registered);
     await noteShutdown(step);
     if (await hasRejoinedEtcd(step)) await leaveEtcd(step);
     isOnlyControlPlane = await saveForNextVm(step);
+    if (await waitForVmLock(step)) return checkBeforeDelete(step);
     // Checks the lease, then shuts the VM down if it has a data disk.
     await releaseDataDisk(step);
+    // The shutdown takes a while. A VM that is off gets no new data, so the other checks still hold.
+    if (keepsDataDisk(step)) {
+      await waitForVmLock(step);
+      await refuseAbsentDevices(step);
+    }
   }
   // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is
   // off, no API answers, and no other run can take the lease.

@@ -8,6 +8,8 @@ import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js'
 import { checkDataDisk } from '../dataDisk/steps.js';
 import { keepsDataDisk, prepareAbsence } from '../storage/keptStorage.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
+import { refuseAbsentDevices } from '../preflight/hostDevices.js';
+import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { recordServed } from '../workloads/servedRecords.js';
 import { refuseLastCopies } from '../storage/storageGuard.js';
@@ -28,11 +30,15 @@ const STORAGE_ANSWERS = 10;
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
   const { session, ctx } = step;
   // First, because these may take long: everything else must be true right before the drain.
+  if (!ctx.keepsRunning) await waitForVmLock(step);
   if (lease.wasInService) await ownChecksBefore(step);
   const failedFlux = await waitForFlux(step, lease);
   // Check the VM before the drain: its delete could fail, or hit another machine.
   const hasVm = await plannedVm(step);
-  if (hasVm && !ctx.keepsVm) await checkDataDisk(step);
+  if (hasVm && !ctx.keepsVm) {
+    await checkDataDisk(step);
+    await refuseAbsentDevices(step);
+  }
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);

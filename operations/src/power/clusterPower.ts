@@ -83,7 +83,15 @@ export class ClusterPower implements Method {
   private async forAll(nodes: NodeTarget[], act: (power: Power) => Promise<void>): Promise<string[]> {
     const { talos, proxmox, clock, report } = this.options;
     const results = nodes.map((node) =>
-      act({ node, talos, proxmox, clock, report: (text) => report(text, node.name), write: (send) => send() }).then(
+      act({
+        node,
+        talos,
+        proxmox,
+        clock,
+        report: (text) => report(text, node.name),
+        write: (send) => send(),
+        isUrgent: true,
+      }).then(
         () => [],
         (error: unknown) => [`${node.name}: ${messageOf(error)}`],
       ),

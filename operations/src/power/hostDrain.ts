@@ -11,6 +11,7 @@ import { refuseBlockers } from '../preflight/finding.js';
 import type { Method } from '../procedure/changeNodes.js';
 import type { Progress } from '../procedure/recovery.js';
 import { restoreSettings } from '../storage/storageSettings.js';
+import { waitForVmLock } from '../vm/vmLock.js';
 import { powerOff, powerOn, type Power } from './machinePower.js';
 
 /** Milliseconds for a drained machine to shut down. */
@@ -56,7 +57,8 @@ export class HostDrain implements Method {
   async change(): Promise<void> {
     this.machine = 'changed';
     const stop = async (step: Step): Promise<void> => {
-      // The workers may have taken minutes.
+      await waitForVmLock(step);
+      // That and the workers may have taken minutes.
       await this.assertMajority(step);
       await powerOff(powerOf(step), step.ctx.clock.elapsed() + STOPS_WITHIN);
     };
@@ -152,7 +154,7 @@ async function cordonNode(step: Step): Promise<void> {
 function powerOf(step: Step): Power {
   const { node, session, ctx, report } = step;
   const { talos, proxmox } = session;
-  return { node, talos, proxmox, clock: ctx.clock, report, write: (act) => fenced(step, act) };
+  return { node, talos, proxmox, clock: ctx.clock, signal: ctx.signal, report, write: (act) => fenced(step, act) };
 }
 
 /** At the same time. @throws the first error, when all have ended. */

@@ -1,4 +1,5 @@
-import type { Proxmox } from '../clients/proxmox.js';
+import { ProxmoxError, type Proxmox } from '../clients/proxmox.js';
+import { outwaitVmLock } from '../clients/proxmoxLocks.js';
 import type { Talos } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../lifecycle/contract.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
@@ -22,16 +23,27 @@ export interface Power {
   report: (message: string) => void;
   /** Checks the rollout lease before a request that changes something, if the caller holds it. */
   write: <T>(act: () => Promise<T>) => Promise<T>;
+  /** Ends a wait for a lock on the VM. */
+  signal?: AbortSignal;
+  /** The host may lose its power at the deadline, so a shutdown waits for no lock. */
+  isUrgent?: true;
 }
 
-/** Starts the node's VM, unless it runs. Proxmox passes this on to its HA manager. @throws PreconditionFailed. */
-export async function powerOn({ node, talos, clock, report, write }: Power, proxmox: Proxmox): Promise<void> {
+/**
+ * Starts the node's VM, unless it runs. Waits for a lock on it. Proxmox passes the start on to its HA manager.
+ * @throws PreconditionFailed.
+ */
+export async function powerOn(power: Power, proxmox: Proxmox): Promise<void> {
+  const { node, talos, clock, report, write } = power;
   const { host, path } = await ownVm(node, proxmox);
   if (!(await proxmox.isOff(node.vmId))) {
     const status = await talos?.machineStatus(node.address).catch(() => undefined);
-    if (status?.stage !== 'shutting down') return report('its VM runs already');
-    await expectVm(node, proxmox, clock, 'stopped');
+    if (status?.stage === 'shutting down') await expectVm(node, proxmox, clock, 'stopped');
+    // To back up a stopped VM, Proxmox runs it without booting it.
+    else if (status || !(await outwaitVmLock(proxmox, node.vmId, power)) || !(await proxmox.isOff(node.vmId)))
+      return report('its VM runs already');
   }
+  await outwaitVmLock(proxmox, node.vmId, power);
   try {
     await write(() => proxmox.writer.task(host, 'POST', `${path}/status/start`));
   } catch (error) {
@@ -45,23 +57,40 @@ export async function powerOn({ node, talos, clock, report, write }: Power, prox
 /**
  * Shuts the machine down without Talos' own drain, which waits for budgets and for an API that may be gone. Works with
  * only one of Talos and Proxmox. Safe to repeat.
- * @param deadline on `clock.elapsed()`. Then Proxmox cuts the power. @throws PreconditionFailed if it may still run.
+ * @param deadline on `clock.elapsed()`. Then Proxmox cuts the power. A wait for a lock on the VM postpones it.
+ * @throws PreconditionFailed if it may still run.
  */
 export async function powerOff(power: Power, deadline: number): Promise<void> {
   const { clock, report } = power;
-  const machine = new StoppingMachine(power, deadline);
+  const began = clock.elapsed();
+  const end = (await waitedForLock(power)) ? deadline + clock.elapsed() - began : deadline;
+  const machine = new StoppingMachine(power, end);
   while (!(await machine.look())) {
     if (machine.isUnreachable) throw machine.failure();
-    if (clock.elapsed() >= deadline) return machine.cutPower();
+    // A backup that began during the shutdown keeps the VM running.
+    if (clock.elapsed() >= end)
+      return (await waitedForLock(power)) ? powerOff(power, clock.elapsed() + SWITCHES_WITHIN) : machine.cutPower();
     await clock.delay(LOOK_EVERY);
   }
   report('the machine is off');
+}
+
+/** False if Proxmox does not answer: Talos can stop the machine without it. */
+async function waitedForLock(power: Power): Promise<boolean> {
+  const { proxmox, node, isUrgent } = power;
+  if (!proxmox || isUrgent) return false;
+  return outwaitVmLock(proxmox, node.vmId, power).catch((error: unknown) => {
+    if (error instanceof ProxmoxError) return false;
+    throw error;
+  });
 }
 
 class StoppingMachine {
   /** When Talos last showed that it shuts down. */
   private stoppingAt: number | undefined;
   /** Whether Proxmox was asked to shut the VM down, or need not be. */
+  private isProxmoxAsked = false;
+  /** Whether Proxmox will leave the VM off. */
   private isProxmoxDone = false;
   private answeredAt: number;
   private readonly troubles = new Map<string, string>();
@@ -121,16 +150,20 @@ class StoppingMachine {
 
   /** The HA manager would restart a VM that Talos has stopped. A machine without a Talos API needs the request, too. */
   private async askProxmox(proxmox: Proxmox, isOff: boolean): Promise<void> {
-    const { node, clock, write, report } = this.power;
     if (this.isProxmoxDone) return;
+    if (!this.isProxmoxAsked) await this.orderShutdown(proxmox, isOff);
+    this.isProxmoxAsked = true;
+    this.isProxmoxDone = !(await proxmox.memberships.isKeptRunning(this.power.node.vmId));
+  }
+
+  private async orderShutdown(proxmox: Proxmox, isOff: boolean): Promise<void> {
+    const { node, clock, write, report } = this.power;
     const isSilent = !isOff && this.stoppingAt === undefined;
-    if (isSilent || (await proxmox.memberships.isManaged(node.vmId))) {
-      const { path } = await ownVm(node, proxmox);
-      const timeout = Math.max(1, Math.round((this.deadline - clock.elapsed()) / 1000));
-      await write(() => proxmox.writer.call('POST', `${path}/status/shutdown?timeout=${timeout}&forceStop=1`));
-      report(isSilent ? 'no answer from Talos: Proxmox shuts the VM down' : 'Proxmox HA keeps the VM stopped');
-    }
-    this.isProxmoxDone = true;
+    if (!isSilent && !(await proxmox.memberships.isManaged(node.vmId))) return;
+    const { path } = await ownVm(node, proxmox);
+    const timeout = Math.max(1, Math.round((this.deadline - clock.elapsed()) / 1000));
+    await write(() => proxmox.writer.call('POST', `${path}/status/shutdown?timeout=${timeout}&forceStop=1`));
+    report(isSilent ? 'no answer from Talos: Proxmox shuts the VM down' : 'Proxmox HA keeps the VM stopped');
   }
 
   /** @returns undefined after an error. */

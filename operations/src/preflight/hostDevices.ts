@@ -1,35 +1,75 @@
-import type { ProxmoxSite } from '../clients/proxmoxSite.js';
-import { findingsAbout, type Finding } from './finding.js';
+import type { MappingKind, ProxmoxSite } from '../clients/proxmoxSite.js';
+import type { Step } from '../lifecycle/step.js';
+import { kindOf } from '../vm/optionTable.js';
+import type { VmOptions } from '../vm/vmOptions.js';
+import { findingsAbout, refuseBlockers, type Finding } from './finding.js';
 import type { NodeChange } from './request.js';
 
-const { blocker } = findingsAbout('proxmox');
+const { blocker, warning } = findingsAbout('proxmox');
 
-export type VmDevices = Pick<NodeChange, 'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus'>;
+export type VmDevices = Pick<NodeChange, 'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus' | 'keepsVm'>;
 
-/** Mappings, pools and MTUs without which Proxmox does not create or start the new VM. */
+/** Mappings, devices, pools and MTUs without which Proxmox does not create or start the new VM. */
 export function missingDevices(site: ProxmoxSite, vm: VmDevices): Finding[] {
   return [
-    ...missingMappings('PCI', site.mappings, vm.pci, vm),
-    ...missingMappings('USB', site.usbMappings, vm.usb ?? [], vm),
-    ...missingMappings('directory', site.directoryMappings, vm.directories ?? [], vm),
+    ...missingMappings(site, 'pci', site.mappings, vm.pci, vm),
+    ...missingMappings(site, 'usb', site.usbMappings, vm.usb ?? [], vm),
+    ...missingMappings(site, 'dir', site.directoryMappings, vm.directories ?? [], vm),
     ...missingPool(site, vm),
     ...smallBridges(site, vm),
   ];
 }
 
-function missingMappings(kind: string, mappings: ProxmoxSite['mappings'], wanted: string[], vm: VmDevices): Finding[] {
+/**
+ * Call before a VM is deleted or shut down. A running VM survives the loss of a device, but Proxmox starts none without it.
+ * @param next the options with which it will start. @throws PreconditionFailed.
+ */
+export async function refuseAbsentDevices(
+  { session, node, ctx }: Step,
+  next: VmOptions = ctx.devices?.next ?? {},
+): Promise<void> {
+  const mapped = (kind: string, part: string): string[] =>
+    Object.entries(next).flatMap(([option, parts]) => (kindOf(option) === kind ? (parts[part] ?? []) : []));
+  const [pci, usb, directories] = [
+    mapped('hostpciN', 'mapping'),
+    mapped('usbN', 'mapping'),
+    mapped('virtiofsN', 'dirid'),
+  ];
+  if (pci.length + usb.length + directories.length === 0) return;
+  const { name, host } = ctx.successor ?? node;
+  const findings = missingDevices(await session.proxmox.site(), { name, host, pci, usb, directories });
+  refuseBlockers(findings, 'run the same command again');
+}
+
+const KINDS: Record<MappingKind, string> = { pci: 'PCI', usb: 'USB', dir: 'directory' };
+
+function missingMappings(
+  { hosts }: ProxmoxSite,
+  kind: MappingKind,
+  mappings: ProxmoxSite['mappings'],
+  wanted: string[],
+  { name: node, host = '', keepsVm }: VmDevices,
+): Finding[] {
   if (!mappings) return [];
-  return wanted
-    .filter((name) => !mappings.get(name)?.includes(vm.host ?? ''))
-    .map((name) =>
-      blocker({
-        node: vm.name,
-        object: `${kind} mapping ${name}`,
-        expected: `a device on ${vm.host}`,
+  return wanted.flatMap((name) => {
+    const about = { node, object: `${KINDS[kind]} mapping ${name}` };
+    if (!mappings.get(name)?.includes(host))
+      return blocker({
+        ...about,
+        expected: `a device on ${host}`,
         found: mappings.has(name) ? `devices only on ${mappings.get(name)?.join(', ')}` : 'no such mapping',
         remedy: 'create the mapping first (Datacenter, Resource Mappings), or the new VM cannot start',
-      }),
-    );
+      });
+    const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
+    if (found === undefined) return [];
+    // A reboot of Talos does not stop the VM.
+    return (keepsVm ? warning : blocker)({
+      ...about,
+      expected: `its device on ${host}, because Proxmox does not start the VM of ${node} without it`,
+      found,
+      remedy: `connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file`,
+    });
+  });
 }
 
 function missingPool({ pools }: ProxmoxSite, { name: node, pool }: VmDevices): Finding[] {

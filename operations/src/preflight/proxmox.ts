@@ -1,3 +1,4 @@
+import { LOCK_MINUTES } from '../clients/proxmoxLocks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmoxSite.js';
 import { gib } from '../storage/linstor/placement.js';
 import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
@@ -96,11 +97,18 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       remedy: `migrate it back to ${change.vmHost} in Proxmox`,
     });
   if (guest.lock === undefined) return [];
+  if (guest.lock === 'backup')
+    return warning({
+      ...about,
+      expected: 'a VM without a lock',
+      found: 'a Proxmox backup has locked it',
+      remedy: `nothing to do: the run waits up to ${LOCK_MINUTES} minutes for the backup before it drains ${change.name}`,
+    });
   return blocker({
     ...about,
     expected: 'a VM without a lock',
     found: `lock ${guest.lock}`,
-    remedy: `wait until that task (backup, snapshot, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
+    remedy: `wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
   });
 }
 

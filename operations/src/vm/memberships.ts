@@ -1,60 +1,113 @@
-import type { Memberships } from '../clients/proxmoxMemberships.js';
-import { waitFor, type Step } from '../lifecycle/step.js';
+import { isSame, type Memberships, type VmMemberships } from '../clients/proxmoxMemberships.js';
+import type { Clock } from '../lifecycle/contract.js';
+import type { Step } from '../lifecycle/step.js';
 import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { LEFT_TO_DO } from '../runtime/leftToDo.js';
+import { until, type Look } from '../runtime/waiting.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
 const HA_LETS_GO = 120;
+/** Seconds. Proxmox looks for due replication jobs every minute, and runs one at a time. */
+const REPLICATION_ENDS = 900;
 /** Proxmox may hold a lock for some seconds. A lasting refusal is only reported: the node itself is healthy. */
 const TRIES = 3;
 const BETWEEN_TRIES = 10_000;
+const TEMPORARY = /\block\b|timeout|quorum|quorate/;
 
 /**
  * Call right before the VM is deleted. Proxmox drops its pool and access entries with it, and refuses to delete a VM
  * that is an HA resource or replicated. The lease keeps these settings until they are restored on the next VM with the
- * same id.
+ * same id. @returns whether it has waited for the end of a replication, which takes minutes.
  */
-export async function endMemberships(step: Step): Promise<void> {
+export async function endMemberships(step: Step): Promise<boolean> {
   const { memberships } = step.session.proxmox;
   const { vmId } = step.node;
-  const { progress } = await requireLease(step);
+  const { memberships: earlier } = (await requireLease(step)).progress;
   // An interrupted run may have removed some already: those are only in the lease.
-  const saved: Memberships = { ...progress.memberships, ...(await memberships.read(vmId)) };
-  if (Object.keys(saved).length === 0) return;
+  const now = await memberships.read(vmId);
+  const jobs = new Map([...(earlier?.replication ?? []), ...(now.replication ?? [])].map((job) => [job.id, job]));
+  const saved: Memberships = { ...earlier, ...now, ...(jobs.size > 0 && { replication: [...jobs.values()] }) };
+  if (Object.keys(saved).length === 0) return false;
   await recordProgress(step, { memberships: saved });
   await fenced(step, () => memberships.end(vmId, saved));
-  if (saved.ha) await waitForHaRelease(step);
+  await waitUntilReleased(memberships, vmId, saved, { ...step.ctx, report: step.report });
   step.report(`saved for its next VM: ${inWords(saved)}`);
+  return now.replication !== undefined;
 }
 
-/** Otherwise the HA manager would restart the VM while it is being deleted. */
-async function waitForHaRelease(step: Step): Promise<void> {
-  const { memberships } = step.session.proxmox;
-  await waitFor<boolean>(step, {
-    timeout: HA_LETS_GO,
-    look: async () =>
-      (await memberships.isManaged(step.node.vmId)) ? { waiting: 'the HA manager to release the VM' } : { done: true },
-  });
+/**
+ * Call after `end`. Otherwise the HA manager would restart the VM while it is being deleted, or Proxmox would refuse to
+ * delete it. @throws PreconditionFailed.
+ */
+export async function waitUntilReleased(
+  memberships: VmMemberships,
+  vmId: number,
+  { ha, replication }: Memberships,
+  { clock, signal, report }: { clock: Clock; signal: AbortSignal; report: (message: string) => void },
+): Promise<void> {
+  const wait = (seconds: number, next: string, look: () => Promise<Look<void>>): Promise<void> =>
+    until({
+      clock,
+      signal,
+      timeout: seconds * 1000,
+      every: 2_000,
+      look,
+      onWaiting: (text) => report(`waiting: ${text}`),
+      onTimeout: ({ waiting }) => {
+        const then = `${next}. Then run the same command again`;
+        throw new PreconditionFailed(`${waiting} within ${seconds} s`, `VM ${vmId} cannot be deleted yet`, then);
+      },
+    });
+  if (ha)
+    await wait(HA_LETS_GO, 'on a Proxmox host, ha-manager status shows why', async () =>
+      (await memberships.isManaged(vmId)) ? { waiting: 'the HA manager to release the VM' } : { done: undefined },
+    );
+  if (replication)
+    await wait(REPLICATION_ENDS, `on the host of the VM, pvesr status shows why. ${withoutTarget(vmId)}`, async () => {
+      const targets = (await memberships.read(vmId)).replication?.map(({ target }) => target).join(', ');
+      return targets === undefined
+        ? { done: undefined }
+        : { waiting: `Proxmox to delete the replicated disks on ${targets}` };
+    });
+}
+
+/** What to do about a replication job whose copies Proxmox cannot delete. */
+export function withoutTarget(vmId: number): string {
+  return `If the target host never returns, remove the job: pvesr delete ${vmId}-NUMBER --force`;
 }
 
 /** Call when the node is back in service, in this run or a later one. */
 export async function restoreMemberships(step: Step): Promise<void> {
   const saved = (await requireLease(step)).progress.memberships;
   if (!saved) return;
-  const restore = (): Promise<string[]> => step.session.proxmox.memberships.restore(step.node.vmId, saved);
+  const { memberships } = step.session.proxmox;
+  const restore = (): Promise<string[]> => memberships.restore(step.node.vmId, saved);
   let refused = await fenced(step, restore);
-  for (let left = TRIES - 1; left > 0 && refused.length > 0; left--) {
+  for (let left = TRIES - 1; left > 0 && refused.some((text) => TEMPORARY.test(text)); left--) {
     await step.ctx.clock.delay(BETWEEN_TRIES, step.ctx.signal);
     refused = await fenced(step, restore);
   }
-  step.report(`restored in Proxmox: ${inWords(saved)}`);
-  for (const command of refused) step.report(`Proxmox refused to restore a setting. Run on a Proxmox host: ${command}`);
+  const restored = inWords(refused.length === 0 ? saved : inBoth(saved, await memberships.read(step.node.vmId)));
+  if (restored !== '') step.report(`restored in Proxmox: ${restored}`);
+  for (const command of refused)
+    step.report(`${LEFT_TO_DO}Proxmox refused to restore a setting. Run on a Proxmox host: ${command}`);
+}
+
+function inBoth({ ha, replication = [], pool, access = [] }: Memberships, now: Memberships): Memberships {
+  return {
+    ...(ha && now.ha && { ha }),
+    replication: replication.filter(({ id }) => now.replication?.some((job) => job.id === id)),
+    ...(pool !== undefined && pool === now.pool && { pool }),
+    access: access.filter((entry) => now.access?.some((other) => isSame(entry, other))),
+  };
 }
 
 /** A backup job that still names a deleted VM fails on every run. */
 export async function reportBackupJobs(step: Step): Promise<void> {
   const { vmId } = step.node;
   for (const job of await step.session.proxmox.memberships.backupJobs(vmId))
-    step.report(`Proxmox backup job ${job} still names VM ${vmId}: remove it there`);
+    step.report(`${LEFT_TO_DO}Proxmox backup job ${job} still names VM ${vmId}: remove it there`);
 }
 
 function inWords({ ha, replication = [], pool, access = [] }: Memberships): string {

@@ -30,16 +30,21 @@ const refusals = new Map<string, Promise<string | undefined>>();
 
 /**
  * Call before an image is downloaded. Proxmox does not report why the image factory refuses it.
- * @throws Error with the reason. Without an answer, Proxmox may still reach the factory.
+ * @param slot of its release. @throws Error with the reason. Without an answer, Proxmox may still reach the factory.
  */
-export async function assertImageExists(url: string): Promise<void> {
+export async function assertImageExists(url: string, slot?: string): Promise<void> {
   const refusal = refusals.get(url) ?? refusalOf(url);
   refusals.set(url, refusal);
   const reason = await refusal;
   if (reason === undefined) return;
-  throw new Error(
-    `${url}: expected an image, found: ${reason}. Next: correct talos.extensions or releases in the stack file`,
-  );
+  const isRelease = slot !== undefined && /^version \S+ is not available/.test(reason);
+  const next = isRelease ? correctRelease(slot) : 'correct talos.extensions or releases in the stack file';
+  throw new Error(`${url}: expected an image, found: ${reason}. Next: ${next}`);
+}
+
+/** What to do about a Talos release that does not exist. */
+export function correctRelease(slot: string): string {
+  return `correct releases.${slot}.talos in the stack file. If ${slot} is not the active slot, you can delete releases.${slot}`;
 }
 
 async function refusalOf(url: string): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 import { ProxmoxClient } from '../clients/proxmox.js';
 import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
 import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
+import { outwaitVmLock } from '../clients/proxmoxLocks.js';
 import { optionParts, sizeInGib, uuidIn } from '../clients/proxmoxOptions.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
@@ -140,6 +141,15 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
   );
 }
 
+/** Call right before a VM is changed in place: the provider fails at once if it is locked. @throws PreconditionFailed. */
+export async function waitUntilChangeable(
+  { endpoint, token }: ProxmoxAccess,
+  vmId: number,
+  report: (message: string) => void,
+): Promise<void> {
+  await outwaitVmLock(new ProxmoxClient(endpoint, token), vmId, { clock: realClock, report });
+}
+
 /**
  * Call right before a VM is changed in place. After a failed creation the state shows the planned VM, not the real one:
  * the next update would start an unconfigured machine and report success.
@@ -150,6 +160,11 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
   const missing = config ? missingParts(config, vm) : [];
   if (missing.length === 0) return;
   // Never suggest `pulumi up --replace`: no check would keep it from deleting a person's VM that has the id of a template.
+  if (vm.template && config?.['name'] === vm.name)
+    throw new Error(
+      `The template ${vm.name} (VM ${vm.vmId}) is incomplete, because its creation failed: ${missing.join('; ')}. ` +
+        `Next: delete it on ${vm.host} with qm destroy ${vm.vmId}; then npx prox-ops up, which creates it again`,
+    );
   const next = vm.template
     ? 'if you do not need this VM, delete it in Proxmox; then npx prox-ops up'
     : 'npx prox-ops up, which removes a half-made VM; or npx prox-ops roll --replace NODE, which replaces a VM in use';

@@ -7,6 +7,12 @@ const CRASH =
 const BROKEN = 'rpc error: code = Unavailable desc = error reading from server: EOF';
 
 describe('driver: the message of an interrupted update', () => {
+  it('leaves out that the failure has cancelled the policies', () => {
+    const cancelled = 'failed to run remediation: context canceled';
+    assert.deepEqual(plainFailure(['no such image', cancelled], ''), ['no such image']);
+    assert.deepEqual(plainFailure([cancelled], ''), [cancelled]);
+  });
+
   it('reports that the engine was killed and what to do next, without the output of the CLI', () => {
     const [line, ...more] = plainFailure([], `code: -2\n stderr: ${endedBy('up', 'SIGKILL')}\nUpdating (prod):\n`);
     assert.match(line ?? '', /^The Pulumi engine was ended by SIGKILL\..*Next: run the same command again/);

@@ -229,7 +229,7 @@ describe('prox-ops init', () => {
     await refuses(
       {},
       { 'API token': token },
-      /accept the API token root@pam!prox-ops, found: .*401[^]*pveum user token add root@pam prox-ops-2 --privsep 0/,
+      /accept the API token root@pam!prox-ops: .*401[^]*pveum user add prox-ops@pve[^]*pveum user token add root@pam prox-ops-2 --privsep 0/,
     );
   });
 

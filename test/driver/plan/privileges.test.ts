@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { membershipNeeds, missingPrivileges, neededPrivileges } from '../../../driver/plan/privileges';
+import { offlineTargets } from '../../../driver/plan/replication';
+import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from '../../../driver/plan/privileges';
 import { CREATE_TOKEN } from '../../../driver/init/checks';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { Access } from '../../../lab/proxmox/access/access';
@@ -68,6 +69,30 @@ describe('the privileges of the Proxmox token', () => {
     assert.deepEqual(missing({}), []);
     const all = { ha: { sid: 'vm:8001' }, replication: [{ id: '8001-0' }], pool: 'cluster' };
     assert.deepEqual(missing(all), ['Sys.Console', 'VM.Replicate', 'Pool.Allocate']);
+  });
+
+  it("for a VM's own permissions are named in the plan, and block if a denial would be lost", () => {
+    const access = new Access(new Faults());
+    const entries = ['PVEVMUser', 'NoAccess'].map(
+      (roleid) => ({ type: 'user', ugid: 'anna@pve', roleid, propagate: 1 }) as const,
+    );
+    const memberships = new Map([[8001, { access: entries }]]);
+    const found = () => lostAccess({ id: TOKEN, granted: access.all(TOKEN), memberships }, { name: 'w1', vmId: 8001 });
+    assert.deepEqual(
+      found().map(({ severity }) => severity),
+      ['warning', 'blocker'],
+    );
+    assert.match(found()[0]?.remedy ?? '', /acl modify \/vms .*--roles ProxOps,ProxOpsAccess$/);
+    access.roles.set('ProxOpsAccess', ['Permissions.Modify']);
+    for (const roleid of ['ProxOps', 'ProxOpsAccess'])
+      access.entries.push({ path: '/vms', type: 'user', ugid: 'prox-ops@pve', roleid, propagate: 1 });
+    assert.deepEqual(found(), []);
+  });
+
+  it('are not enough to end a replication whose target is offline', () => {
+    const found = (online: boolean) =>
+      offlineTargets('w1', 8001, { replication: [{ id: '8001-0', target: 'thor' }] }, [{ name: 'thor', online }]);
+    assert.deepEqual([found(true), found(false).map(({ object }) => object)], [[], ['replication job 8001-0']]);
   });
 
   it('for PCI mappings are needed only when a node has one', async () => {

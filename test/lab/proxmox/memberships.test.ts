@@ -23,6 +23,7 @@ describe('Proxmox: memberships of a VM', () => {
       { rule: 'both', resources: 'vm:100,vm:101' },
     ];
     site.memberships.replication = [{ id: '100-0', guest: 100, type: 'local', target: 'thor', schedule: '*/15' }];
+    site.memberships.copies.clear();
     site.memberships.backup = [
       { id: 'nightly', vmid: '100,101' },
       { id: 'weekly', vmid: '100' },
@@ -61,15 +62,16 @@ describe('Proxmox: memberships of a VM', () => {
     assert.deepEqual(labMemberships(), { ...left, backup: ['100,101', '100'] });
   });
 
+  const api = {
+    call: async (method: string, path: string) => {
+      const { status, reason, data } = await lab.call(method, path.slice(1));
+      if (status !== 200) throw new ProxmoxError(reason, status);
+      return data as unknown;
+    },
+  };
+  const memberships = new ProxmoxMemberships(api as unknown as ProxmoxWriter);
+
   it('lets prox-ops remove the memberships before a deletion and restore them after it', async () => {
-    const api = {
-      call: async (method: string, path: string) => {
-        const { status, reason, data } = await lab.call(method, path.slice(1));
-        if (status !== 200) throw new ProxmoxError(reason, status);
-        return data as unknown;
-      },
-    };
-    const memberships = new ProxmoxMemberships(api as unknown as ProxmoxWriter);
     const before = labMemberships();
     const noted = await memberships.read(100);
     await memberships.end(100, noted);
@@ -81,6 +83,51 @@ describe('Proxmox: memberships of a VM', () => {
     assert.deepEqual(await memberships.restore(100, noted), []);
     assert.deepEqual(labMemberships(), before);
     assert.deepEqual(await memberships.read(100), noted);
+    assert.deepEqual([...lab.cluster.site.memberships.replicationErrors], []);
+  });
+
+  it('cannot replicate the next VM after a job was removed with force, which leaves the old copy', async () => {
+    const { byHand, site } = lab.cluster;
+    const noted = await memberships.read(100);
+    await lab.ok('DELETE', 'cluster/replication/100-0', { force: 1 });
+    byHand.remove(100);
+    byHand.create({ name: 'node-100', host: 'odin', vmid: 100 });
+    await memberships.restore(100, noted);
+    await memberships.read(100);
+    assert.match(site.memberships.replicationErrors.get('100-0') ?? '', /^No common base snapshot/);
+  });
+
+  it('lets prox-ops keep a job whose removal has not run when the node returns unchanged', async () => {
+    const noted = await memberships.read(100);
+    lab.world.faults.set('host-offline', 'thor');
+    await memberships.end(100, noted);
+    assert.deepEqual(await memberships.restore(100, noted), []);
+    lab.world.faults.clear();
+    await memberships.read(100);
+    assert.deepEqual((await memberships.read(100)).replication, noted.replication);
+  });
+
+  it('only queues the start and the stop of an HA resource', async () => {
+    const {
+      memberships: { ha },
+      vms,
+    } = lab.cluster.site;
+    ha[0]!.state = 'stopped';
+    const started = new Promise((resolve) => lab.world.events.on('vm.started', resolve));
+    assert.match(await lab.ok('POST', `${VM}/status/start`), /:hastart:/);
+    await started;
+    assert.equal(await memberships.isKeptRunning(100), true);
+    const { off } = lab.cluster.site.whenOff(vms.find(100)!);
+    assert.match(await lab.ok('POST', `${VM}/status/shutdown`), /:hastop:/);
+    await off;
+    assert.equal(await memberships.isKeptRunning(100), false);
+  });
+
+  it('refuses to change a VM while a backup has locked it', async () => {
+    await lab.ok('PUT', `${VM}/config`, { lock: 'backup' });
+    assert.equal((await lab.call('PUT', `${VM}/config`, { cores: 2 })).reason, 'VM is locked (backup)');
+    await lab.ok('PUT', `${VM}/config`, { delete: 'lock' });
+    await lab.ok('PUT', `${VM}/config`, { cores: 2 });
   });
 
   it('shows and moves a VM that HA manages', async () => {

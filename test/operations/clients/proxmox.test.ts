@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { ProxmoxClient } from '../../../operations/src/clients/proxmox';
 import { ProxmoxWriter } from '../../../operations/src/clients/proxmoxWriter';
+import { VirtualClock } from '../support/virtualClock';
 import { realClock } from '../../../operations/src/runtime/clock';
 
 const TOKEN = 'root@pam!ops=12345678-aaaa-bbbb-cccc-123456789012';
@@ -128,6 +129,49 @@ describe('Proxmox client', () => {
     await assert.rejects(
       new ProxmoxClient(endpoint, TOKEN, 200).vm(1),
       (error: Error) => /did not answer/.test(error.message) && !error.message.includes('12345678'),
+    );
+  });
+
+  it('shows the whole reason for a refusal, which only the body has', async () => {
+    const refuse = (status: number, body: object): void => {
+      handle = (_request, response) => response.writeHead(status, 'Rewritten').end(JSON.stringify(body));
+    };
+    refuse(500, { message: "ACL update failed: 400\nrole: Cannot add role 'NoAccess'\n" });
+    await assert.rejects(
+      client.writer.call('PUT', '/access/acl'),
+      /500 ACL update failed: 400 role: Cannot add role 'NoAccess'$/,
+    );
+    refuse(400, { message: 'Parameter verification failed.\n', errors: { name: 'invalid format\n' } });
+    await assert.rejects(client.get('/nodes'), /400 Parameter verification failed\. name: invalid format$/);
+  });
+
+  it('asks each host whether its mapped devices are present', async () => {
+    const error = (message: string) => [{ severity: 'error', message: `Invalid configuration: ${message}\n` }];
+    const mapped = (id: string) => ({ id, map: ['id=1a86:7523,node=pve1'] });
+    answers({
+      '/api2/json/cluster/resources': [{ type: 'node', node: 'pve1', status: 'online' }],
+      '/api2/json/cluster/status': [],
+      '/api2/json/cluster/options': {},
+      '/api2/json/nodes/pve1/network?type=any_bridge': [],
+      '/api2/json/cluster/mapping/usb': [mapped('zigbee')],
+      '/api2/json/cluster/mapping/pci': [mapped('gpu')],
+      '/api2/json/cluster/mapping/usb?check-node=pve1': [{ id: 'zigbee', errors: error('not found') }],
+      '/api2/json/cluster/mapping/pci?check-node=pve1': [
+        { id: 'gpu', checks: error('another group') },
+        { id: 'nic', checks: [{ severity: 'warning', message: 'No mapping for node pve1.' }] },
+      ],
+    });
+    const [host] = (await client.site()).hosts;
+    assert.deepEqual(host?.brokenMappings, { 'pci/gpu': 'another group', 'usb/zigbee': 'not found' });
+  });
+
+  it('gives up on a task that never ends', async () => {
+    const clock = new VirtualClock();
+    const writer = new ProxmoxWriter(endpoint, TOKEN, clock);
+    writer.call = <T>(method: string) => Promise.resolve((method === 'GET' ? { status: 'running' } : 'UPID:1') as T);
+    await assert.rejects(
+      clock.run(writer.task('pve1', 'DELETE', '/vm')),
+      /still runs after 60 minutes.*task log 'UPID:1'/,
     );
   });
 

@@ -304,6 +304,10 @@ export class FakeMemberships implements VmMemberships {
     return Promise.resolve(this.managed.has(vmId));
   }
 
+  async isKeptRunning(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
   readonly jobs = new Map<number, string[]>();
 
   async backupJobs(vmId: number): Promise<string[]> {

@@ -47,11 +47,27 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     await assert.rejects(leaving, /the HA manager to release the VM/);
   });
 
-  it('are reported with a command if Proxmox refuses to restore them', async () => {
+  it('keep the VM until Proxmox has deleted its replicated disks, and are all remembered', async () => {
+    const jobs = [...SAVED.replication!, { id: '8011-1', target: 'pve3' }];
+    memberships().of.set(8011, { replication: jobs });
+    memberships().end = () => Promise.resolve();
+    world.clock.after(60_000, () => void memberships().of.set(8011, { replication: jobs.slice(1) }));
+    await assert.rejects(leaveBy('first'), /delete the replicated disks on pve3 within 900 s.*pvesr delete/);
+    world.clock.after(60_000, () => void memberships().of.delete(8011));
     await leaveBy('first');
-    memberships().refused = ['pveum acl modify /vms/8011'];
     const { ctx, deps } = world.run('first');
     await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
-    assert.match(world.log, /refused to restore a setting\. Run on a Proxmox host: pveum acl modify \/vms\/8011/);
+    assert.deepEqual(await memberships().read(8011), { replication: jobs });
+  });
+
+  it('are reported with a command, and not as restored, if Proxmox refuses to restore them', async () => {
+    await leaveBy('first');
+    let tries = 0;
+    memberships().of.set(8011, { pool: 'cluster' });
+    memberships().restore = () => Promise.resolve([`pveum acl modify /vms/8011 (try ${++tries})`]);
+    const { ctx, deps } = world.run('first');
+    await world.clock.run(join('drain', world.inputs('w1'), ctx, deps));
+    assert.match(world.log, /restored in Proxmox: pool cluster$/m);
+    assert.match(world.log, /left to do: .*Run on a Proxmox host: pveum acl modify \/vms\/8011 \(try 1\)/);
   });
 });

@@ -1,0 +1,22 @@
+import type { Finding, Memberships, ProxmoxSite } from '@prox-ops/operations';
+import { withoutTarget } from '@prox-ops/operations/vm/memberships';
+
+/** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */
+export function offlineTargets(
+  node: string,
+  vmId: number,
+  { replication = [] }: Memberships,
+  hosts: ProxmoxSite['hosts'],
+): Finding[] {
+  return replication
+    .filter(({ target }) => !hosts.some(({ name, online }) => name === target && online))
+    .map(({ id, target }) => ({
+      severity: 'blocker',
+      topic: 'proxmox',
+      node,
+      object: `replication job ${id}`,
+      expected: `${target} to be online, because Proxmox must delete the replicated disks there`,
+      found: 'it is not',
+      remedy: `start ${target}. ${withoutTarget(vmId)}`,
+    }));
+}

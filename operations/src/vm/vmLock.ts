@@ -1,0 +1,10 @@
+import { outwaitVmLock } from '../clients/proxmoxLocks.js';
+import type { Step } from '../lifecycle/step.js';
+
+/**
+ * Waits until no backup or other task of Proxmox locks the node's VM.
+ * @returns whether it had to wait. Then earlier checks may be outdated. @throws PreconditionFailed after the limit.
+ */
+export function waitForVmLock({ session, node, ctx, report }: Step): Promise<boolean> {
+  return outwaitVmLock(session.proxmox, node.vmId, { clock: ctx.clock, signal: ctx.signal, report });
+}

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { leave } from '../../../operations/src/index';
+import { expectStepError } from '../support/expectStepError';
+import { change, cluster, preflight } from '../support/preflight';
+import type { World } from '../support/world';
+
+const GONE = "usb device '1a86:7523' not found";
+
+describe('a mapped device that its host no longer has', () => {
+  let world: World;
+
+  beforeEach(() => {
+    world = cluster();
+    world.proxmox.datacenter.usbMappings = new Map([['zigbee', ['pve1']]]);
+  });
+
+  const unplug = (): void => void (world.proxmox.datacenter.hosts[0]!.brokenMappings = { 'usb/zigbee': GONE });
+  const stepsWith = (next: Record<string, Record<string, string>>) => {
+    const { ctx, deps } = world.run('run-1');
+    const devices = { next, former: undefined };
+    return (step: 'turn' | 'drain' | 'gate') =>
+      world.clock.run(leave(step, world.inputs('w1'), { ...ctx, devices }, deps));
+  };
+
+  it('blocks the plan of a node whose next VM needs it', async () => {
+    const found = async (more: object) =>
+      (await preflight(world, [change(world, 'w1', more)])).map((one) => `${one.severity}: ${one.found}`);
+    assert.deepEqual(await found({ usb: ['zigbee'] }), []);
+    unplug();
+    assert.deepEqual(await found({ usb: ['zigbee'] }), [`blocker: ${GONE}`]);
+    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true }), [`warning: ${GONE}`]);
+    assert.deepEqual(await found({}), []);
+  });
+
+  it('stops a replacement before the drain', async () => {
+    unplug();
+    await expectStepError(stepsWith({ usb0: { mapping: 'zigbee' } })('turn'), /USB mapping zigbee: usb device/);
+  });
+
+  it('stops the deletion of the VM if it was unplugged during the drain, unless the next VM does without it', async () => {
+    const step = stepsWith({ usb0: { mapping: 'zigbee' } });
+    await step('turn');
+    await step('drain');
+    unplug();
+    await expectStepError(step('gate'), /USB mapping zigbee: usb device/, /remove zigbee from w1/);
+    await stepsWith({})('gate');
+  });
+});

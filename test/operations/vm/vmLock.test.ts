@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { leave } from '../../../operations/src/index';
+import { powerOff, powerOn, type Power } from '../../../operations/src/power/machinePower';
+import { expectStepError } from '../support/expectStepError';
+import { change, cluster, preflight } from '../support/preflight';
+import { World, type Run } from '../support/world';
+
+describe('a VM that a Proxmox backup has locked', () => {
+  let world: World;
+  let run: Run;
+
+  beforeEach(() => {
+    world = new World();
+    run = world.run('run-1');
+  });
+
+  const setLock = (lock?: string): void => void (world.proxmox.vms.get(8011)!.config = lock ? { lock } : {});
+  const backUp = (ms: number): void => {
+    setLock('backup');
+    world.clock.after(ms, () => setLock());
+  };
+  const step = (name: 'turn' | 'drain' | 'gate'): Promise<void> =>
+    world.clock.run(leave(name, world.inputs('w1'), run.ctx, run.deps));
+  const drained = async (): Promise<void> => {
+    await step('turn');
+    await step('drain');
+  };
+
+  it('is a warning in the plan, and any other lock a blocker', async () => {
+    world = cluster();
+    const site = await world.proxmox.site();
+    const severities = async (lock: string) => {
+      world.proxmox.site = () => Promise.resolve({ ...site, guests: site.guests.map((one) => ({ ...one, lock })) });
+      return (await preflight(world, [change(world, 'w1')])).map(({ severity }) => severity);
+    };
+    assert.deepEqual([await severities('backup'), await severities('migrate')], [['warning'], ['blocker']]);
+  });
+
+  it('is waited for before the drain', async () => {
+    backUp(45_000);
+    await step('turn');
+    assert.ok(world.clock.elapsed() >= 45_000);
+    assert.match(world.log, /A Proxmox backup has locked VM 8011\. Waiting up to 30 minutes[^]*all checks passed/);
+  });
+
+  it('stops the run at the limit, before the node is cordoned', async () => {
+    setLock('backup');
+    await expectStepError(step('turn'), /still locked \(backup\) after 30 minutes/, /qm unlock 8011/);
+    assert.notEqual(world.node('w1').spec?.unschedulable, true);
+  });
+
+  it('is waited for before the deletion', async () => {
+    await drained();
+    const began = world.clock.elapsed();
+    backUp(45_000);
+    await step('gate');
+    assert.ok(world.clock.elapsed() - began >= 45_000);
+  });
+
+  it('is checked again if the lock came during the last check', async () => {
+    await drained();
+    const { memberships } = world.proxmox;
+    memberships.of.set(8011, { ha: { sid: 'vm:8011' } });
+    memberships.managed.add(8011);
+    world.clock.after(10_000, () => backUp(45_000));
+    world.clock.after(20_000, () => void memberships.managed.delete(8011));
+    world.clock.after(40_000, () => void (world.node('w1').spec = {}));
+    await expectStepError(step('gate'), /a node that accepts pods/);
+  });
+
+  describe('and is switched off or on', () => {
+    let requests: string[];
+    const power = (more: Partial<Power> = {}): Power => {
+      const { proxmox, clock } = world;
+      requests = [];
+      const request = (path: string): Promise<never> => {
+        requests.push(
+          `${/(\w+)(\?.*)?$/.exec(path)?.[1]} ${proxmox.vms.get(8011)?.config?.['lock'] ? 'locked' : 'free'}`,
+        );
+        proxmox.off[path.endsWith('/start') ? 'delete' : 'add'](8011);
+        return Promise.resolve(undefined as never);
+      };
+      proxmox.writer.call = (_method, path) => request(path);
+      proxmox.writer.task = (_host, _method, path) => request(path);
+      const { node } = world.inputs('w1');
+      return { node, talos: undefined, proxmox, clock, report: () => undefined, write: (act) => act(), ...more };
+    };
+
+    it('is shut down after the backup, which does not use up its time', async () => {
+      backUp(600_000);
+      await world.clock.run(powerOff(power(), 60_000));
+      assert.deepEqual(requests, ['shutdown free']);
+    });
+
+    it('is shut down at once in a power cut', async () => {
+      backUp(600_000);
+      await world.clock.run(powerOff(power({ isUrgent: true }), 60_000));
+      assert.deepEqual(requests, ['shutdown locked']);
+    });
+
+    it('is started after the backup, during which a stopped VM seems to run', async () => {
+      backUp(600_000);
+      world.clock.after(599_000, () => void world.proxmox.off.add(8011));
+      await world.clock.run(powerOn(power(), world.proxmox));
+      assert.deepEqual(requests, ['start free']);
+    });
+
+    it('counts as off only when the HA manager has taken the order', async () => {
+      const { memberships } = world.proxmox;
+      memberships.managed.add(8011);
+      memberships.isKeptRunning = () => Promise.resolve(world.clock.elapsed() < 7_000);
+      await world.clock.run(powerOff(power(), 60_000));
+      assert.ok(world.clock.elapsed() >= 7_000);
+      assert.deepEqual(requests, ['shutdown free']);
+    });
+  });
+});

@@ -95,6 +95,7 @@ jobs:
           - secondYear
           - secretsRotate
           - silences
+          - staleFolder
           - talosMinors
           - unattended
           - verify

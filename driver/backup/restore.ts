@@ -8,6 +8,7 @@ import type { Deployment } from '../engine/deployment';
 import { provideTalosctl } from '../engine/programs';
 import { openToChange, type Project } from '../engine/project';
 import { restoreState, withMachines, withoutCluster, withToken } from '../engine/repairs/restored';
+import { staleFindings } from '../engine/repairs/staleState';
 import { savedAccess, trustStackCertificate, useSavedAccess } from '../engine/savedAccess';
 import { StackState } from '../engine/state';
 import { keychainStep } from '../init/keychain';
@@ -21,7 +22,7 @@ import { stackConfig } from '../stack/stackFile';
 import type { Archive } from './archive';
 import { followReleases } from './releases';
 import { ReadFailure, writePrivately } from './store';
-import { openPoints, type Survey, surveyProxmox } from './survey';
+import { changeText, openPoints, type Survey, surveyProxmox } from './survey';
 import { checkFolder, otherCluster, writeProject } from './writeProject';
 
 export interface Restored {
@@ -61,8 +62,8 @@ export async function restore(project: Project, archive: Archive, report: Report
   const result: Restored = { machines: 'exist', snapshot, changed: changed.map(({ node }) => node), open: [] };
   await restoreState(stack, { report }, async (existing) => {
     if (existing) report('The stack has a state of this cluster, which is kept.');
-    for (const line of [...changed.map(changeText), ...(await followReleases(project.stackFile, changed))])
-      report(line);
+    for (const change of changed) report(changeText(change, 'after the backup'));
+    for (const line of await followReleases(project.stackFile, changed)) report(line);
     const state = withToken(existing ?? archive.state, archive.access.proxmoxToken, proxmox.token);
     const survey = existing ? await compare(existing) : sinceBackup;
     const current = withMachines(state, survey, planCluster(await stackConfig(stack)));
@@ -74,6 +75,8 @@ export async function restore(project: Project, archive: Archive, report: Report
       return withoutCluster(current);
     }
     result.open = openPoints(survey);
+    for (const { found, remedy } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
+      report(`${found}. Next: ${remedy}`);
     // A write would drop them, and the next run needs them to find half-made VMs.
     return new StackState(state).pendingOperations().length > 0 ? undefined : current;
   });
@@ -146,12 +149,6 @@ function prepareRebuild({ directory, stackName }: Project, { manifest, state, et
     talosconfig: String(talosconfig),
     snapshot: { file, sha256: etcd.sha256 },
   });
-}
-
-function changeText({ node, release, settings }: Survey['changed'][number]): string {
-  const text = `${node} has changed after the backup: Talos ${release.talos}, Kubernetes ${release.kubernetes}`;
-  if (settings.length === 0) return `${text}.`;
-  return `${text}, other ${settings.join(', ')}. Check that the stack file has these, or a rollout undoes them.`;
 }
 
 function withoutProxmox({ directory, stackName }: Project, { message }: Error): Blocked {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { optionParts, type ProxmoxClient, tagsIn } from '@prox-ops/operations';
 import { readDescription } from '../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
@@ -78,8 +79,23 @@ function changeOf(node: string, inputs: unknown, config: VmConfig): ChangedNode[
     memory: was.memory?.dedicated !== hardware.memory,
   };
   const settings = Object.entries(differs).flatMap(([setting, is]) => (is ? [setting] : []));
-  if (was.description?.trimEnd() === description && settings.length === 0) return [];
-  return [{ node, description, release: described.release, hardware, settings }];
+  // Notes that a person has added must not reach the state: another description replaces the VM.
+  const isSame = isDeepStrictEqual(before, described);
+  if (isSame && settings.length === 0) return [];
+  const kept = isSame ? was.description : undefined;
+  return [{ node, description: kept ?? description, release: described.release, hardware, settings }];
+}
+
+/** @param when completes "has changed". */
+export function changeText({ node, release, hardware, settings }: ChangedNode, when: string): string {
+  const text = `${node} has changed ${when}: Talos ${release.talos}, Kubernetes ${release.kubernetes}`;
+  if (settings.length === 0) return `${text}.`;
+  const values: Record<string, string> = {
+    cores: `cores: ${hardware.cores}, sockets: ${hardware.sockets}`,
+    memory: `memory: ${hardware.memory}`,
+  };
+  const others = settings.map((setting) => values[setting] ?? `other ${setting}`);
+  return `${text}, ${others.join(', ')}. Check that the stack file has these, or a rollout undoes them.`;
 }
 
 /** Undefined for a VM that prox-ops has not created. */
@@ -113,5 +129,5 @@ export function openPoints({ nodes, added }: Survey): string[] {
       `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. If not: prox-ops roll --replace ${node}`,
     ];
   });
-  return added.length === 0 ? ofNodes : [...ofNodes, `${added.join(', ')}: added after the backup. ${newer}`];
+  return added.length === 0 ? ofNodes : [...ofNodes, `${added.join(', ')}: added after this state was saved. ${newer}`];
 }

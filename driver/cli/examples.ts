@@ -66,6 +66,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['backup s3://backups/home --recipient age1...', 'add an archive to a folder in a bucket'],
   ],
   restore: [['restore /mnt/nas/backups --identity key.txt', 'restore the newest archive of that folder']],
+  'catch-up': [['catch-up', 'continue in this folder after another one has changed the cluster']],
   'restore-disk': [['restore-disk k8s-work-1 --from 900', 'take the disk of the restored VM 900']],
   'host drain': [
     ['host drain pve2 --dry-run', 'show what would wait for that host'],

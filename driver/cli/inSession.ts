@@ -4,6 +4,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
+import { refuseStaleState } from '../engine/repairs/staleState';
 import { startSilences } from '../rollout/silences/start';
 import { actor, holder, newRunId } from '../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../run/exit';
@@ -35,10 +36,10 @@ export interface Invocation {
 }
 
 /** These must not wait for a cluster that may be gone. */
-const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk'];
+const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
 
 /** Their nodes are not in service, so no alert needs a silence. */
-const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild'];
+const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up'];
 
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
@@ -187,14 +188,18 @@ function startView(log: RunLog, json: boolean): View {
   return live ? liveView(log, process.stdout) : plainView(log, process.stdout);
 }
 
-/** `reconcile`, but a half-made VM is removed only after the user has agreed. @throws CommandError otherwise. */
+/**
+ * `reconcile`, but a half-made VM is removed only after the user has agreed.
+ * @throws CommandError otherwise, or if the state is older than the cluster.
+ */
 export async function reconcileFirst(stack: Stack, session: Session, yes = false): Promise<void> {
   const run = { stack, ...session };
   const halfMade = await reconcile({ ...run, keepHalfMade: true });
-  if (halfMade.length === 0) return;
+  if (halfMade.length === 0) return refuseStaleState(stack);
   const names = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`).join(', ');
   const question = `Remove ${names}, which a killed run left half made?`;
   if (!(await session.aside(() => confirmed(question, 'yes', yes))))
     throw new CommandError('Not confirmed. Nothing was changed.', ExitCode.interrupted);
   await reconcile(run);
+  await refuseStaleState(stack);
 }

@@ -220,6 +220,9 @@ function backups(program: Command): void {
     .addOption(passphrase('identity'))
     .option('--check', 'only check that the archive opens')
     .action(run(async () => (await import('./commands/restore.js')).restoreCommand));
+  neverAsks(audited(program.command('catch-up')))
+    .description('read what another folder has changed in the VMs into this state; changes no machine')
+    .action(run(async () => (await import('./commands/catchUp.js')).catchUpCommand));
   confirmable(audited(program.command('restore-disk <node>')))
     .description('give a node its data disks from a backup that Proxmox has restored')
     .requiredOption('--from <vmid>', 'id of the restored VM', positive)

@@ -19,7 +19,11 @@ import { machineReport, type ComparedPlan, type MachineDifference } from './mach
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
 import { previousReleaseFindings } from './previousRelease';
-import { membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
+import { offlineTargets } from './replication';
+import { unknownReleases } from './unknownReleases';
+import { staleFindings } from '../engine/repairs/staleState';
+import { planCluster } from '../../config/plan';
+import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import type { RolloutContext } from './rolloutContext';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
@@ -65,6 +69,8 @@ export async function preflightReport(
   const machines = await machineReport(stack, plan, context);
   const all = [
     ...context.locks,
+    ...(await staleState(stack, context, machines.findings)),
+    ...(await unknownReleases(plan.prepare, context.config, planPorts(stack).factoryReleases)),
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
     ...previousReleaseFindings(context.config, plan.nodes),
@@ -97,11 +103,32 @@ export async function preflightReport(
 /** Actions that delete no VM. */
 const WITHOUT_DELETE: readonly PlannedNode['action'][] = ['add', 'upgrade', 'kubernetes'];
 
-function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token }: RolloutContext): Finding[] {
+function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token, snapshot }: RolloutContext): Finding[] {
   if (!token) return [];
   const replaced = nodes.filter(({ action }) => !WITHOUT_DELETE.includes(action));
   const needed = replaced.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}));
-  return missingPrivileges(token, [...neededPrivileges(config), ...needed]);
+  const hosts = 'proxmox' in snapshot && 'value' in snapshot.proxmox ? snapshot.proxmox.value.hosts : undefined;
+  return [
+    ...missingPrivileges(token, [...neededPrivileges(config), ...needed]),
+    ...replaced.filter(({ action }) => action !== 'remove').flatMap((node) => lostAccess(token, node)),
+    ...replaced.flatMap(({ name, vmId }) =>
+      hosts ? offlineTargets(name, vmId, token.memberships.get(vmId) ?? {}, hosts) : [],
+    ),
+  ];
+}
+
+/** @param compared what the comparison of the changing machines has found. It is not repeated as a warning. */
+async function staleState(
+  stack: Stack,
+  { config, state, token }: RolloutContext,
+  compared: Finding[],
+): Promise<Finding[]> {
+  if (!token) return [];
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  return (await staleFindings(state, planCluster(config).nodes, proxmox)).filter(
+    ({ severity, node, object }) =>
+      severity === 'blocker' || !compared.some((other) => other.node === node && other.object === object),
+  );
 }
 
 function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: RolloutContext): Finding[] {

@@ -27,6 +27,7 @@ import { findBlockers } from './blockers';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { isLeaseHeldByAnotherRun, leaseIn, tryReadLease } from './lease';
 import { reconcile } from '../engine/repairs/reconcile';
+import { refuseStaleState } from '../engine/repairs/staleState';
 import { RolloutStatus } from './rolloutStatus';
 import { applyUpdate, contextOf, type RollOptions } from './update';
 import type { RunEvent } from '../run/runLog';
@@ -65,6 +66,7 @@ async function run(options: StartedRoll): Promise<Result> {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(options.stack));
     throw error;
   });
+  if (halfMade.length === 0) await refuseStaleState(options.stack);
   const digest = planPorts(options.stack).planDigest(options.stack);
   const [plan, context] = await Promise.all([
     planRoll(

@@ -65,6 +65,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
 
     readHistory: () => Promise.resolve([]),
     planDigest: () => '',
+    factoryReleases: nothing,
     readTokenAccess: () => Promise.resolve({ id: 'prox-ops', granted: GRANTED, memberships: new Map() }),
   };
 }

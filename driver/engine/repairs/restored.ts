@@ -27,7 +27,7 @@ export interface FoundTemplate {
 type Properties = Record<string, unknown>;
 
 /**
- * Writes the state of an archive.
+ * Writes the state of an archive, or a state that has caught up with the VMs.
  * @param choose gets the stack's state if it has VMs, and returns the one to write, if any.
  */
 export function restoreState(

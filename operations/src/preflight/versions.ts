@@ -4,7 +4,7 @@ import { removedFromApi, removedFromControlPlane, removedFromKubelet, type Step 
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
 
-const { blocker } = findingsAbout('version');
+const { blocker, warning } = findingsAbout('version');
 
 /** How many minor releases a kubelet may be older than the API server (version skew policy of Kubernetes). */
 const KUBELET_BEHIND = 3;
@@ -28,6 +28,7 @@ export function versionFindings(
     if (step && [served].flat().length === 0) served = removedFromApi(change.name, step, removedKinds);
     const each = [
       talosPath(change, fleet),
+      hiddenDowngrade(change, fleet),
       kubernetesPath(change, fleet),
       removedFindings(change, fleet, pods, kubeletArgs),
     ].flat();
@@ -100,6 +101,20 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
     remedy: `run prox-ops release ${between}.x and prox-ops roll, then this update`,
+  });
+}
+
+/** A plan shows the release of the state. The machine may run a newer one, after `talosctl upgrade` or an unfinished run. */
+function hiddenDowngrade({ name, from, release, part }: NodeChange, fleet: Fleet): Found {
+  const now = fleet.talos.get(name) ?? '';
+  if (part !== undefined || !release || from === undefined || now === from) return [];
+  if (now.localeCompare(release.talos, 'en', { numeric: true }) <= 0) return [];
+  return warning({
+    node: name,
+    object: 'Talos',
+    expected: `${from}, as in the state`,
+    found: `${name} runs ${now}, and will be downgraded to ${release.talos}`,
+    remedy: `to keep that release: prox-ops release ${now}`,
   });
 }
 

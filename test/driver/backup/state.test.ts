@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ClusterPlan, describeMachine } from '../../../config/plan';
 import { unfinishedWork } from '../../../driver/backup/save';
-import { openPoints, surveyProxmox } from '../../../driver/backup/survey';
+import { changeText, openPoints, surveyProxmox } from '../../../driver/backup/survey';
 import type { Deployment, StateEntry } from '../../../driver/engine/deployment';
 import { withMachines, withoutCluster, withToken } from '../../../driver/engine/repairs/restored';
 import { BOOTSTRAP_TYPE, NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
@@ -68,6 +68,7 @@ describe('the state of an archive', function () {
     const plan = { nodes, templates: [{ key: 'b', vmId: 910, host: 'pve' }] } as ClusterPlan;
     const state = byName(withMachines(STATE, found, plan));
     assert.deepEqual(found.changed[0]?.settings, ['memory']);
+    assert.match(changeText(found.changed[0], 'after the backup'), /Kubernetes v1\.34\.3, memory: 8192\./);
     const hardware = { cpu: { cores: 2, sockets: 1 }, memory: { dedicated: 8192 } };
     assert.deepEqual(state['w1-vm']?.outputs, { ...VM, ...hardware, description, clone: { vmId: 910 } });
     assert.deepEqual(state['w1-gate']?.inputs?.release, { ...NEW, schematic: 's' });
@@ -77,6 +78,7 @@ describe('the state of an archive', function () {
   it('names added and missing nodes, and does not take an offline host for a lost one', async () => {
     const same = { ...W1, description: vm.inputs?.description };
     const withCopy = await survey([same, { ...same, vmid: 500 }]);
+    assert.deepEqual((await survey([{ ...same, description: `${String(same.description)}\nnotes` }])).changed, []);
     assert.deepEqual([withCopy.changed, openPoints(withCopy)], [[], []]);
     assert.match(openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }])).join(), /101 does not exist.*w2: added/);
     assert.match(openPoints(await survey([], false)).join(), /w1: not compared/);

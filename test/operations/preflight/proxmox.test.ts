@@ -58,6 +58,15 @@ describe('preflight of a rollout: Proxmox', () => {
     assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), ['blocker: VM id 1008011']);
   });
 
+  it('warns of a downgrade that the state does not show', async () => {
+    const found = async (from: string) => {
+      const release = { talos: 'v1.12.9', kubernetes: 'v1.36.3' };
+      return (await preflight(world, [change(world, 'w1', { from, release })])).map((one) => one.found);
+    };
+    assert.deepEqual(await found('v1.12.9'), ['w1 runs v1.13.0, and will be downgraded to v1.12.9']);
+    assert.deepEqual(await found('v1.13.0'), []);
+  });
+
   it('blocks a new VM with a CPU type on which Talos does not boot', async () => {
     const found = await preflight(world, [change(world, 'w1', { cpuType: 'kvm64' })]);
     assert.deepEqual(

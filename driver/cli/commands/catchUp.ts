@@ -1,0 +1,48 @@
+import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations';
+import { planCluster } from '../../../config/plan';
+import { followReleases } from '../../backup/releases';
+import { changeText, openPoints, surveyProxmox } from '../../backup/survey';
+import { proxmoxToken } from '../../engine/access';
+import { openToChange } from '../../engine/project';
+import { restoreState, withMachines } from '../../engine/repairs/restored';
+import { StackState } from '../../engine/state';
+import { Blocked, ExitCode } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { inSession } from '../inSession';
+import { projectFrom, type RunOptions } from './options';
+
+const NEXT =
+  'This folder now knows the VMs as they are. No machine was changed. Stop using the other folder, and repeat its edits ' +
+  'of the stack file here. Next: prox-ops plan';
+
+/** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
+export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
+  const project = projectFrom(options);
+  const stack = await openToChange(project);
+  const config = await stackConfig(stack);
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  return inSession({ project, stack, command: 'catch-up', options }, async ({ log, signal }) => {
+    let open: string[] = [];
+    await restoreState(stack, { report: log.reconciled, signal }, async (state) => {
+      if (!state)
+        throw new Blocked('The state of this folder has no VMs. Next: prox-ops restore ARCHIVE, or prox-ops adopt');
+      // A write would drop them, and the next run needs them to find half-made VMs.
+      if (new StackState(state).pendingOperations().length > 0)
+        throw new Blocked(
+          'A run of this folder was killed. Nothing was changed. Next: prox-ops roll, which cleans up after it',
+        );
+      const survey = await surveyProxmox(proxmox, config.cluster.name, state.deployment.resources ?? []).catch(refuse);
+      for (const change of survey.changed) log.progress(changeText(change, 'since this folder last changed it'));
+      for (const line of await followReleases(project.stackFile, survey.changed)) log.progress(line);
+      open = openPoints(survey);
+      return withMachines(state, survey, planCluster(await stackConfig(stack)));
+    });
+    for (const message of open.length > 0 ? open : [NEXT])
+      log.emit({ type: 'notice', subject: config.cluster.name, message });
+    return open.length === 0 ? ExitCode.ok : ExitCode.outOfService;
+  });
+}
+
+function refuse(error: unknown): never {
+  throw error instanceof ProxmoxError ? new Blocked(`${error.message}. Nothing was changed.`) : error;
+}

@@ -1,0 +1,122 @@
+import { ProxmoxError, type Finding, type ProxmoxClient } from '@prox-ops/operations';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import type { Stack } from '@pulumi/pulumi/automation';
+import semver from 'semver';
+import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
+import { Blocked } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { proxmoxToken } from '../access';
+import { plain } from '../deployment';
+import { clusterPorts } from '../ports';
+import { readState, type StackState, VM_TYPE } from '../state';
+
+/*
+ * Every VM shows what the last update gave it: its releases in its description, and its size. Pulumi compares the stack
+ * file only with the state, so it would undo what another copy of the state has done, and not show that in a plan.
+ *
+ * Only the VM counts, not what runs in it: a change in place reaches the machine before the state. And a VM that has what
+ * the stack file wants is never a problem, because a run may have been killed before it wrote the state.
+ */
+
+interface KnownVm {
+  vmId?: number;
+  name?: string;
+  description?: string;
+  cpu?: { cores?: number; sockets?: number };
+  memory?: { dedicated?: number };
+}
+
+const CATCH_UP = 'use the folder that changed it. If this one takes its place: prox-ops catch-up';
+
+/** How the VMs differ from both the state and the stack file. Leaves out VMs that do not answer. */
+export async function staleFindings(
+  state: Pick<StackState, 'ofNode'>,
+  nodes: NodePlan[],
+  proxmox: Pick<ProxmoxClient, 'vm'>,
+): Promise<Finding[]> {
+  const found = nodes.map(async (node): Promise<Finding[]> => {
+    const entry = state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
+    if (!entry || entry.pendingReplacement || entry.initErrors?.length) return [];
+    const known = plain(entry.inputs) as KnownVm;
+    const vm = await proxmox.vm(Number(known.vmId)).catch((error: unknown) => {
+      if (!(error instanceof ProxmoxError)) throw error;
+    });
+    if (!vm?.config || vm.name !== known.name) return [];
+    const { description } = vm.config;
+    const options = liveOptions(vm.config, vm.vmid);
+    const isOurs = readDescription(description).kubernetes !== undefined;
+    return [
+      ...releases(node, known, description),
+      ...sizes(node, known, options, isOurs),
+      ...grownDisks(node, options),
+    ];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** `staleFindings` of a stack as it is now. */
+export async function readStaleFindings(stack: Stack): Promise<Finding[]> {
+  const [state, config, token] = await Promise.all([readState(stack), stackConfig(stack), proxmoxToken(stack)]);
+  return staleFindings(state, planCluster(config).nodes, clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
+}
+
+/** Call before the first change of a run. @throws Blocked if the run could downgrade or resize a node unannounced. */
+export async function refuseStaleState(stack: Stack): Promise<void> {
+  const blockers = (await readStaleFindings(stack)).filter(({ severity }) => severity === 'blocker');
+  if (blockers.length === 0) return;
+  const lines = blockers.map(({ found }) => `  ${found}.\n`).join('');
+  throw new Blocked(
+    `The state of this folder is older than the cluster. Nothing was changed.\n${lines}Next: ${CATCH_UP}`,
+  );
+}
+
+function releases({ name, release }: NodePlan, known: KnownVm, description: unknown): Finding[] {
+  const [live, inState] = [readDescription(description), readDescription(known.description)];
+  return (['talos', 'kubernetes'] as const).flatMap((part) => {
+    const [has, had] = [live[part], inState[part]];
+    if (!has || !had || has === had || has === release[part]) return [];
+    const object = part === 'talos' ? 'Talos' : 'Kubernetes';
+    // An older one may come from a backup that Proxmox has restored. No rollout can downgrade that.
+    const isNewer = semver.valid(has) !== null && semver.valid(had) !== null && semver.gt(has, had);
+    return difference(isNewer, name, object, `${object} ${has}`, had);
+  });
+}
+
+/** @param isOurs prox-ops has created the VM. `catch-up` follows no others. */
+function sizes({ name, hardware }: NodePlan, { cpu, memory }: KnownVm, options: VmOptions, isOurs: boolean): Finding[] {
+  const inState = { cores: cpu?.cores, sockets: cpu?.sockets ?? 1, memory: memory?.dedicated };
+  const keys = ['cores', 'sockets', 'memory'] as const;
+  // People change these by hand, too. That is only a danger when the stack file changes the size as well.
+  const isResized = keys.some((key) => inState[key] !== hardware[key]);
+  return keys.flatMap((key) => {
+    const has = Number(options[key]?.[''] ?? (key === 'memory' ? 512 : 1));
+    if (inState[key] === undefined || has === inState[key] || has === hardware[key]) return [];
+    const text = key === 'memory' ? `${has} MiB of memory` : `${key}: ${has}`;
+    const finding = difference(isResized && isOurs, name, key, text, String(inState[key]));
+    return { ...finding, remedy: `to keep that, set nodes.${name}.hardware.${key}: ${has}. Or ${CATCH_UP}` };
+  });
+}
+
+function difference(blocks: boolean, node: string, object: string, has: string, had: string): Finding {
+  return {
+    severity: blocks ? 'blocker' : 'warning',
+    topic: 'proxmox',
+    node,
+    object,
+    expected: 'a VM as the state describes it',
+    found: `${node} has ${has}, but the state has ${had}`,
+    remedy: CATCH_UP,
+  };
+}
+
+/** No run shrinks a data disk. But the stack file is wrong, and a lost disk would return too small. */
+function grownDisks({ name: node, dataDisks }: NodePlan, options: VmOptions): Finding[] {
+  return dataDisks.flatMap(({ slot, size }): Finding[] => {
+    const has = Number(options[`scsi${slot}`]?.['size'] ?? 0);
+    if (!(has > size)) return [];
+    const found = `the data disk scsi${slot} of ${node} has ${has} GiB, but the stack file has ${size}`;
+    const remedy = `set its size to ${has} in nodes.${node}.hardware.dataDisk`;
+    const expected = 'the size of the stack file';
+    return [{ severity: 'warning', topic: 'proxmox', node, object: `scsi${slot}`, expected, found, remedy }];
+  });
+}

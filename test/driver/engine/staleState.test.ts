@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { describeMachine, type NodePlan } from '../../../config/plan';
+import { staleFindings } from '../../../driver/engine/repairs/staleState';
+import { VM_TYPE } from '../../../driver/engine/state';
+import { ProxmoxError } from '@prox-ops/operations';
+
+interface Machine {
+  talos?: string;
+  kubernetes?: string;
+  memory?: number;
+  cores?: number;
+  dataDisk?: number;
+}
+const USUAL = { talos: 'v1.13.9', kubernetes: 'v1.34.3', memory: 6144, cores: 2, dataDisk: 20 };
+
+/** Each side has the usual machine, with these differences. */
+async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, entry = {}, config = {}) {
+  const [vm, state, file] = [
+    { ...USUAL, ...sides.vm },
+    { ...USUAL, ...sides.state },
+    { ...USUAL, ...sides.file },
+  ];
+  const inputs = {
+    ...{ vmId: 101, name: 'w1', description: describeMachine(state, 's', undefined) },
+    ...{ cpu: { cores: state.cores }, memory: { dedicated: state.memory } },
+  };
+  const node = {
+    name: 'w1',
+    release: file,
+    hardware: { ...file, sockets: 1 },
+    dataDisks: [{ slot: 1, size: file.dataDisk }],
+  };
+  const live = {
+    ...{ description: `${describeMachine(vm, 's', undefined)}\n`, cores: vm.cores, memory: String(vm.memory) },
+    ...{ scsi0: 'lvm:vm-101-disk-0,size=50G', scsi1: `lvm:vm-1000101-disk-0,size=${vm.dataDisk}G`, ...config },
+  };
+  const findings = await staleFindings(
+    { ofNode: () => [{ urn: 'vm', type: VM_TYPE, inputs, ...entry }] },
+    [node as unknown as NodePlan],
+    { vm: () => Promise.resolve({ vmid: 101, name: 'w1', host: 'pve', uuid: '', config: live }) },
+  );
+  return findings.map(({ severity, found }) => `${severity}: ${found}`);
+}
+
+describe('a state that is older than the cluster', () => {
+  it('blocks if another folder has upgraded a node', async () => {
+    assert.deepEqual(await found({}), []);
+    assert.deepEqual(await found({ vm: { talos: 'v1.13.10', kubernetes: 'v1.35.0' } }), [
+      'blocker: w1 has Talos v1.13.10, but the state has v1.13.9',
+      'blocker: w1 has Kubernetes v1.35.0, but the state has v1.34.3',
+    ]);
+  });
+
+  it('names a size that has changed, and blocks a resize that would start from the wrong one', async () => {
+    const text = 'w1 has 16384 MiB of memory, but the state has 6144';
+    assert.deepEqual(await found({ vm: { memory: 16384 } }), [`warning: ${text}`]);
+    assert.deepEqual(await found({ vm: { memory: 16384 }, file: { memory: 8192 } }), [`blocker: ${text}`]);
+    assert.deepEqual(await found({ vm: { memory: 16384 }, file: { cores: 4 } }), [`blocker: ${text}`]);
+  });
+
+  it('names a data disk that has grown', async () => {
+    assert.deepEqual(await found({ vm: { dataDisk: 40 } }), [
+      'warning: the data disk scsi1 of w1 has 40 GiB, but the stack file has 20',
+    ]);
+    assert.deepEqual(await found({ file: { dataDisk: 40 } }), []);
+  });
+
+  it('is not assumed while a change is unfinished or is being taken back', async () => {
+    const next = { talos: 'v1.13.10', memory: 8192 };
+    assert.deepEqual(await found({ file: next }), []);
+    assert.deepEqual(await found({ vm: next, file: next }), []);
+    assert.doesNotMatch((await found({ state: next, file: next })).join(), /blocker/);
+    assert.deepEqual(await found({ vm: next }, { pendingReplacement: true }), []);
+  });
+
+  it('does not block a VM with notes of its own, or one whose host does not answer', async () => {
+    assert.deepEqual(await found({}, {}, { description: `${describeMachine(USUAL, 's', undefined)}\nmy notes` }), []);
+    const adopted = await found({ vm: { memory: 16384 }, file: { cores: 4 } }, {}, { description: 'my notes' });
+    assert.doesNotMatch(adopted.join(), /blocker/);
+    const state = { ofNode: () => [{ urn: 'vm', type: VM_TYPE, inputs: {} }] };
+    const offline = { vm: () => Promise.reject(new ProxmoxError('595 No route to host', 595)) };
+    assert.deepEqual(await staleFindings(state, [{ name: 'w1' } as NodePlan], offline), []);
+  });
+});

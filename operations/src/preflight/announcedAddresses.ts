@@ -13,7 +13,7 @@ const FOLLOWS_PODS = '1.20.2';
 
 /** Addresses that Cilium may announce from a node that drops their traffic, because it has no pod of the Service. */
 export function announcedAddressFindings(drains: Drain[], { exposed, nodes, pods }: KubernetesState): Finding[] {
-  if (exposed.announcements.length === 0 || followsPods(pods)) return [];
+  if (!exposed?.announcements.length || followsPods(pods)) return [];
   return exposed.services.flatMap((service): Found => {
     const { metadata, spec, status } = service;
     const address = status?.loadBalancer?.ingress?.[0]?.ip;

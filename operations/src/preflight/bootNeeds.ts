@@ -26,7 +26,7 @@ export type BootSettings = Settings & { bootNeeds?: BootNeed[] };
 interface Cluster {
   nodes: Node[];
   pods: Pod[];
-  exposed: Exposed;
+  exposed?: Exposed;
 }
 
 /** A server of a need that runs in the cluster. It answers while its node, and a pod of each of its Services, run. */
@@ -98,11 +98,13 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
 
 function ownServer({ host, port }: BootNeed['servers'][number], cluster: Cluster): OwnServer | undefined {
   const node = cluster.nodes.find(({ status }) => status?.addresses?.some(({ address }) => address === host));
-  const direct = cluster.exposed.services.filter((service) =>
+  const { exposed } = cluster;
+  if (!exposed) return undefined;
+  const direct = exposed.services.filter((service) =>
     service.spec?.ports?.some((one) => (node && one.nodePort === port) || (one.port === port && isAt(service, host))),
   );
   // Several Services on one address and port, as for TCP and UDP, have the same pods.
-  const services = direct.length > 0 ? direct.slice(0, 1) : behindProxy(host, port, cluster.exposed);
+  const services = direct.length > 0 ? direct.slice(0, 1) : behindProxy(host, port, exposed);
   const backends = services.map((service) => podsBehind(service, cluster.pods)).filter((pods) => pods !== undefined);
   if (!node && backends.length === 0) return undefined;
   const [service] = services;

@@ -37,7 +37,7 @@ export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
   controllers: Controllers;
   attachments: VolumeAttachment[];
-  exposed: Exposed;
+  exposed?: Exposed;
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks. */
   storage: StorageSnapshot;

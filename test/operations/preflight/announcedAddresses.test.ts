@@ -33,7 +33,7 @@ describe('an address that Cilium announces, with externalTrafficPolicy: Local', 
     assert.match(await plan(), /^warning: 10.0.2.80 may stop answering/);
   });
 
-  for (const [title, arrange] of Object.entries({
+  for (const [title, arrange] of Object.entries<() => void>({
     'Cilium follows the pods': () => cilium('1.20.10'),
     'no policy selects the Service': () =>
       void (world.kubernetes.at(POLICY).spec.serviceSelector = { matchLabels: { announce: 'yes' } }),

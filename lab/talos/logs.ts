@@ -3,7 +3,7 @@ type LogName = 'kubelet' | 'controller-runtime' | 'machined';
 /** Number of lines that a log keeps. */
 const CAPACITY = 1000;
 
-/** What `talosctl logs` shows, for one boot. The lab writes only the lines that tell how a setting has worked. */
+/** What `talosctl logs` shows, for one boot. The lab writes only the lines that show how a setting has worked. */
 export class ServiceLogs {
   private readonly logs = new Map<string, string[]>([
     ['controller-runtime', []],

@@ -7,13 +7,14 @@ import { ensureTools } from '../../tools/index';
 import { blocksOf } from '../support/runbooks';
 import { REPOSITORY } from '../support/stack-files';
 import { EarlierCluster, SAVED } from '../compat/earlierCluster';
+import { RELEASES } from '../compat/releases';
 
 describe('a cluster with the access that `init` saved', function () {
   this.timeout(600_000);
   let cluster: EarlierCluster;
 
   before(async () => {
-    cluster = await EarlierCluster.start(2);
+    cluster = await EarlierCluster.start(RELEASES['0.2.0']);
     await cluster.describe();
     await cluster.succeeds('up');
   });

@@ -18,6 +18,7 @@ import type { HealthReport } from '../checks/runner.js';
 import { refuseBlockers } from '../preflight/finding.js';
 import { preconditions } from '../preflight/preconditions.js';
 import { storageNow } from '../storage/stepStorage.js';
+import { refuseUnbootable } from './bootServices.js';
 import { changeOf, runnerOf } from './ownChange.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
@@ -42,6 +43,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);
+  if (lease.wasInService) await refuseUnbootable(step);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, health);
   if (!(await recordServed(step, lease, nodes))) {

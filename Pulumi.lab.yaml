@@ -79,6 +79,10 @@ config:
     controllerSelector: app.kubernetes.io/component=linstor-controller
     storagePool: lvm-thick
     url: http://127.20.0.1:3370
+  prox-ops:rollout:
+    evictUnmanagedPods: true
+    watchTime: 0
+    firstWatchTime: 1
   prox-ops:nodes:
     k8s-ctrl-1: { role: controlplane, vmId: 8001, host: baldar, address: 127.20.67.1 }
     k8s-ctrl-2: { role: controlplane, vmId: 8002, host: heimdall, address: 127.20.67.2 }
@@ -161,6 +165,4 @@ config:
       host: thor
       address: 127.20.67.15
       networks: { iot: 127.20.62.15/23, dmz: 127.20.81.15/24 }
-  prox-ops:rollout:
-    evictUnmanagedPods: true
 encryptionsalt: v1:bn6IYsQoAU4=:v1:pBJZTWn+qJjUSyO+:qjpauFeoiv4XF9juMJ9Tyw6o/yUelg==

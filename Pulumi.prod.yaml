@@ -77,6 +77,9 @@ config:
     namespace: piraeus-datastore
     controllerSelector: app.kubernetes.io/component=linstor-controller
     storagePool: lvm-thick
+  prox-ops:rollout:
+    # Seconds that each changed node is watched before the next one starts.
+    watchTime: 300
   prox-ops:nodes:
     k8s-ctrl-1: {role: controlplane, vmId: 8001, host: baldar, address: 10.20.67.1}
     k8s-ctrl-2: {role: controlplane, vmId: 8002, host: heimdall, address: 10.20.67.2}

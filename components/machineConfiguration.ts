@@ -20,10 +20,16 @@ export interface MachineConfigurationArgs {
   talos: talos.Provider;
 }
 
+/** The id of the schematic that the node should run after this update. */
+export function schematicOf({ node, templates }: MachineConfigurationArgs): pulumi.Output<string> {
+  const kept = node.inPlace?.release?.schematic;
+  return kept === undefined ? templates.schematicId(node.variant) : pulumi.output(kept);
+}
+
 /** A node's machine configuration, validated by talosctl. Secret. All changes of the node must depend on it. */
 export function machineConfiguration(args: MachineConfigurationArgs, parent: pulumi.Resource): pulumi.Output<string> {
-  const { config, endpoint, node, secrets, templates, talos: provider } = args;
-  const inputs = pulumi.all([secrets.machineSecrets, templates.schematicId(node.variant)]);
+  const { config, endpoint, node, secrets, talos: provider } = args;
+  const inputs = pulumi.all([secrets.machineSecrets, schematicOf(args)]);
   const text = inputs.apply(async ([machineSecrets, schematic]) => {
     // An update of only other resources may run before the secrets exist (prox-ops adopt). No node changes in it.
     const { cluster } = (machineSecrets as Partial<talos.types.MachineSecrets> | undefined) ?? {};

@@ -6,8 +6,8 @@ import { bootConfiguration } from '../config/bootConfiguration';
 import { dataDiskOf, firstAddress, systemDiskOf, vmHardware } from '../config/vmHardware';
 
 /**
- * Properties that Proxmox changes only while the VM is off. The node is replaced instead, one at a time. An update in place
- * would stop all affected nodes at once, without draining them.
+ * Properties that Proxmox changes only while the VM is off. `prox-ops roll` restarts the node for most of them. Any other
+ * update replaces it: an update in place would stop all affected nodes at once, without draining them.
  */
 const NEEDS_POWER_OFF = [
   'agent',
@@ -71,7 +71,7 @@ export function nodeVmArgs(
     (disk, index) =>
       volumes[index]?.apply((volume) => dataDiskOf(config, node, disk, volume)) ?? dataDiskOf(config, node, disk),
   );
-  return {
+  const args: proxmox.VmLegacyArgs = {
     // First, so that no argument of the stack file can override what follows.
     ...vmHardware(config, node),
     disks: [systemDiskOf(node), ...dataDisks],
@@ -96,7 +96,7 @@ export function nodeVmArgs(
     // The node has already left the cluster, and a shutdown would wait for an agent that no longer answers.
     stopOnDestroy: true,
     ...DELETES_ONLY_ITSELF,
-    // Changes that need a reboot replace the node. All others can wait for the next replacement.
+    // The provider would restart the VM without a drain.
     rebootAfterUpdate: false,
     // Gives the machine its address in maintenance mode too, so that it is reachable before it is configured.
     initialization: {
@@ -104,6 +104,8 @@ export function nodeVmArgs(
       ipConfigs: [firstAddress(config, node)],
     },
   };
+  const kept = Object.entries(node.inPlace?.vm ?? {}).map(([key, value]) => [key, value ?? undefined]);
+  return { ...args, ...(Object.fromEntries(kept) as object) };
 }
 
 /** When it changes, the VM is replaced. */
@@ -120,7 +122,9 @@ export function nodeDescription(
  * configuration. Removing a data disk replaces the VM, because the replicas on it must be evacuated first. A larger disk is
  * resized in place.
  */
-export function replacingPaths({ dataDisks, nics, found, upgraded }: NodePlan): string[] {
+export function replacingPaths({ dataDisks, nics, found, upgraded, inPlace }: NodePlan): string[] {
+  // The run has chosen to keep the VM, and stops it if that is needed.
+  if (inPlace) return [];
   const image = upgraded === true ? [] : ['description'];
   // An adopted VM has other properties. Only a new release replaces it, and what would disconnect it.
   if (found) return [...image, ...CUTS_OFF];
@@ -140,10 +144,11 @@ function ofDataDisks(disks: NodePlan['dataDisks'], keys: string[]): string[] {
 }
 
 /** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those of adopted VMs. */
-export function ignoredPaths({ dataDisks, found, kept }: NodePlan): string[] {
+export function ignoredPaths({ dataDisks, found, kept, inPlace }: NodePlan): string[] {
   // DataDiskSize grows the data disk.
   const speeds = ['disks[0].speed', ...ofDataDisks(dataDisks, ['speed', 'size'])];
-  const seen = [...speeds, ...(found ? found.keep : KIND_OF_CLONE)];
+  const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
+  const seen = [...speeds, ...(found ? found.keep : clone)];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

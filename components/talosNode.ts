@@ -11,12 +11,12 @@ import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
 import { vmHardware } from '../config/vmHardware';
 import { after, resolved } from './after';
-import { configurationGuards } from './lifecycle/configurationGuards';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
+import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
 import type { VmGuards } from './lifecycle/vmGuards';
-import { machineConfiguration, type MachineConfigurationArgs } from './machineConfiguration';
+import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
 import type { DataDiskPlan } from '../config/placement';
 
@@ -37,6 +37,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private readonly machine: pulumi.Output<string>;
   private readonly vm: proxmox.VmLegacy;
   private readonly identity: NodeIdentity;
+  private readonly settingsGuards: SettingsGuards;
   /** Of its data disks. */
   private readonly volumes: pulumi.Output<string>[];
 
@@ -48,6 +49,7 @@ export class TalosNode extends pulumi.ComponentResource {
     this.machine = machineConfiguration(args, this);
     this.volumes = args.node.dataDisks.map((disk) => this.createDataDisk(disk).volume);
     this.identity = this.createIdentity();
+    this.settingsGuards = this.createSettingsGuards();
     this.vm = this.createVm();
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
     this.configured = this.createConfiguration();
@@ -60,7 +62,7 @@ export class TalosNode extends pulumi.ComponentResource {
    * @returns the last one, which exists when the node has joined.
    */
   guard(controlPlane: pulumi.Resource, cni?: pulumi.Resource): pulumi.Resource {
-    const { node, config, templates, access } = this.args;
+    const { node, config, access } = this.args;
     const args = {
       name: node.name,
       node: this.target(),
@@ -69,7 +71,7 @@ export class TalosNode extends pulumi.ComponentResource {
       release: {
         talos: node.release.talos,
         kubernetes: node.release.kubernetes,
-        schematic: templates.schematicId(node.variant),
+        schematic: schematicOf(this.args),
       },
       vm: this.vm.id,
     };
@@ -90,11 +92,11 @@ export class TalosNode extends pulumi.ComponentResource {
   }
 
   private createDataDisk({ slot, size, storage }: DataDiskPlan): DataDisk {
-    const { node, config, templates } = this.args;
+    const { node, config } = this.args;
     const { name, vmId, host } = targetOf(node);
     // The VM of such a node gets a new description without a replacement, or keeps the one that it has.
-    const stays = node.found !== undefined || node.upgraded === true || node.kept !== undefined;
-    const description = stays ? '' : nodeDescription(config, node, templates.schematicId(node.variant));
+    const stays = [node.found, node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
+    const description = stays ? '' : nodeDescription(config, node, schematicOf(this.args));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
     return new DataDisk({ ...order, description }, this.proxmoxAccess(), { parent: this });
   }
@@ -126,6 +128,12 @@ export class TalosNode extends pulumi.ComponentResource {
     return new NodeIdentity(`${node.name}-identity`, args, { parent: this });
   }
 
+  private createSettingsGuards(): SettingsGuards {
+    const { node, config, access } = this.args;
+    const inputs = { node: targetOf(node), settings: stepSettings(config) };
+    return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access);
+  }
+
   private createVm(): proxmox.VmLegacy {
     const { node, config, templates, guards } = this.args;
     // In the state, the VM may still depend on the template of the other release slot. If this update also replaces that
@@ -134,7 +142,7 @@ export class TalosNode extends pulumi.ComponentResource {
     // An invalid machine configuration must stop the update before the old VM is deleted. A preview may not know it yet, and
     // then the engine would get none of the dependencies.
     const valid = pulumi.runtime.isDryRun() ? [] : [resolved(this.machine)];
-    const schematic = templates.schematicId(node.variant);
+    const schematic = schematicOf(this.args);
     const options: pulumi.CustomResourceOptions = {
       parent: this,
       provider: this.args.proxmox,
@@ -142,13 +150,17 @@ export class TalosNode extends pulumi.ComponentResource {
       replaceOnChanges: replacingPaths(node),
       ignoreChanges: ignoredPaths(node),
       dependsOn: after(others, [this.identity, ...valid, templates.template(node.template)]),
-      hooks: guards.vm,
+      hooks: {
+        ...guards.vm,
+        beforeUpdate: [...(guards.vm.beforeUpdate ?? []), this.settingsGuards.beforeVm],
+        afterUpdate: [this.settingsGuards.afterVm],
+      },
     };
     return new proxmox.VmLegacy(`${node.name}-vm`, nodeVmArgs(config, node, schematic, this.volumes), options);
   }
 
   private createConfiguration(): talos.machine.ConfigurationApply {
-    const { node, secrets, config, access } = this.args;
+    const { node, secrets } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.vm.id.apply(() => node.address);
     return new talos.machine.ConfigurationApply(
@@ -168,11 +180,7 @@ export class TalosNode extends pulumi.ComponentResource {
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm],
-        hooks: {
-          beforeCreate: [this.args.booted],
-          ...(node.role === 'controlplane' &&
-            configurationGuards({ node: targetOf(node), settings: stepSettings(config) }, access)),
-        },
+        hooks: { beforeCreate: [this.args.booted], beforeUpdate: [this.settingsGuards.beforeConfiguration] },
       },
     );
   }

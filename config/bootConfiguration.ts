@@ -1,37 +1,9 @@
 import { createHash } from 'node:crypto';
+import { WITHOUT_REBOOT } from '@prox-ops/operations/settings/differences';
 import { patchJson } from './patches/patchText';
 import type { NodeConfig, StackConfig } from './schema';
 
 type Patch = Record<string, unknown>;
-
-/**
- * Settings that Talos applies without a reboot (`CanApplyImmediate`, v1.13). All others need one, except documents of other
- * kinds than v1alpha1.
- */
-const WITHOUT_REBOOT = {
-  document: ['version', 'debug', 'persist', 'cluster'],
-  machine: [
-    'acceptedCAs',
-    'ca',
-    'certSANs',
-    'controlPlane',
-    'install',
-    'kernel',
-    'kubelet',
-    'logging',
-    'network',
-    'nodeAnnotations',
-    'nodeLabels',
-    'nodeTaints',
-    'pods',
-    'registries',
-    'seccompProfiles',
-    'sysctls',
-    'sysfs',
-    'time',
-  ],
-  features: ['hostDNS', 'imageCache', 'kubePrism', 'kubernetesTalosAPIAccess', 'nodeAddressSortAlgorithm'],
-};
 
 /**
  * Digest of the settings in the stack file's patches that need a reboot; undefined if there are none. The patches of

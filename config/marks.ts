@@ -3,14 +3,16 @@ import type { ClusterPlan, NodePlan } from './plan';
 
 /** Marks the nodes that this run treats differently. */
 export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
-  const { upgradedInPlace = [], linkedClones = [], restored = {}, keptKubelets = {} } = run;
+  const { upgradedInPlace = [], linkedClones = [], restored = {}, keptKubelets = {}, changedInPlace = {} } = run;
   const mark = (node: NodePlan): NodePlan => {
-    const [kept, kubelet] = [restored[node.name], keptKubelets[node.name]];
+    const [kept, kubelet, inPlace] = [restored[node.name], keptKubelets[node.name], changedInPlace[node.name]];
+    const { talos, kubernetes } = inPlace?.release ?? node.release;
     return {
       ...node,
       ...(upgradedInPlace.includes(node.name) && { upgraded: true }),
       ...(linkedClones.includes(node.name) && { linked: true }),
       ...(kept !== undefined && { kept }),
+      ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
       ...(kubelet !== undefined && { kubelet }),
     };
   };

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { NodeTarget } from '@prox-ops/operations';
+import type { ChangedInPlace } from '@prox-ops/operations/lifecycle/runContext';
 import { familyOf, urlHost, withIpv4 } from './ip';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
 import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
@@ -92,6 +93,8 @@ export interface NodePlan {
   found?: FoundNode;
   /** It was upgraded in place, and this update records it. */
   upgraded?: true;
+  /** It is changed in place, and keeps this although the stack file has something else. */
+  inPlace?: ChangedInPlace;
   /** A VM that this update creates is a linked clone. */
   linked?: true;
   /** Version of the kubelet, if it is not the release's. */

@@ -105,6 +105,13 @@ export const rollout = z
     healthCheckTimeout: seconds.default(30).describe('Seconds for one health check.'),
     healthPasses: whole(1).default(2).describe('Times in a row that each check must pass.'),
     healthTries: whole(1).default(3).describe('Attempts before the node counts as unhealthy.'),
+    watchTime: whole(0).default(30).describe('Seconds that the checks keep running after a changed node is healthy.'),
+    firstWatchTime: whole(0)
+      .default(120)
+      .describe('The same for the first node of each role and variant. Never shorter than `watchTime`.'),
+    applyTimeout: seconds
+      .default(60)
+      .describe('Seconds for a machine to work with a new configuration. Then it gets the previous one back.'),
     checks: z.array(check).default([]).describe('Your own checks, which must pass before and after each node.'),
     networkProbe: flag
       .default(true)
@@ -123,7 +130,7 @@ export const rollout = z
       .describe('Whether a node that does not become healthy is rolled back to its previous release.'),
     strategy: oneOf('auto', 'replace', 'in-place')
       .default('auto')
-      .describe('How nodes are upgraded. `auto`: patch releases of Talos in place, all others by a replacement.'),
+      .describe('How nodes are changed. `auto`: a node keeps its VM for new settings and patch releases.'),
     lockTimeout: whole(0).default(300).describe("Seconds to wait for another run that holds the stack's lock."),
     suspendFlux: z
       .array(form(/^([a-z0-9-]+\/)?[a-z0-9][a-z0-9.-]*$/, 'the name of a Kustomization, as NAME or NAMESPACE/NAME'))
@@ -136,4 +143,4 @@ export const rollout = z
     silences: silences.optional(),
     leaseNamespace: text.default('kube-system').describe('Namespace of the rollout lease.'),
   })
-  .describe('How nodes are replaced.');
+  .describe('How nodes are changed.');

@@ -1,9 +1,10 @@
+import { documentsOf } from '@prox-ops/operations/settings/differences';
 import { mapping, withValueAt, type Mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { macsOf } from '../plan/machines/compare';
 import { isSetByProxOps } from '../plan/machines/configuration';
-import { byHardwareAddress, documentsOf } from '../plan/machines/documents';
+import { byHardwareAddress } from '../plan/machines/documents';
 import { render } from '../plan/machines/render';
 import type { Plaintexts } from '../engine/stackSecrets';
 import { editsFor, patchesFrom, settingChanges, type SettingChange } from '../plan/machines/settings';

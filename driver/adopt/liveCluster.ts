@@ -1,7 +1,8 @@
 import { TalosError, type KubernetesNode, type Kubernetes, type TalosCli } from '@prox-ops/operations';
+import { documentsOf } from '@prox-ops/operations/settings/differences';
 import { familyOf } from '../../config/ip';
 import { valueAt, type Mapping } from '../../config/reading/values';
-import { documentsOf, mainDocument } from '../plan/machines/documents';
+import { mainDocument } from '../plan/machines/documents';
 import { readImage, type LiveImage } from '../plan/machines/image';
 
 export interface LiveNode extends LiveImage {

@@ -1,4 +1,5 @@
 import { UNKNOWN } from '@prox-ops/operations';
+import { documentsOf } from '@prox-ops/operations/settings/differences';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../engine/state';
 import {
   editedOutputs,
@@ -12,7 +13,6 @@ import {
   type Deployment,
   type StateEntry,
 } from '../engine/deployment';
-import { documentsOf } from '../plan/machines/documents';
 import { settingChanges } from '../plan/machines/settings';
 import { inputsAfter, type PlannedResource } from '../engine/enginePlan';
 import type { Findings } from './findings';

@@ -16,6 +16,7 @@ export const NODE_READY_TYPE = lifecycleType('gate');
 export const HEALTH_GATE_TYPE = lifecycleType('turn');
 export const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 export const DATA_DISK_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDisk';
+export const DATA_DISK_SIZE_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize';
 export const SCHEMATIC_TYPE = 'talos:imageFactory/schematic:Schematic';
 export const BOOTSTRAP_TYPE = 'talos:machine/bootstrap:Bootstrap';
 

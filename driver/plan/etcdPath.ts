@@ -3,6 +3,7 @@ import { EtcdVersions, isOlderEtcd, type EtcdView, type Finding } from '@prox-op
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
+import { changesSettings } from './settings';
 
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
 const RUNBOOK = `${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`;
@@ -18,7 +19,8 @@ export function etcdPathFindings(
     const before = versions.cluster;
     const about = { topic: 'version', node: name, object: 'etcd' } as const;
     if (LEAVES_ETCD.includes(action)) versions.leave(name);
-    const own = action === 'remove' || action === 'kubernetes' ? undefined : etcdOf(config, name, to);
+    const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
+    const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own))
       return [
         {

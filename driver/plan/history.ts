@@ -8,7 +8,7 @@ import { runEvents, runIds } from '../run/eventLog';
 import type { Recorded } from '../run/events';
 import { bytesText } from '../run/format';
 
-const MEASURED = ['replaced', 'upgraded', 'updated'] as const;
+const MEASURED = ['replaced', 'upgraded', 'updated', 'configured', 'rebooted', 'restarted'] as const;
 export type MeasuredOutcome = (typeof MEASURED)[number];
 
 /** The measured phases of a node's replacement or in-place update in an earlier run. */

@@ -1,5 +1,7 @@
 import type { KubernetesPart, NodeTarget, RunContext } from '@prox-ops/operations';
+import type { SettingsMethod } from '@prox-ops/operations/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
+import semver from 'semver';
 import { readDescription } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { isControlPlane, talosOf, ChangeSet, isTouched, type Change } from '../engine/changes';
@@ -7,6 +9,8 @@ import { FindingCollector, type Finding } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
 import { isKnown } from './planDigest';
+import type { PlannedSettings } from './settings';
+import { propertyOf, vmChangeOf } from './vmChange';
 import { STEP_TYPES } from '../run/phases';
 import { isUsersResource } from '../run/urn';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../engine/state';
@@ -31,17 +35,28 @@ export interface PlannedNode {
    * - replace: delete the VM and create a new one.
    * - upgrade: install another Talos in place. The VM stays.
    * - kubernetes: update only Kubernetes in place. The machine does not reboot.
+   * - apply, reboot, restart: give it new settings, see `SettingsMethod`.
    * - roll back: replace the node by one of its previous release.
    * - finish: continue an interrupted replacement.
    * - add, remove: the node joins or leaves the cluster for good.
    */
-  action: 'replace' | 'upgrade' | 'roll back' | 'finish' | 'add' | 'remove' | 'kubernetes';
-  /** The Kubernetes version changes. `alone`: nothing else does. */
+  action: 'replace' | 'upgrade' | 'roll back' | 'finish' | 'add' | 'remove' | 'kubernetes' | SettingsMethod;
+  /** The Kubernetes version changes. `alone`: Talos does not, and nothing else needs a new VM. */
   kubernetes?: { from: string; to: string; alone: boolean };
   /** The part of Kubernetes to update in place. A control plane is in the plan twice, once for each part. */
   part?: KubernetesPart;
-  /** Changes that need a replacement. Empty: an in-place upgrade is possible. */
+  /** Changes that need a replacement. Empty: the node can keep its VM. */
   needsReplacement: string[];
+  /** Its Talos release and schematic stay. */
+  sameImage?: true;
+  /** A new VM would be the clone of another template. */
+  newTemplate?: true;
+  /** What changes apart from its release. Known only if it may keep its VM. */
+  settings?: PlannedSettings;
+  /** A later entry of the plan gives it a part of its new release. */
+  keepsRelease?: true;
+  /** Seconds that it is watched once it is healthy. */
+  watch?: number;
   /** Describes the differences from the stack file. */
   why: string[];
   /**
@@ -63,6 +78,8 @@ export interface RollPlan {
   inPlace: Change[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
   removed?: string[];
+  /** Nodes whose change of settings was interrupted. The rollout takes that back first. */
+  takenBack?: string[];
   /** Updates of kube-proxy, flannel and CoreDNS. Known only when no node is left to change. */
   components?: string[];
   /** Every resource of the preview, for the change policies. */
@@ -137,7 +154,7 @@ function withForced(node: PlannedNode, forced: string[]): PlannedNode {
   return { ...node, forced: urn, why: ['requested with --replace'] };
 }
 
-function byReplacementOrder(left: PlannedNode, right: PlannedNode): number {
+export function byReplacementOrder(left: PlannedNode, right: PlannedNode): number {
   if (left.role !== right.role) return left.role === 'controlplane' ? -1 : 1;
   return left.vmId - right.vmId;
 }
@@ -167,7 +184,7 @@ function isProvider(change: Change): boolean {
   return change.type.startsWith('pulumi:providers:');
 }
 
-function plannedNode(name: string, resources: Change[]): PlannedNode {
+export function plannedNode(name: string, resources: Change[]): PlannedNode {
   const vm = resources.find((change) => change.type === VM_TYPE);
   const inputs = vm?.after ?? vm?.before ?? {};
   const to = talosOf(vm?.after) ?? talosOfNode(resources, 'after') ?? '';
@@ -185,6 +202,8 @@ function plannedNode(name: string, resources: Change[]): PlannedNode {
     to,
     action,
     needsReplacement: needsReplacement(vm, resources),
+    ...(hasSameImage(vm) && { sameImage: true }),
+    ...(vm && changedProperties(vm).includes('clone') && { newTemplate: true }),
     why: WHY[action] ?? reasons(vm, from, to),
     ...(kubernetes && { kubernetes }),
     urns: resources.map((change) => change.urn),
@@ -239,7 +258,7 @@ function changedDescription(before: Record<string, unknown>, after: Record<strin
 
 /** Properties of the VM that differ, without the description. */
 function changedProperties({ before = {}, after = {}, paths = [] }: Change): string[] {
-  const keys = new Set(['clone', 'nodeName', 'vmId', ...paths.map((path) => path.replace(/[[.].*/, ''))]);
+  const keys = new Set(['clone', 'nodeName', 'vmId', ...paths.map(propertyOf)]);
   keys.delete('description');
   // Of a clone, only the template counts, not whether it is linked.
   const valueOf = (inputs: object, key: string): string =>
@@ -277,20 +296,26 @@ function talosOfNode(resources: Change[], when: 'before' | 'after'): string | un
   return typeof release?.talos === 'string' ? release.talos : undefined;
 }
 
-/** Properties of the VM that differ with each Talos release or schematic. */
-const RELEASE_PROPERTIES = /^(description|clone)\b/;
-
-/** Only another Talos or schematic can be installed in place. */
+/** Settings, another Talos or schematic, and a patch release of Kubernetes do not need a new VM. */
 function needsReplacement(vm: Change | undefined, resources: Change[]): string[] {
   if (vm === undefined || actionFor(vm) !== 'replace') return ['its VM is missing or incomplete'];
   if (resources.some(isHalfReplaced)) return ['its replacement has begun'];
-  const others = (vm.paths ?? []).filter((path) => !RELEASE_PROPERTIES.test(path)).map((path) => `${path} changed`);
-  if (bootOf(vm.before) !== bootOf(vm.after)) others.push('another boot configuration');
+  const others = vmChangeOf(vm).replace.map((path) => `${path} changed`);
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
+  const [address, next] = [gate?.before, gate?.after].map((inputs) => valueAt(inputs, ['node', 'address']));
+  if (next !== undefined && address !== next) others.push('another address');
+  // An adopted VM gets our description with an upgrade, and no other change can come before or after that.
+  const isAdopted = talosOf(vm.before) === undefined;
+  if (isAdopted && readDescription(vm.after?.description).boot !== undefined) others.push('another boot configuration');
   const [from, to] = [kubernetesOf(gate?.before), kubernetesOf(gate?.after)];
-  return from === to && to !== undefined
-    ? others
-    : [...others, `Kubernetes ${from ?? 'unknown'} -> ${to ?? 'unknown'}`];
+  const isInPlace = from === to ? to !== undefined : !isAdopted && isPatchRelease(from, to);
+  return isInPlace ? others : [...others, `Kubernetes ${from ?? 'unknown'} -> ${to ?? 'unknown'}`];
+}
+
+/** Whether two versions have the same minor release. */
+export function isPatchRelease(from: string | undefined, to: string | undefined): boolean {
+  const [old, next] = [semver.parse(from), semver.parse(to)];
+  return old !== null && old.major === next?.major && old.minor === next.minor;
 }
 
 /** An earlier run has deleted the old one. */
@@ -302,13 +327,6 @@ function isHalfReplaced({ type, ops }: Change): boolean {
   );
 }
 
-/**
- * Talos reads its boot configuration only when it boots, and an in-place upgrade does not change it before that boot.
- */
-function bootOf(inputs: Record<string, unknown> | undefined): string | undefined {
-  return readDescription(inputs?.description).boot;
-}
-
 /** Compares the release of `NodeReady`: the description of an adopted or early VM has no Kubernetes version. */
 function kubernetesChange(resources: Change[]): PlannedNode['kubernetes'] {
   const vm = resources.find((change) => change.type === VM_TYPE);
@@ -317,7 +335,11 @@ function kubernetesChange(resources: Change[]): PlannedNode['kubernetes'] {
   if (vm === undefined || from === undefined || to === undefined || from === to) return undefined;
   const needs = actionFor(vm) === 'replace' ? needsReplacement(vm, resources) : [];
   const others = needs.filter((what) => !what.startsWith('Kubernetes '));
-  return { from, to, alone: others.length === 0 && imageOf(vm.before) === imageOf(vm.after) };
+  return { from, to, alone: others.length === 0 && hasSameImage(vm) };
+}
+
+function hasSameImage(vm: Change | undefined): boolean {
+  return vm !== undefined && imageOf(vm.before) === imageOf(vm.after);
 }
 
 /** Talos release and schematic in the VM's description. */

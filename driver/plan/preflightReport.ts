@@ -25,6 +25,7 @@ import { staleFindings } from '../engine/repairs/staleState';
 import { planCluster } from '../../config/plan';
 import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import type { RolloutContext } from './rolloutContext';
+import { keepsVm } from './settings';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';
@@ -55,6 +56,9 @@ export interface ParallelPlan {
 const MEASURED_AS: Partial<Record<PlannedNode['action'], MeasuredOutcome>> = {
   upgrade: 'upgraded',
   kubernetes: 'updated',
+  apply: 'configured',
+  reboot: 'rebooted',
+  restart: 'restarted',
 };
 
 export async function preflightReport(
@@ -62,7 +66,9 @@ export async function preflightReport(
   plan: ComparedPlan,
   context: RolloutContext,
 ): Promise<PreflightReport> {
-  const request = preflightRequest(plan, context.config);
+  // Nothing in the cluster blocks settings that need no drain: they may be the cure.
+  const nodes = plan.nodes.filter(({ action }) => action !== 'apply');
+  const request = preflightRequest({ ...plan, nodes }, context.config);
   const { findings, replicas, storage } = assessPlan(stack, request, context);
   // A half-made VM has its own finding. Another one, that its id or address is in use, would only confuse.
   const halfMade = context.halfMade.map(({ vm }) => vm.vmId);
@@ -100,12 +106,9 @@ export async function preflightReport(
   };
 }
 
-/** Actions that delete no VM. */
-const WITHOUT_DELETE: readonly PlannedNode['action'][] = ['add', 'upgrade', 'kubernetes'];
-
 function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token, snapshot }: RolloutContext): Finding[] {
   if (!token) return [];
-  const replaced = nodes.filter(({ action }) => !WITHOUT_DELETE.includes(action));
+  const replaced = nodes.filter((node) => node.action !== 'add' && !keepsVm(node));
   const needed = replaced.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}));
   const hosts = 'proxmox' in snapshot && 'value' in snapshot.proxmox ? snapshot.proxmox.value.hosts : undefined;
   return [

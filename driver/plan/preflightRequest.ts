@@ -4,6 +4,7 @@ import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan'
 import type { StackConfig } from '../../config/schema';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './plan';
+import { keepsVm } from './settings';
 import { VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/placement';
 
@@ -23,15 +24,14 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
 
 function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   const { name, role, vmId, vmName, vmHost, vmAddress, from } = node;
-  // These are drained and evacuated like a replacement.
-  const action = node.action === 'roll back' || node.action === 'upgrade' ? 'replace' : node.action;
+  const action = actionOf(node);
   const optional = {
     ...(from !== undefined && { from }),
     ...(vmName !== undefined && { vmName }),
     ...(vmHost !== undefined && { vmHost }),
     ...(vmAddress !== undefined && { vmAddress }),
     ...(node.part !== undefined && { part: node.part }),
-    ...(node.action === 'upgrade' && { keepsVm: true as const }),
+    ...(action === 'replace' && keepsVm(node) && { keepsVm: true as const }),
     ...(node.keepsDataDisk && { keepsDataDisk: true as const }),
   };
   const common = { name, role, vmId, action, ...optional };
@@ -43,7 +43,9 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
     ...common,
     address: planned.address,
     host: planned.host,
-    release: planned.release,
+    release: node.keepsRelease
+      ? { talos: node.to, kubernetes: node.kubernetes?.from ?? planned.release.kubernetes }
+      : planned.release,
     ...(template && { template: { vmId: template.vmId, name: template.name, host: template.host } }),
     hardware: {
       cores: planned.hardware.cores * planned.hardware.sockets,
@@ -54,6 +56,14 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
     cpuType: planned.cpuType,
     ...devicesOf(planned),
   };
+}
+
+/** All that are drained count as a replacement. `apply` keeps its pods, like an update of Kubernetes. */
+function actionOf({ action }: PlannedNode): NodeChange['action'] {
+  if (action === 'apply') return 'kubernetes';
+  return action === 'roll back' || action === 'upgrade' || action === 'reboot' || action === 'restart'
+    ? 'replace'
+    : action;
 }
 
 function disksOf({ hardware, storage, dataDisks }: NodePlan): { storage: string; size: number }[] {

@@ -1,18 +1,23 @@
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
-import type { PlannedNode } from '../plan/plan';
+import { isPatchRelease, type PlannedNode } from '../plan/plan';
+import { changesSettings } from '../plan/settings';
 import type { Outcome } from '../run/events';
 import { KubernetesPartUpdate, talosRollback, TalosUpgrade, wantedRelease } from './methods/inPlace';
 import { Replacement } from './methods/replace';
+import { settingsMethod } from './methods/settings';
 import { procedureRun, type Place } from './procedureRun';
 import { leaveWithoutVm, repeatInterruptedLeave } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
 import { runningNode } from './runningNode';
-import type { ReplacementOptions, RollOptions } from './update';
+import type { ReplacementOptions } from './update';
 
 const SUCCESS: Record<PlannedNode['action'], Outcome> = {
   replace: 'replaced',
   upgrade: 'upgraded',
   kubernetes: 'updated',
+  apply: 'configured',
+  reboot: 'rebooted',
+  restart: 'restarted',
   'roll back': 'rolled back',
   finish: 'finished',
   add: 'added',
@@ -20,16 +25,23 @@ const SUCCESS: Record<PlannedNode['action'], Outcome> = {
 };
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
-export async function changeBatch(options: RollOptions, nodes: PlannedNode[], place: Place): Promise<Ending> {
+export async function changeBatch(
+  given: ReplacementOptions,
+  nodes: PlannedNode[],
+  place: Place,
+  limit = 1,
+): Promise<Ending> {
   const [first] = nodes as [PlannedNode];
+  const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };
   const run = procedureRun(options, nodes, SUCCESS[first.action], place);
   if (nodes.length === 1) return changeNodes(await methodOf(options, first), run);
   const batch = nodes.map(({ name }) => name);
-  options.log.emit({ type: 'batch.started', nodes: batch, limit: options.parallel ?? 1 });
+  options.log.emit({ type: 'batch.started', nodes: batch, limit });
   return changeNodes(replacements({ ...options, batch }, nodes), run);
 }
 
 async function methodOf(options: ReplacementOptions, node: PlannedNode): Promise<Method[]> {
+  if (changesSettings(node)) return [await settingsMethod(options, node)];
   if (node.action === 'upgrade') return [await upgrade(options, node)];
   if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
   if (node.action === 'remove') await repeatInterruptedLeave(options, node.name);
@@ -50,7 +62,7 @@ export function replacements(options: ReplacementOptions, nodes: PlannedNode[]):
 
 async function upgrade(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
   const running = await runningNode(options.stack, node.name);
-  const release = await wantedRelease(options, running);
+  const release = await wantedRelease(options, running, node);
   const method = new TalosUpgrade(options, node, running, release);
   return withRollback(method, options, node, (run, { withoutApi }) => talosRollback(run, running, release, withoutApi));
 }
@@ -59,8 +71,8 @@ async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode):
   options.log.progress(node.why.join('; '), node.name);
   const running = await runningNode(options.stack, node.name);
   return withRollback(new KubernetesPartUpdate(options, node, running), options, node, (run, { slot, withoutApi }) =>
-    withoutApi && node.part === 'control plane'
-      ? new KubernetesPartUpdate(run, node, running, slot)
-      : 'Kubernetes does not support a downgrade in place',
+    (withoutApi && node.part === 'control plane') || isPatchRelease(node.kubernetes?.from, node.kubernetes?.to)
+      ? new KubernetesPartUpdate(run, node, running, { slot, withoutApi })
+      : 'Kubernetes does not support a downgrade to an older minor release in place',
   );
 }

@@ -3,11 +3,12 @@ import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from 
 import type { PlannedNode } from '../plan/plan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { duration } from '../run/format';
+import { isDrained } from './ownNode';
 
 const MINUTE = 60_000;
 
 /** Milliseconds for a node of a kind that was never measured. */
-const ASSUMED = { kubernetes: 10 * MINUTE, other: 30 * MINUTE };
+const ASSUMED = { undrained: 10 * MINUTE, drained: 30 * MINUTE };
 /** Bytes a millisecond, for replicas whose move was never measured: 50 MiB/s. */
 const ASSUMED_RATE = (50 * 2 ** 20) / 1000;
 /** An estimate is a median: half of all nodes take longer. */
@@ -122,7 +123,7 @@ export class Deadline {
     const earlier = this.estimates.expected[node.name]?.ms;
     const today = this.measured.get(kindOf(node));
     if (earlier !== undefined) return Math.max(earlier, today ?? 0) * MARGIN;
-    const assumed = node.action === 'kubernetes' ? ASSUMED.kubernetes : ASSUMED.other;
+    const assumed = (isDrained(node) ? ASSUMED.drained : ASSUMED.undrained) + (node.watch ?? 0) * 1000;
     return (today === undefined ? assumed : today * MARGIN) + moveTime(this.estimates.replicas[node.name]);
   }
 }

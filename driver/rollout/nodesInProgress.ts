@@ -1,8 +1,10 @@
 import { ORPHAN_STEP, type RolloutLease } from '@prox-ops/operations';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
+import { undoOf } from '@prox-ops/operations/settings/takeBack';
 import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
+import { changesSettings } from '../plan/settings';
 import { CommandError, messageOf } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { isConfigurationPending, refuseRemoved } from './abort';
@@ -13,6 +15,9 @@ import { Leftover } from './methods/replace';
 import { exitCodeOf } from './outcome';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
+
+/** A plan has no run. */
+type Asker = Pick<ReplacementOptions, 'stack'> & { runId?: string };
 
 /** What earlier runs have left out of service. Only the lease shows a change in place. */
 export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
@@ -54,8 +59,9 @@ export async function resume(
   const { nodes: known } = await stackConfig(stack);
   const first: PlannedNode[] = [];
   for (const name of namesInProgress(lease, halfReplaced).filter((one) => !batch.includes(one))) {
-    // A control plane may be in the list twice, for two parts of a Kubernetes update. Only its first entry moves.
-    const node = nodes.find((one) => one.name === name);
+    // A node may be in the list several times. Only its first change of release moves, with the settings before it.
+    const own = nodes.filter((one) => one.name === name);
+    const node = own.find((one) => !changesSettings(one));
     const wasInPlace = !halfReplaced.includes(name);
     const continues = wasInPlace
       ? node?.action === 'upgrade' || node?.action === 'kubernetes'
@@ -69,7 +75,7 @@ export async function resume(
     const isNext = known[name] === undefined || (continues && !isStale);
     const method = new Leftover(options, name);
     const { action } = decideRecovery(name, { ...(await method.inspect()), cause: 'resume', isNext });
-    if (node && (action === 'finish' || wasInPlace)) first.push(node);
+    if (node && (action === 'finish' || wasInPlace)) first.push(...own.slice(0, own.indexOf(node) + 1));
     if (action !== 'restore') continue;
     log.reconciled(
       `${name} was left in progress${isStale ? ' with an old machine configuration' : ''}: returning it to service`,
@@ -90,6 +96,23 @@ export async function resume(
     ...first,
     ...others.map((node) => (finished.includes(node.name) ? { ...node, action: 'finish' as const } : node)),
   ];
+}
+
+/** Nodes whose change of settings an earlier run has left unfinished. */
+export function interruptedSettings(options: Asker, lease: RolloutLease | undefined): string[] {
+  return isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);
+}
+
+/**
+ * What worked before such a change is no longer known, so no health gate could judge it. It is taken back, and then begun
+ * again. @throws CommandError if a node stays in progress.
+ */
+export async function takeBackInterrupted(options: ReplacementOptions, names: string[]): Promise<void> {
+  options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
+  const methods = names.map((name) => new Leftover(options, name));
+  const { ending, problems } = await recover(options, methods, 'resume');
+  if (ending === 'unfinished')
+    throw failure(options, await tryReadLease(options.stack), ending, [...problems, NO_OTHER]);
 }
 
 const NO_OTHER = 'No other node was changed. Fix this, then: prox-ops roll';
@@ -136,7 +159,7 @@ function inBatchOf(lease: RolloutLease | undefined, name: string, options: Repla
 }
 
 /** Whether another run is at work. */
-function isInUse({ stack, runId }: ReplacementOptions, lease: RolloutLease | undefined): boolean {
+function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined): boolean {
   return lease?.run !== runId && isActive(stack, lease);
 }
 

@@ -23,14 +23,15 @@ export function refuseOwnNode(node: string, command: string): void {
 export function ownNodeLast(nodes: PlannedNode[], own: string | undefined): PlannedNode[] {
   const ours = nodes.filter((node) => node.name === own && isDrained(node));
   const [first] = ours;
-  if (!first) return nodes;
+  // The changes of one node keep their order.
+  if (!first || nodes.some(({ name, action }) => name === own && action === 'kubernetes')) return nodes;
   const others = nodes.filter((node) => !ours.includes(node));
   const after = others.findLastIndex(({ role }) => role === first.role) + 1;
   const at = after > 0 ? after : nodes.indexOf(first);
   return [...others.slice(0, at), ...ours, ...others.slice(at)];
 }
 
-/** Whether the change evicts the node's pods, and the driver with them. A Kubernetes update does not. */
+/** Whether the change evicts the node's pods, and the driver with them. A Kubernetes update and `apply` do not. */
 export function isDrained({ action }: PlannedNode): boolean {
-  return action !== 'kubernetes';
+  return action !== 'kubernetes' && action !== 'apply';
 }

@@ -44,7 +44,7 @@ export function procedureRun(
 
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { stack, runId, signal, batch, log }: ReplacementOptions,
+  { stack, runId, signal, batch, log, watch }: ReplacementOptions,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
@@ -53,6 +53,7 @@ export function stepOptions(
   const { clock, deps } = clusterPorts(stack);
   return {
     deps,
+    watch,
     ctx: { runId, clock, signal, report, ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };

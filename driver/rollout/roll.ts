@@ -17,10 +17,12 @@ import { Blocked, CommandError, ExitCode } from '../run/exit';
 import type { ExpectedDuration } from '../plan/history';
 import { changeBatch } from './changeBatch';
 import { linkableNodes } from './linkedClones';
-import { namesInProgress, resume } from './nodesInProgress';
-import { exitCodeOf } from './outcome';
+import { pullKubernetesImages } from './kubernetesImages';
+import { inOrder, withMethods } from './nodeOrder';
+import { interruptedSettings, namesInProgress, resume, takeBackInterrupted } from './nodesInProgress';
+import { afterSettings, exitCodeOf } from './outcome';
 import { enforceChangePolicies } from '../policyCheck/enforce';
-import { isDrained, ownNodeLast } from './ownNode';
+import { isDrained } from './ownNode';
 import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import { checkUnknownNodes } from './policyChecks';
 import { findBlockers } from './blockers';
@@ -33,7 +35,7 @@ import { applyUpdate, contextOf, type RollOptions } from './update';
 import type { RunEvent } from '../run/runLog';
 import { settingsOf } from '../stack/settings';
 import { stackConfig } from '../stack/stackFile';
-import { withStrategy } from './strategy';
+import { changesSettings } from '../plan/settings';
 import { hasOutdatedComponents, plannedComponents, updateComponents } from './talosManifests';
 import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
 import { planPorts } from '../plan/ports';
@@ -68,7 +70,7 @@ async function run(options: StartedRoll): Promise<Result> {
   });
   if (halfMade.length === 0) await refuseStaleState(options.stack);
   const digest = planPorts(options.stack).planDigest(options.stack);
-  const [plan, context] = await Promise.all([
+  const [previewed, context] = await Promise.all([
     planRoll(
       options.stack,
       { ...contextOf(options), acceptUsedIds: halfMade.length > 0 },
@@ -78,7 +80,10 @@ async function run(options: StartedRoll): Promise<Result> {
     readRolloutContext(options.stack),
   ]);
   const { config } = context;
-  const nodes = ownNodeLast(withStrategy(chosen(plan, options), config, options), options.ownNode);
+  const takenBack = interruptedSettings(options, leaseIn(context));
+  if (takenBack.length > 0) return takeBackFirst(options, takenBack);
+  const plan = await withMethods(options.stack, previewed, config, options);
+  const nodes = inOrder(chosen(plan, options), config, options);
   if (halfMade.length > 0) return removeHalfMadeFirst(options, { ...plan, nodes }, halfMade);
   // No preview shows a node that only has to return to service.
   const lease = leaseIn(context);
@@ -97,7 +102,7 @@ async function run(options: StartedRoll): Promise<Result> {
   const { stack, timeLimit, began, unattended = false, failedReleases = [] } = options;
   const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, config) ?? found;
-  const urgent = urgentConfigurations(plan, context, options);
+  const urgent = urgentConfigurations(previewed, context, options);
   if (blocked !== undefined)
     return finishOnly(options, nodes, context, await configureBlocked(options, urgent, blocked));
   const windows = unattended ? config.rollout.windows : [];
@@ -162,6 +167,20 @@ async function removeHalfMadeFirst(options: StartedRoll, plan: RollPlan, halfMad
   return run({ ...options, confirm: () => Promise.resolve(true) });
 }
 
+/** The plan was made with the half changed node, so a new one follows. */
+async function takeBackFirst(options: StartedRoll, takenBack: string[]): Promise<Result> {
+  if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack })))
+    return stopped(ExitCode.interrupted, 'not confirmed');
+  try {
+    await takeBackInterrupted(options, takenBack);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    await cleanUpAfterCrash(options, await stackConfig(options.stack));
+    return stopped(error.exitCode, error.message);
+  }
+  return run(options);
+}
+
 /** What a run reports to the cluster, asks of it, and has time for. */
 interface InCluster {
   flux: FluxSuspension;
@@ -204,6 +223,7 @@ async function prepareAndChange(
   try {
     await prepare(options, plan);
     checked = await checkUnknownNodes(options, nodes);
+    await pullKubernetesImages(options, nodes);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const what = error instanceof UpdateError ? 'templates and images: ' : '';
@@ -251,8 +271,12 @@ async function changeBatches(
     const index = nodes.length - left.length;
     await status.reportReplacement(names, index, nodes.length);
     await flux.suspendAgain();
-    const ending = await deadline.measure(batch, () => changeBatch(options, batch, [index, nodes.length]));
+    const ending = await deadline.measure(batch, () =>
+      changeBatch(options, batch, [index, nodes.length], options.parallel),
+    );
     const exitCode = exitCodeOf(ending, options.signal);
+    if (exitCode !== ExitCode.ok && batch.some(changesSettings))
+      return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
     if (exitCode === ExitCode.interrupted)
       return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
     if (exitCode === ExitCode.outOfService)
@@ -332,8 +356,8 @@ function logStart(
     const versions = kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } };
     return { name, role, from, to, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
   });
-  // A Kubernetes update plans a control plane twice.
-  const unique = planned.filter(({ name }, index) => planned.findIndex((other) => other.name === name) === index);
+  // A node may have several changes. The last one has its final release.
+  const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
   const atOnce = parallel !== undefined && parallel > 1 && { parallel };
   log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, ...atOnce });
 }

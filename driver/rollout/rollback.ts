@@ -25,6 +25,7 @@ export function otherSlot(config: StackConfig, node: string): Slot {
 export function forRollback(options: ReplacementOptions): ReplacementOptions {
   const alone = { ...options, signal: new AbortController().signal };
   delete alone.batch;
+  delete alone.watch;
   return alone;
 }
 

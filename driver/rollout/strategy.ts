@@ -4,6 +4,7 @@ import type { StackConfig } from '../../config/schema';
 import type { STRATEGIES } from '../run/choices';
 import { Blocked } from '../run/exit';
 import type { PlannedNode } from '../plan/plan';
+import { changesSettings } from '../plan/settings';
 
 export type Strategy = (typeof STRATEGIES)[number];
 
@@ -14,15 +15,18 @@ export interface StrategyOptions {
   approveMajor?: boolean;
 }
 
+type Config = Pick<StackConfig, 'rollout' | 'adopted' | 'nodes'>;
+
 /**
- * Decides how each node gets its release: a patch release in place, a minor or major release by a
- * replacement, a major release only when the user approved it. The only control plane keeps its VM when it can: a
- * replacement interrupts the Kubernetes API for longer.
+ * Decides how each node is changed: new settings and patch releases in place, a minor or major release by a replacement, a
+ * major release only when the user approved it. The only control plane keeps its VM when it can: a replacement interrupts
+ * the Kubernetes API for longer. A node that keeps its VM gets one entry for each kind of change, so that a failure has one
+ * cause and one way back.
  * @throws CommandError with every node for which the strategy is not possible.
  */
 export function withStrategy(
   nodes: PlannedNode[],
-  config: Pick<StackConfig, 'rollout' | 'adopted' | 'nodes'>,
+  config: Config,
   { strategy = config.rollout.strategy, approveMajor = false }: StrategyOptions,
 ): PlannedNode[] {
   const decided = nodes.map((node) => ({ node, strategy: strategyFor(node, strategy, config) }));
@@ -31,16 +35,57 @@ export function withStrategy(
     ...keptConfiguration(node, strategy, config.adopted),
   ]);
   if (problems.length > 0) throw new Blocked(`${problems.join('\n')}\nNothing was changed.`);
-  return inParts(
-    decided.map(({ node, strategy: chosen }) => {
-      const why = [...node.why, ...choiceOf(node, strategy, chosen)];
-      if (isInPlace(node, chosen)) return { ...node, why, action: 'upgrade' };
-      return isOnlyKubernetes(node, chosen) ? { ...node, action: 'kubernetes' } : { ...node, why };
-    }),
-  );
+  const entries = decided.flatMap(({ node, strategy: chosen }) => {
+    const choice = choiceOf(node, strategy, chosen);
+    return isInPlace(node, chosen) ? inPlaceEntries(node, choice) : [{ ...node, why: [...node.why, ...choice] }];
+  });
+  const settings = settingsOrder(entries.filter(changesSettings));
+  const releases = entries.filter((entry) => !changesSettings(entry));
+  // A new release may need its settings. The settings of other nodes do not keep a broken node from its replacement.
+  return [
+    ...settings.filter(({ keepsRelease }) => keepsRelease),
+    ...releases.filter(({ keepsRelease }) => keepsRelease),
+    ...inParts(releases.filter(({ keepsRelease }) => !keepsRelease)),
+    ...settings.filter(({ keepsRelease }) => !keepsRelease),
+  ];
 }
 
-/** Why a node that could be both upgraded in place and replaced gets the one or the other. */
+/** Whether the node keeps its VM, as far as its release and its VM's properties decide that. */
+export function mayKeepVm(
+  node: PlannedNode,
+  config: Config,
+  { strategy = config.rollout.strategy }: StrategyOptions,
+): boolean {
+  return isInPlace(node, strategyFor(node, strategy, config));
+}
+
+function inPlaceEntries({ settings, ...node }: PlannedNode, choice: string[]): PlannedNode[] {
+  const { kubernetes } = node;
+  const upgrades = node.action === 'replace' && !node.sameImage && kubernetes?.alone !== true;
+  const ofTalos = node.why.filter((reason) => /^(Talos |another schematic)/.test(reason));
+  const releases: PlannedNode[] = [
+    ...(upgrades ? [{ ...node, action: 'upgrade' as const, why: [...ofTalos, ...choice] }] : []),
+    ...(kubernetes ? [{ ...node, action: 'kubernetes' as const }] : []),
+  ];
+  const own = { ...node, to: node.from ?? node.to };
+  // Without settings and a release, only the state is behind the machine.
+  const first: PlannedNode[] = settings
+    ? [{ ...own, settings, action: settings.method, why: settings.why }]
+    : releases.length === 0
+      ? [{ ...own, action: 'apply', why: ['only its record in the state changes'] }]
+      : [];
+  const entries = [...first, ...releases];
+  return entries.map((entry) => (entry === entries.at(-1) ? entry : { ...entry, keepsRelease: true }));
+}
+
+/** A mistake costs less on a worker. But workers follow the control planes in what concerns the whole cluster. */
+function settingsOrder(entries: PlannedNode[]): PlannedNode[] {
+  const workers = entries.filter(({ role }) => role === 'worker');
+  const isOfCluster = workers.some(({ settings }) => settings?.configuration.includes('cluster.controlPlane'));
+  return isOfCluster ? entries : [...workers, ...entries.filter(({ role }) => role !== 'worker')];
+}
+
+/** Why a node that could both keep its VM and be replaced gets the one or the other. */
 function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string[] {
   if (node.action !== 'replace' || node.forced !== undefined || node.needsReplacement.length > 0) return [];
   if (wanted !== 'auto') return [`the strategy is ${wanted}`];
@@ -54,11 +99,6 @@ function strategyFor(node: PlannedNode, strategy: Strategy, { nodes }: Pick<Stac
   const controlPlanes = Object.values(nodes).filter(({ role }) => role === 'controlplane');
   const keepsVm = node.kubernetes?.alone === true || node.needsReplacement.length === 0;
   return controlPlanes.length === 1 && keepsVm && differenceOf(node) !== 'major' ? 'in-place' : strategy;
-}
-
-/** An adopted machine is always updated in place: its VM's description names no Kubernetes version to differ. */
-function isOnlyKubernetes({ action, kubernetes }: PlannedNode, strategy: Strategy): boolean {
-  return action === 'kubernetes' || (action === 'replace' && strategy === 'in-place' && kubernetes?.alone === true);
 }
 
 const PARTS: Record<KubernetesPart, string> = {
@@ -84,17 +124,19 @@ function inParts(nodes: PlannedNode[]): PlannedNode[] {
 
 /** The new Kubernetes version is part of the machine configuration, which `keepConfiguration` protects from changes. */
 function keptConfiguration(node: PlannedNode, strategy: Strategy, { nodes }: StackConfig['adopted']): string[] {
-  if (!isOnlyKubernetes(node, strategy) || nodes[node.name]?.keepConfiguration !== true) return [];
+  if (!node.kubernetes || !isInPlace(node, strategy) || nodes[node.name]?.keepConfiguration !== true) return [];
   return [
     `${node.name}: Kubernetes ${node.kubernetes?.to ?? ''} needs a change of the machine configuration, which the stack ` +
       `file forbids. Remove adopted.nodes.${node.name}.keepConfiguration from it, or replace the node first.`,
   ];
 }
 
+/** An adopted machine always gets Kubernetes in place: its VM's description names no version to differ. */
 function isInPlace(node: PlannedNode, strategy: Strategy): boolean {
-  if (node.action !== 'replace' || strategy === 'replace' || node.kubernetes?.alone === true) return false;
+  if (node.action === 'kubernetes' || changesSettings(node)) return true;
+  if (node.action !== 'replace' || strategy === 'replace' || node.forced !== undefined) return false;
   if (strategy === 'in-place') return true;
-  return node.needsReplacement.length === 0 && differenceOf(node) === 'patch';
+  return node.needsReplacement.length === 0 && (node.sameImage === true || differenceOf(node) === 'patch');
 }
 
 function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean): string[] {
@@ -106,7 +148,7 @@ function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean
   if (strategy !== 'in-place' || node.kubernetes?.alone === true) return [];
   if (needsReplacement.length > 0)
     return [
-      `${name}: an in-place upgrade can only change Talos, found: ${needsReplacement.join(', ')}. ` +
+      `${name}: it cannot keep its VM for this change: ${needsReplacement.join(', ')}. ` +
         `Replace the node: prox-ops roll --strategy replace --nodes ${name}`,
     ];
   if (difference === 'major')

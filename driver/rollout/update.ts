@@ -22,6 +22,8 @@ export interface ReplacementOptions {
   batch?: readonly string[];
   /** Names of the nodes whose new VMs can be linked clones. */
   linkable?: readonly string[];
+  /** Seconds that a changed node is watched once it is healthy. */
+  watch?: number;
 }
 
 export interface RollOptions extends ReplacementOptions, StrategyOptions {

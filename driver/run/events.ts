@@ -15,7 +15,11 @@ export const OUTCOMES = [
   'upgraded',
   // Kubernetes was updated in place.
   'updated',
+  // It got new settings while it kept running.
+  'configured',
   'rebooted',
+  // Its VM was stopped, changed and started.
+  'restarted',
   'added',
   'removed',
   // An interrupted replacement was completed.
@@ -24,7 +28,7 @@ export const OUTCOMES = [
   'refused',
   // Nothing was changed, because another run has the rollout lease.
   'locked',
-  // The node was drained, and is in service again with its old VM.
+  // The node is in service again with its old VM and its old settings.
   'restored',
   // The node runs its previous release again.
   'rolled back',
@@ -178,7 +182,17 @@ export type Recorded = RunEvent & z.infer<typeof envelope>;
 
 export type Outcome = (typeof OUTCOMES)[number];
 
-const GOOD: Outcome[] = ['replaced', 'upgraded', 'updated', 'rebooted', 'added', 'removed', 'finished'];
+const GOOD: Outcome[] = [
+  'replaced',
+  'upgraded',
+  'updated',
+  'configured',
+  'rebooted',
+  'restarted',
+  'added',
+  'removed',
+  'finished',
+];
 
 /** Whether the change of a node succeeded. */
 export function isGood(outcome: string | undefined): boolean {

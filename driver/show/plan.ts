@@ -1,6 +1,7 @@
 import type { Finding, NodeStorage } from '@prox-ops/operations';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
+import { changesSettings, keepsVm } from '../plan/settings';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
 import { differenceLines, differencesMarkdown } from './differences';
@@ -13,7 +14,7 @@ const JSON_VERSION = 1;
 
 export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
   const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
-  const nodes = plan.nodes.map(({ name, role, vmId, from, to, action, why }, index) => ({
+  const nodes = plan.nodes.map(({ name, role, vmId, from, to, action, why, watch }, index) => ({
     order: index + 1,
     name,
     role,
@@ -22,6 +23,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     to,
     action,
     why,
+    watch,
     expected: report.expected[name],
     replicas: report.replicas[name],
     storage: report.storage[name],
@@ -33,6 +35,7 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     nodes,
     prepare: plan.prepare.map(brief),
     inPlace: plan.inPlace.map(brief),
+    ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
     ...(plan.components?.length && { components: plan.components }),
     effects: vmEffects(plan.inPlace),
     differences: report.differences,
@@ -55,8 +58,8 @@ export function planText(
   report?: PreflightReport,
   parallel = report?.parallelPlan?.parallel ?? 1,
 ): string {
-  const { nodes, prepare, inPlace, removed = [], components = [] } = plan;
-  const nothing = nodes.length + prepare.length + inPlace.length + removed.length + components.length === 0;
+  const { nodes, prepare, inPlace, removed = [], components = [], takenBack = [] } = plan;
+  const nothing = [nodes, prepare, inPlace, removed, components, takenBack].every(({ length }) => length === 0);
   const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
   return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
 }
@@ -64,12 +67,15 @@ export function planText(
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
   const lines: string[] = [];
   for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
+  for (const name of plan.takenBack ?? [])
+    lines.push(`${name} gets its previous settings back first, because their change was interrupted.`);
   if (plan.prepare.length > 0) lines.push(`First, before any node changes: ${resourcesText(plan.prepare)}.`);
   if (plan.nodes.length > 0) {
     lines.push(
       nodesTable(plan.nodes),
       ...reasonLines(plan.nodes),
       orderText(plan.nodes, parallel),
+      ...watchLines(plan.nodes),
       ...batchLines(report?.parallelPlan),
     );
     if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
@@ -81,15 +87,16 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
 }
 
 function nodesTable(nodes: PlannedNode[]): string {
-  const rows = nodes.map(({ name, role, vmId, from, to, action }, index) => [
+  const rows = nodes.map(({ name, role, vmId, from, to, action, watch }, index) => [
     index + 1,
     name,
     role,
     vmId,
     fromTo(from, to),
     action,
+    watch ? duration(watch * 1000) : '',
   ]);
-  return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
+  return textTable(['', 'node', 'role', 'VM', 'release', 'action', 'watch'], rows);
 }
 
 /** One line for the nodes that have the same reasons. */
@@ -99,11 +106,32 @@ function reasonLines(nodes: PlannedNode[]): string[] {
 }
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
-  const inPlace = nodes.filter(({ action }) => action === 'upgrade' || action === 'kubernetes').length;
+  const inPlace = new Set(nodes.filter(keepsVm).map(({ name }) => name)).size;
   const how =
     inPlace === 0 ? 'A replacement cannot be undone once its VM is deleted.' : `${inPlace} node(s) keep their VM.`;
   if (parallel < 2) return `One at a time, in this order. ${how}`;
   return `In this order, up to ${parallel} workers at the same time when it is safe. ${how}`;
+}
+
+function watchLines(nodes: PlannedNode[]): string[] {
+  const seconds = nodes.reduce((sum, { watch = 0 }) => sum + watch, 0);
+  const watched = `Each node is watched before the next one starts, ${duration(seconds * 1000)} in all.`;
+  const takenBack = 'A node that fails with new settings gets its previous ones back.';
+  return [...(seconds > 0 ? [watched] : []), ...(nodes.some(changesSettings) ? [takenBack] : [])];
+}
+
+const VERBS: Partial<Record<PlannedNode['action'], string>> = {
+  upgrade: 'upgrade',
+  kubernetes: 'change Kubernetes of',
+  apply: 'apply new settings to',
+  reboot: 'reboot',
+  restart: 'restart',
+};
+
+/** How many nodes get each method, by its verb. A Kubernetes update has two entries for a control plane. */
+export function methodCounts(nodes: PlannedNode[]): Map<string, number> {
+  const groups = groupedBy(nodes, ({ action }) => VERBS[action] ?? 'replace');
+  return new Map([...groups].map(([verb, same]) => [verb, new Set(same.map(({ name }) => name)).size]));
 }
 
 /** Workers that could be replaced at the same time now. A rollout checks again before each batch. */
@@ -116,13 +144,10 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
 
 /** The expected times with their basis, grouped by node. */
 function bases(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
-  const groups = groupedBy(
-    nodes.map(({ name }) => name),
-    (name) => {
-      const { ms, basis = '' } = expected[name] ?? {};
-      return `${ms === undefined ? 'unknown' : duration(ms)} (${basis})`;
-    },
-  );
+  const groups = groupedBy([...new Set(nodes.map(({ name }) => name))], (name) => {
+    const { ms, basis = '' } = expected[name] ?? {};
+    return `${ms === undefined ? 'unknown' : duration(ms)} (${basis})`;
+  });
   return [...groups].map(([basis, names]) => `Expected time of ${names.join(', ')}: ${basis}.`);
 }
 
@@ -135,7 +160,7 @@ const FATES: Record<NodeStorage['fate'], string> = {
 
 /** What each storage system keeps on the nodes, and what happens to it. */
 function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): string[] {
-  return nodes.flatMap(({ name }) =>
+  return [...new Set(nodes.map(({ name }) => name))].flatMap((name) =>
     (storage[name] ?? []).map(({ system, copies, bytes, fate }) => {
       const size = bytes > 0 ? `, ${bytesText(bytes)}` : '';
       return `Data on ${name}: ${system}, ${copies} volume(s)${size}: ${FATES[fate]}.`;
@@ -172,6 +197,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
     ...(blockers.length > 0 ? [`#### Blockers\n\n${findings(blockers)}`] : []),
     ...(plan.nodes.length > 0 ? [nodes(plan.nodes, report)] : []),
+    ...watchLines(plan.nodes).map((line) => `${line}\n`),
     ...batchTable(report),
     ...others(plan),
     ...differencesMarkdown(report.differences),
@@ -192,9 +218,11 @@ function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPla
   const kept = planned.filter(({ action }) => action === 'upgrade').length;
   // A Kubernetes update has up to two entries per node. Every node has the one for the kubelet.
   const updated = planned.filter(({ part }) => part === 'kubelet').length;
-  const replaced = planned.filter(({ action }) => action !== 'upgrade' && action !== 'kubernetes').length;
+  const replaced = planned.filter((node) => !keepsVm(node)).length;
+  const settings = planned.filter(changesSettings).length;
+  const configured = settings === 0 ? '' : `, ${settings} to get new settings`;
   const kubernetes = updated === 0 ? '' : `, ${updated} to change Kubernetes in place`;
-  const what = `${replaced} node(s) to replace, ${kept} to upgrade in place${kubernetes}`;
+  const what = `${replaced} node(s) to replace, ${kept} to upgrade in place${kubernetes}${configured}`;
   const long = total === undefined || planned.length === 0 ? '' : `, about ${duration(total)}`;
   const verdict = blockers.length === 0 ? '✅ ready' : `❌ blocked by ${blockers.length}`;
   const { parallel } = report.parallelPlan ?? {};

@@ -23,6 +23,9 @@ export interface LabProjectOptions {
 /** The release of Pulumi.lab.yaml and of the demo: one minor release before the one that the demo rolls out. */
 export const DEMO_RELEASE = { talos: 'v1.13.9', kubernetes: 'v1.36.3' };
 
+/** Settings of `rollout`. Nothing in the lab fails minutes after a change, unless a test makes it. */
+export const SHORT_WATCH = { watchTime: 0, firstWatchTime: 1 };
+
 export const LAB_STACK = 'lab';
 
 /** Passphrase of lab stacks. It can be public: their secrets are useless outside the lab. */
@@ -58,7 +61,7 @@ export function labStackFile(options: Omit<LabProjectOptions, 'directory'>): str
   set(['prox-ops:cilium', 'chart'], 'lab/charts/cilium');
   for (const [key, value] of Object.entries(options.linstor ?? {})) set(['prox-ops:linstor', key], value);
   // The lab's workloads include a pod without a controller.
-  set(['prox-ops:rollout'], document.createNode({ evictUnmanagedPods: true, ...options.rollout }));
+  set(['prox-ops:rollout'], document.createNode({ evictUnmanagedPods: true, ...SHORT_WATCH, ...options.rollout }));
   if (options.release) set(['prox-ops:releases', 'a'], document.createNode(options.release, { flow: true }));
   if (options.nodes) keepNodes(document, options.nodes);
   return document.toString({ lineWidth: 0 });

@@ -15,8 +15,16 @@ import type { RealMachine } from './machine.js';
 import type { Traffic } from './traffic.js';
 
 export interface RealStatus extends Pick<LabStatus, 'failures'> {
-  /** The running ones. A new VM with the same id has a higher generation. */
-  machines: { node: string; vmid: number; generation: number; host: string; address: string; talos: string }[];
+  /** The running ones. A new VM with the same id has a higher generation. Memory is in MiB. */
+  machines: {
+    node: string;
+    vmid: number;
+    generation: number;
+    host: string;
+    address: string;
+    talos: string;
+    memory: number;
+  }[];
 }
 
 export interface RealComposition {
@@ -61,8 +69,8 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
 }
 
 function status({ fleet, board }: RealComposition): RealStatus {
-  const machines = fleet.running().map(({ hardware: { name, vmid, generation, host }, address, disk }) => {
-    return { node: name, vmid, generation, host, address, talos: disk.content.image?.version ?? '' };
+  const machines = fleet.running().map(({ hardware: { name, vmid, generation, host, memory }, address, disk }) => {
+    return { node: name, vmid, generation, host, address, memory, talos: disk.content.image?.version ?? '' };
   });
   return { machines: machines.sort((a, b) => a.vmid - b.vmid), failures: board.failures() };
 }

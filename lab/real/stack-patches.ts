@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
+import { SHORT_WATCH } from '../inventory/project.js';
 import { LAB_REGISTRY } from './application.js';
 import { GATEWAY, PORTS } from './site.js';
 
@@ -23,7 +24,7 @@ const CLUSTER = {
 /** The kernel has one size of the connection table for all namespaces. */
 const CONTROL_PLANE = { cluster: { proxy: { extraArgs: { 'conntrack-max-per-core': '0' } } } };
 
-/** Adds the settings to a stack file that Talos needs in the lab's namespaces. */
+/** Adds the settings to a stack file that Talos needs in the lab's namespaces, and short watch times. */
 export function addLabSettings(stackFile: string): void {
   const document = parseDocument(readFileSync(stackFile, 'utf8'));
   const talos = ['config', 'prox-ops:talos'];
@@ -33,6 +34,7 @@ export function addLabSettings(stackFile: string): void {
     if (document.hasIn(path)) document.addIn(path, patch);
     else document.setIn(path, [patch]);
   }
+  for (const [key, value] of Object.entries(SHORT_WATCH)) document.setIn(['config', 'prox-ops:rollout', key], value);
   writeFileSync(stackFile, document.toString({ lineWidth: 0 }));
 }
 

@@ -3,7 +3,7 @@ import type { Fault } from './faults';
 import type { RollRequest } from './request';
 import { Scenario } from './scenario';
 
-const EXIT_CODES = { refused: 2, restored: 3, 'rolled back': 3, unfinished: 4 };
+const EXIT_CODES = { configured: 0, refused: 2, restored: 3, 'rolled back': 3, unfinished: 4 };
 type Outcomes = Record<string, keyof typeof EXIT_CODES>;
 
 const DRAINS: Outcomes = { drain: 'restored', evacuate: 'restored' };
@@ -15,6 +15,7 @@ const NEW_VM: Outcomes = {
 };
 const RETURNS: Outcomes = { restore: 'unfinished', uncordon: 'unfinished', health: 'unfinished' };
 const JOINS: Outcomes = { join: 'unfinished', 'etcd join': 'unfinished', ...RETURNS };
+const TAKEN_BACK = Object.fromEntries(Object.keys(JOINS).map((phase) => [phase, 'restored' as const]));
 
 /** By method: all phases of its first node, and the outcome if a request fails in one. That is never the node's fault. */
 const METHODS: Record<string, [RollRequest, Outcomes]> = {
@@ -34,6 +35,26 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
     { nodes: ['w1'], method: 'reboot', keepsDisks: true },
     { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'unfinished', ...JOINS },
   ],
+  'new settings': [
+    { nodes: ['c2'], method: 'apply' },
+    // Its first requests in the last phase are those of the checks, which are repeated.
+    { preflight: 'refused', change: 'restored', configure: 'restored', health: 'configured' },
+  ],
+  'a restart': [
+    { nodes: ['w1'], method: 'restart', keepsDisks: true },
+    { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'restored', ...TAKEN_BACK },
+  ],
+  'a patch that needs a reboot': [
+    { nodes: ['c2'], method: 'staged' },
+    {
+      preflight: 'refused',
+      ...DRAINS,
+      'etcd quorum': 'restored',
+      change: 'restored',
+      configure: 'restored',
+      ...TAKEN_BACK,
+    },
+  ],
   'a Kubernetes update': [
     { nodes: ['w1'], method: 'kubernetes' },
     { preflight: 'refused', change: 'restored', join: 'unfinished', health: 'unfinished' },
@@ -51,7 +72,7 @@ for (const [title, [request, outcomes]] of Object.entries(METHODS))
     it('is listed in this test', async () => {
       const site = await Scenario.start(request);
       await site.expect(0, site.change());
-      assert.deepEqual(site.phasesOf(node), phases);
+      assert.deepEqual([...new Set(site.phasesOf(node))], phases);
       assert.equal(
         site.events.some(({ type }) => type === 'batch.started'),
         request.parallel !== undefined,

@@ -2,6 +2,7 @@ import type { ProxmoxClient, TalosCli } from '@prox-ops/operations';
 import type { AccessPorts } from '../../driver/engine/access';
 import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
 import type { BackendPorts, ClusterPorts } from '../../driver/engine/ports';
+import type { RenderPorts } from '../../driver/plan/machines/render';
 import type { PlanPorts } from '../../driver/plan/ports';
 import type { FilePorts } from '../../driver/stack/stackFile';
 import type { Backend, Lock } from './engine/backend';
@@ -10,6 +11,7 @@ import type { Process } from './process';
 import { product } from './product';
 import { StackFile } from './stackFile';
 import { ProxmoxTasks } from './world/proxmoxTasks';
+import { configurationOf } from './world/settings';
 import { stepPortsOf } from './world/stepPorts';
 import type { World } from './world/world';
 
@@ -26,7 +28,7 @@ export interface Site {
   file: StackFile;
 }
 
-export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts;
+export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;
 
 /** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
 export function portsOf({ world, backend, file }: Site, process: Process): Ports {
@@ -43,7 +45,8 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
     clock,
     deps,
     proxmox: () => proxmox as unknown as ProxmoxClient,
-    talos: () => session.talos as TalosCli,
+    talos: () => ({ ...session.talos, secretsOf: () => Promise.resolve('') }) as unknown as TalosCli,
+    renderMachine: (config, node) => awake(() => configurationOf(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, world.plan)),
 
     readStackFile: () => awake(() => file.read().config),

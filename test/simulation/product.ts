@@ -6,6 +6,7 @@ export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '
 /** The compiled product, which is what users run. Its functions are typed by their sources. */
 interface Product {
   'build/config/plan': typeof import('../../config/plan');
+  'build/config/bootConfiguration': typeof import('../../config/bootConfiguration');
   'build/config/marks': typeof import('../../config/marks');
   'build/config/overrides': typeof import('../../config/overrides');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');

@@ -1,9 +1,17 @@
+/** apply: flags of the kubelet and of the API server. staged: the same, and a patch that needs a reboot. restart: more memory. */
+export const SETTINGS = ['apply', 'staged', 'restart'] as const;
+export type SettingsMethod = (typeof SETTINGS)[number];
+
+export function changesSettings(method: string | undefined): method is SettingsMethod {
+  return SETTINGS.some((one) => one === method);
+}
+
 /** A cluster, and what its owner wants to change. */
 export interface RollRequest {
   nodes: string[];
   /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
-   * shutdown: the whole cluster is stopped and started. */
-  method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown';
+   * shutdown: the whole cluster is stopped and started. See also `SETTINGS`. */
+  method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | SettingsMethod;
   /** The VMs of these nodes are resources of Proxmox HA. */
   ha?: true;
   /** Hosts start their other VMs when they boot. */

@@ -33,7 +33,7 @@ export class Scenario extends SimulatedSite {
   }
 
   assertHealthy(): void {
-    assert.deepEqual(this.world.truth.unhealthy(this.backend), [], this.story);
+    assert.deepEqual(this.unhealthy(), [], this.story);
   }
 
   /** Ends all faults. The same command must then succeed. */

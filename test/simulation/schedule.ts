@@ -1,7 +1,7 @@
 import { WRITES, type Event, type Fault } from './faults';
 import type { System } from './process';
 import { Random } from './random';
-import type { RollRequest } from './request';
+import { changesSettings, SETTINGS as OF_SETTINGS, type RollRequest } from './request';
 
 /** What happens in one simulated rollout. */
 export interface Schedule extends RollRequest {
@@ -18,6 +18,7 @@ const TIMES = [3, 20, 45, 100, 400];
 const SLEEPS = [20, 100, 2400];
 const HANDS = ['uncordon', 'cordon', 'delete node', 'move VM', 'unlock stack', 'restart VM'] as const;
 const SETTINGS = ['storage pool', 'no LINSTOR section', 'teardown variable'] as const;
+const DEFECTS = ['kubelet', 'boot', 'API server', 'memory'] as const;
 const STEPS = ['turn', 'drain', 'evacuation', 'etcd', 'gate'];
 const METHODS = [
   'replace',
@@ -30,6 +31,8 @@ const METHODS = [
   'upgrade',
   'reboot',
   'kubernetes',
+  ...OF_SETTINGS,
+  ...OF_SETTINGS,
 ] as const;
 const DRAINED = ['preflight', 'drain', 'evacuate', 'restore', 'uncordon', 'health'];
 const REBOOTED = [...DRAINED, 'etcd quorum', 'change', 'join', 'etcd join'];
@@ -40,6 +43,9 @@ const PHASES = {
   reboot: REBOOTED,
   upgrade: [...REBOOTED, 'pull', 'roll back'],
   kubernetes: ['preflight', 'change', 'join', 'health'],
+  apply: ['preflight', 'change', 'configure', 'configure', 'health', 'roll back'],
+  staged: [...REBOOTED, 'configure', 'change', 'roll back'],
+  restart: [...REBOOTED, 'change', 'roll back'],
 };
 /** Each such seed drains a host, or shuts the cluster down. */
 const POWER_EVERY = 8;
@@ -64,6 +70,9 @@ export function scheduleOf(seed: number): Schedule {
   const longhorn = random.chance(0.3);
   const rook = random.chance(0.2);
   if (random.chance(0.5)) events.push(failedWrite(random));
+  // The way back is the point of these methods.
+  if (changesSettings(method) && random.chance(0.4))
+    events.push({ step: 'roll', request: 1, fault: { kind: 'bad machine', how: random.pick(DEFECTS) } });
   const policy: Schedule['longhorn'] = random.chance(0.5) ? true : 'always-allow';
   const cluster = { ...(keepsDisks && { keepsDisks }), ...(longhorn && { longhorn: policy }), ...(rook && { rook }) };
   const manual = random.chance(0.1);
@@ -142,7 +151,7 @@ function faultOf(random: Random, nodes: string[]): Fault {
     () => ({ kind: 'refused write' }),
     () => ({ kind: 'silent', system: random.pick(SYSTEMS), seconds }),
     () => ({ kind: 'power cut', node: random.pick(others), seconds }),
-    () => ({ kind: 'bad machine', how: random.pick(['kubelet', 'boot', 'API server', 'memory'] as const) }),
+    () => ({ kind: 'bad machine', how: random.pick(DEFECTS) }),
     () => ({ kind: 'Ctrl-C' }),
     () => ({ kind: 'refused request' }),
     () => ({ kind: 'full disk', ...(random.chance(0.5) && { node: random.pick(others) }), seconds }),

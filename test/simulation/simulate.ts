@@ -33,7 +33,7 @@ export async function simulate({ events, ...request }: Schedule, withStory = fal
     if (result !== DONE) result = await ended(site.change());
     faults.end();
     for (const other of site.others) await ended(other);
-    if (result !== DONE || truth.unhealthy(site.backend).length > 0) await converge(site, ended);
+    if (result !== DONE || site.unhealthy().length > 0) await converge(site, ended);
   } catch (error) {
     if (error instanceof Error && !(error instanceof Stuck)) world.tell(String(error.stack));
     truth.violate(error instanceof Error ? error.message : String(error));
@@ -47,7 +47,7 @@ async function converge(site: SimulatedSite, ended: (run: Run) => Promise<string
   for (let attempt = 1; ; attempt++) {
     await world.clock.run(world.clock.delay(HOUR / 4), HOUR);
     const result = await ended(site.change());
-    const wrong = [...(result === DONE ? [] : [result]), ...world.truth.unhealthy(site.backend)];
+    const wrong = [...(result === DONE ? [] : [result]), ...site.unhealthy()];
     if (wrong.length === 0) return;
     if (site.wasReady && result !== DONE)
       world.truth.violate(`the plan was ready and no fault followed, but the rollout ended with ${result}`);

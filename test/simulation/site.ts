@@ -6,12 +6,14 @@ import { accessOf, describeNodes } from './engine/program';
 import { Backend } from './engine/backend';
 import { SimulatedStack } from './engine/stack';
 import { frozen } from './frozen';
+import { checkTakenBack, unrecordedSettings } from './oneNodeFirst';
 import type { Site } from './ports';
 import { Process } from './process';
 import { product } from './product';
-import type { RollRequest } from './request';
+import { changesSettings, type RollRequest } from './request';
 import { HOST, StackFile } from './stackFile';
 import { schematicOf } from './world/machines';
+import { configurationOf } from './world/settings';
 import type { Workload } from './world/workloads';
 import { World, type VolumeSpec } from './world/world';
 
@@ -83,12 +85,26 @@ export class SimulatedSite implements Site {
     );
     if (request.longhorn) this.world.addLonghorn(longhornVolumes(request), request.longhorn);
     if (request.rook) this.world.addRook();
+    const { config, plan } = this.file.read();
+    if (changesSettings(request.method))
+      for (const node of plan.nodes)
+        this.world.settings.add(
+          this.world.machines.of(node.name)!,
+          configurationOf(config, node),
+          node.hardware.memory,
+        );
     this.backend.entries = entriesOf(this.world, this.file, request);
     if (request.method === 'kubernetes') this.world.showApiServerVersions();
-    if (!['reboot', 'host', 'shutdown'].includes(request.method ?? '')) this.file.edit('active: a', 'active: b');
+    if (changesSettings(request.method)) this.file.changeSettings(request.method);
+    else if (!['reboot', 'host', 'shutdown'].includes(request.method ?? '')) this.file.edit('active: a', 'active: b');
     if (request.manual) this.world.truth.rollback = 'manual';
     if (request.parallel !== undefined || request.method === 'host') this.world.truth.batch = request.nodes;
     if (request.ha) for (const node of request.nodes) this.world.machines.of(node)!.ha = 'started';
+  }
+
+  /** What is wrong at the end of a rollout. */
+  unhealthy(): string[] {
+    return [...this.world.truth.unhealthy(this.backend), ...unrecordedSettings(this.world, this.backend.entries)];
   }
 
   /** Runs the command of the request's method. */
@@ -284,6 +300,7 @@ export class SimulatedSite implements Site {
       .then((text) => {
         this.world.tell(`${process.name}: ${command} ended: ${text}`);
         this.world.truth.checkRestored();
+        checkTakenBack(this.world);
         process.kill();
         // A run that could not ask the API does not know whether an earlier one left Flux suspended.
         if (![...notices, this.message, text].some((notice) => /suspended|✗ the Kubernetes API/.test(notice)))
@@ -330,7 +347,7 @@ const built = new Map<string, Entry[]>();
 
 /** The state after a build. Of nodes that no run touches, it only has their addresses. */
 function entriesOf(world: World, file: StackFile, { nodes, oneControlPlane, method }: RollRequest): Entry[] {
-  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'}`;
+  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
   const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;

@@ -39,6 +39,8 @@ config:
     {
       strategy: replace,
       networkProbe: false,
+      watchTime: 0,
+      firstWatchTime: 5,
       nodeReadyTimeout: 300,
       etcdTimeout: 300,
       suspendFlux: [apps],

@@ -4,7 +4,7 @@ import type { ClusterPlan } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
 import { frozen } from './frozen';
 import { product, ROOT } from './product';
-import type { RollRequest } from './request';
+import { changesSettings, type RollRequest, type SettingsMethod } from './request';
 
 const { planCluster } = product('build/config/plan');
 const { checkStackText } = product('build/driver/stack/stackDocument');
@@ -28,12 +28,20 @@ export class StackFile {
       this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
       this.edit('strategy: replace', 'strategy: in-place');
     }
+    if (changesSettings(method)) this.edit('strategy: replace', 'strategy: auto');
     if (method === 'host') {
       this.edit(/^( +- \{ name: )thor(.*\n)/m, `$&$1${HOST}$2`);
       for (const node of nodes) this.edit(new RegExp(`( ${node}: .*host: )\\w+`), `$1${HOST}`);
     }
     if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
+  }
+
+  changeSettings(method: SettingsMethod): void {
+    if (method === 'restart') return this.edit(/memory: \d+, disk/g, 'memory: 12288, disk');
+    const env = method === 'staged' ? 'cluster: [{ machine: { env: { TZ: UTC } } }], ' : '';
+    const patches = `{ ${env}controlplane: [{ cluster: { apiServer: { extraArgs: { v: '2' } } } }] }`;
+    this.edit('  prox-ops:talos:\n', `$&    kubelet: { extraArgs: { max-pods: '200' } }\n    patches: ${patches}\n`);
   }
 
   read(): { config: StackConfig; plan: ClusterPlan } {

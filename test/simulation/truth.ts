@@ -244,7 +244,7 @@ export class Truth {
   shutDown(process: Process, vm: Vm): void {
     const { machines, plan } = this.world;
     const hadQuorum = machines.etcd.hasQuorum();
-    const isDrain = process.step === 'host drain';
+    const isDrain = process.step !== 'shutdown';
     this.world.tell(`${process.name} shuts ${vm.name} down`);
     if (isDrain) this.checkPods(vm, 'shut down');
     const working = plan.nodes.filter(({ name, role }) => role === 'worker' && machines.serves(name));
@@ -252,7 +252,7 @@ export class Truth {
       this.violate(`${vm.name} was shut down before the workers`);
     machines.shutDown(vm);
     // Another member may fail between the last check and the request.
-    if (isDrain && hadQuorum && !machines.etcd.hasQuorum() && !this.hadPowerCut)
+    if (isDrain && hadQuorum && !machines.etcd.hasQuorum() && !this.hadPowerCut && plan.controlPlanes.length > 1)
       this.violate(`etcd lost its quorum when ${vm.name} was shut down`);
   }
 

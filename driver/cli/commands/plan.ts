@@ -3,6 +3,8 @@ import { extname } from 'node:path';
 import { planBatches } from '../../plan/batches';
 import { addSummary } from '../ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
+import { leaseIn } from '../../rollout/lease';
+import { interruptedSettings } from '../../rollout/nodesInProgress';
 import { ownNode } from '../../rollout/ownNode';
 import { refuseUnknownNodes } from '../../rollout/roll';
 import { planRoll, type RollPlan } from '../../plan/plan';
@@ -10,7 +12,8 @@ import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
-import { type StrategyOptions, withStrategy } from '../../rollout/strategy';
+import { inOrder, withMethods } from '../../rollout/nodeOrder';
+import type { StrategyOptions } from '../../rollout/strategy';
 import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 import { printText } from '../../run/hints';
@@ -34,10 +37,12 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   const files = filesToWrite(options.out, FORMATS);
   const stack = await openStack(projectFrom(options));
   await refuseUnknownNodes(stack, options.nodes);
-  const [all, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
+  const [previewed, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
+  const all = await withMethods(stack, previewed, cluster.config, options);
   const selected = selectNodes(all, options.nodes);
   const components = await plannedComponents(stack, all, cluster);
-  const plan = { ...selected, components, nodes: withStrategy(selected.nodes, cluster.config, options) };
+  const takenBack = interruptedSettings({ stack }, leaseIn(cluster));
+  const plan = { ...selected, components, takenBack, nodes: inOrder(selected.nodes, cluster.config, options) };
   const report = {
     ...(await preflightReport(stack, plan, cluster)),
     ...parallelPlanFor(plan, cluster, options.parallel),

@@ -13,7 +13,7 @@ import { inSession } from '../inSession';
 import { skipRun, UnattendedRun } from '../unattended';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import type { StrategyOptions } from '../../rollout/strategy';
-import { planText } from '../../show/plan';
+import { methodCounts, planText } from '../../show/plan';
 import { projectFrom, type RunOptions } from './options';
 
 export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyOptions {
@@ -73,18 +73,15 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
 /** Shows the plan and asks for confirmation. With --yes the plan is only in the event log. */
 async function confirm(plan: RollPlan, { yes = false, parallel = 1 }: RollCommandOptions): Promise<boolean> {
   if (!yes) process.stdout.write(`${planText(plan, undefined, parallel)}\n`);
-  const inPlace = plan.nodes.filter(({ action }) => action === 'upgrade').length;
-  const updated = plan.nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet').length;
-  const others = plan.nodes.filter(({ action }) => action !== 'upgrade' && action !== 'kubernetes').length;
   const removed = plan.removed?.length ?? 0;
+  if (plan.takenBack?.length)
+    return confirmed(`Take the new settings of ${plan.takenBack.join(', ')} back?`, 'yes', yes);
   if (plan.nodes.length + removed === 0) return confirmed('Apply the changes that replace no node?', 'yes', yes);
   const what = [
     ...(removed > 0 ? [`remove ${removed} half-made VM(s)`] : []),
-    ...(others > 0 || inPlace + updated === 0 ? [`replace ${others}`] : []),
-    ...(inPlace > 0 ? [`upgrade ${inPlace}`] : []),
-    ...(updated > 0 ? [`change Kubernetes of ${updated}`] : []),
+    ...[...methodCounts(plan.nodes)].map(([verb, count]) => `${verb} ${count}`),
   ];
   const most = parallel > 1 ? `up to ${parallel} workers at the same time` : 'one at a time';
-  const question = `${what.join(' and ')} node(s), ${most}?`;
+  const question = plan.nodes.length === 0 ? `${what.join('')}?` : `${what.join(' and ')} node(s), ${most}?`;
   return confirmed(question.charAt(0).toUpperCase() + question.slice(1), 'yes', yes);
 }

@@ -7,7 +7,8 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
 import { Blocked, ExitCode } from '../../run/exit';
 import { contextOf } from '../../rollout/update';
-import { type PlannedNode, planRoll, type RollPlan } from '../../plan/plan';
+import { planPorts } from '../../plan/ports';
+import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
@@ -22,7 +23,7 @@ import { stepText } from '../../show/resourceWords';
 
 export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
-/** `prox-ops up`: builds the cluster, or applies changes that replace no node. */
+/** `prox-ops up`: builds the cluster, or applies changes that drain no node. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openToChange(project, true);
@@ -34,11 +35,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await refuseMissingPrivileges(token, config);
     if (isNew) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);
-    const plan = await planRoll(stack, contextOf(session), policyPacks);
-    // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
-    if ((await readState(stack)).isBootstrapped()) refuseReplacements(plan);
+    const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };
+    const { plan, changes } = await planUp(run, config);
     await refuseUsedAddresses(plan, config);
-    await enforceChangePolicies({ stack, log: session.log, policyPacks }, plan);
+    await enforceChangePolicies(run, plan);
+    await applyWithoutDrain(run, config, changes);
     let withoutNetwork = false;
     let installsGitOps = false;
     await update(
@@ -57,6 +58,8 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
       session.log.reconciled,
     );
     await new RunBackups(project, stack, session.log).after();
+    for (const { name } of changes.filter(({ settings }) => settings?.grows))
+      session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT} ${name}` });
     if (withoutNetwork) session.log.emit({ type: 'notice', subject: 'cluster', message: NEXT_CNI });
     else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: NEXT_USE });
     if (installsGitOps && config.gitops)
@@ -65,6 +68,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   });
 }
 
+const NEXT_REBOOT = 'its disk is larger now, but Talos uses the new space only after a boot: prox-ops reboot';
 const NEXT_USE =
   'the cluster is ready. To use it: prox-ops kubeconfig --merge, then kubectl get nodes. ' +
   'Save a backup on another machine: prox-ops backup FILE';
@@ -93,20 +97,6 @@ function refuseEmptyEtcd(snapshot: string | undefined): void {
     `An unfinished rebuild restores etcd from ${snapshot}. Nothing was changed. Next: ` +
       `prox-ops rebuild --snapshot ${snapshot}`,
   );
-}
-
-/** Only a rollout may replace or remove nodes, or change their Kubernetes version. */
-function refuseReplacements(plan: RollPlan): void {
-  const named = (...actions: PlannedNode['action'][]) =>
-    plan.nodes.filter(({ action }) => actions.includes(action)).map(({ name }) => name);
-  const [replaced, updated, removed] = [named('replace', 'finish'), named('kubernetes'), named('remove')];
-  const what = [
-    ...(removed.length > 0 ? [`remove ${removed.length} node(s): ${removed.join(', ')}`] : []),
-    ...(replaced.length > 0 ? [`replace ${replaced.length} node(s): ${replaced.join(', ')}`] : []),
-    ...(updated.length > 0 ? [`change Kubernetes of ${updated.length} node(s): ${updated.join(', ')}`] : []),
-  ];
-  if (what.length === 0) return;
-  throw new Blocked(`This update would ${what.join('; ')}. Nothing was changed. Next: prox-ops roll`);
 }
 
 /** Logs each resource that was changed. */

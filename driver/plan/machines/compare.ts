@@ -2,13 +2,14 @@ import { ProxmoxError, TalosError, type ProxmoxClient, type TalosCli } from '@pr
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import { documentsOf } from '@prox-ops/operations/settings/differences';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/deployment';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state';
 import { differenceOf } from './configuration';
-import { byHardwareAddress, documentsOf } from './documents';
+import { byHardwareAddress } from './documents';
 import { compareImage, readImage } from './image';
 import { settingChanges } from './settings';
 import { compareVm } from './vm';

@@ -1,24 +1,7 @@
-import { parseAllDocuments, visit } from 'yaml';
 import { familyOf } from '../../../config/ip';
 import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 
 export const INTERFACES = ['machine', 'network', 'interfaces'];
-
-/** The documents of a machine configuration. They have secrets. */
-export function documentsOf(configuration: string): Mapping[] {
-  return parseAllDocuments(configuration, { merge: true, logLevel: 'silent' })
-    .map((document) => {
-      // A machine keeps the text that it was given, and Talos reads 0644 as an octal number.
-      visit(document, {
-        Scalar: (_, node) => {
-          if (typeof node.value === 'number' && /^0[0-7]+$/.test(node.source ?? ''))
-            node.value = Number(`0o${node.source}`);
-        },
-      });
-      return document.toJS() as unknown;
-    })
-    .filter(isMapping);
-}
 
 /** The v1alpha1 document. */
 export function mainDocument(documents: Mapping[]): Mapping {

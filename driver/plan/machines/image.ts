@@ -1,9 +1,9 @@
 import type { TalosCli } from '@prox-ops/operations';
 import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
+import { documentsOf } from '@prox-ops/operations/settings/differences';
 import { mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig, Variant } from '../../../config/schema';
 import { extensionsOf } from '../../../config/variants';
-import { documentsOf } from './documents';
 import { oneLine, withoutSecrets } from './shown';
 
 export interface LiveImage {

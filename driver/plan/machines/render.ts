@@ -1,10 +1,43 @@
+import type { ReleaseTarget } from '@prox-ops/operations';
 import { patchLayers } from '../../../config/machinePatches';
 import { installerImage, planCluster } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import type { Plaintexts } from '../../engine/stackSecrets';
+import type { ReadableStack } from '../../engine/directRead';
+import { clusterPorts } from '../../engine/ports';
+import { nestedSecrets, type Plaintexts } from '../../engine/stackSecrets';
+import type { StackState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
+import { portsOr } from '../../stack/ports';
 import { renderMachine, TalosRefusal } from '../../stack/renderMachine';
+import { wantedSchematics } from '../staleness';
+import { appliedConfiguration } from './compare';
+
+const renderPorts = portsOr({ renderMachine });
+export type RenderPorts = ReturnType<typeof renderPorts>;
+
+/** A secret. @param release what the node keeps of another release than that of the stack file. @throws Blocked. */
+export type NextConfiguration = (name: string, release?: Partial<ReleaseTarget>) => Promise<string>;
+
+/** The machine configurations that the nodes of a built cluster would get. */
+export function configurationsOf(stack: ReadableStack, config: StackConfig, state: StackState): NextConfiguration {
+  let sources: Promise<[Plaintexts, string]> | undefined;
+  const readSecrets = (): Promise<string> => {
+    const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
+      ({ role }) => role === 'controlplane',
+    );
+    const [applied = ''] = controlPlanes.flatMap(({ name }) => appliedConfiguration(state, name) ?? []);
+    return clusterPorts(stack).talos(String(state.outputs()['talosconfig'])).secretsOf(applied);
+  };
+  return async (name, { schematic, ...release } = {}) => {
+    const [plaintexts, secrets] = await (sources ??= Promise.all([nestedSecrets(stack), readSecrets()]));
+    const id = schematic ?? wantedSchematics(state)[config.nodes[name]?.variant ?? ''];
+    return render(withPlaintexts(config, plaintexts), name, secrets, id, release, renderPorts(stack));
+  };
+}
+
+/** In place of an id that the image factory has yet to compute. */
+export const NEW_SCHEMATIC = 'new-schematic';
 
 /**
  * The machine configuration that a node would get. A preview does not show it, because it is a secret.
@@ -14,12 +47,15 @@ export async function render(
   config: StackConfig,
   name: string,
   secrets: string,
-  schematic = 'new-schematic',
+  schematic = NEW_SCHEMATIC,
+  release: Partial<ReleaseTarget> = {},
+  ports: RenderPorts = { renderMachine },
 ): Promise<string> {
-  const node = planCluster(config).nodes.find((one) => one.name === name);
-  if (!node) throw new Error(`expected a node of the stack file, found ${name}`);
+  const planned = planCluster(config).nodes.find((one) => one.name === name);
+  if (!planned) throw new Error(`expected a node of the stack file, found ${name}`);
+  const node = { ...planned, release: { ...planned.release, ...release } };
   try {
-    return await renderMachine(
+    return await ports.renderMachine(
       config,
       node,
       secrets,

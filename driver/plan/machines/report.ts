@@ -9,9 +9,9 @@ import { clusterPorts } from '../../engine/ports';
 import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
-import { wantedSchematics } from '../staleness';
-import { appliedConfiguration, compareMachine, type Renewal, type Sources } from './compare';
-import { render, withPlaintexts } from './render';
+import { changesSettings } from '../settings';
+import { compareMachine, type Renewal, type Sources } from './compare';
+import { configurationsOf, NEW_SCHEMATIC } from './render';
 
 /** A setting that the rollout changes. It has no secret. */
 export interface MachineDifference {
@@ -35,6 +35,9 @@ const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   'roll back': 'vm',
   upgrade: 'image',
   kubernetes: 'configuration',
+  apply: 'configuration',
+  reboot: 'configuration',
+  restart: 'configuration',
 };
 
 /** How the machines of a plan change, and what they would lose. */
@@ -51,16 +54,17 @@ export async function machineReport(
   // One at a time, because each starts three talosctl processes.
   for (const planned of planCluster(config).nodes) {
     const node = planned.name;
-    const { action } = plan.nodes.find(({ name }) => name === node) ?? {};
+    const entries = plan.nodes.filter(({ name }) => name === node);
+    const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
     const isConfigured = plan.inPlace?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
     const keepsConfiguration = planned.found?.keepConfiguration === true;
-    const gets = action ? RENEWALS[action] : isConfigured && !keepsConfiguration ? 'configuration' : undefined;
-    if (!gets) continue;
+    const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
+    if (!gets || (keepsConfiguration && gets === 'configuration')) continue;
     sources ??= await sourcesOf(stack, plan, context);
     const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const compared = await compareMachine(sources, planned, gets, isReady);
     // A node that is out of service must return, and a new configuration may be the cure for one that stays.
-    const mayBlock = action !== undefined && !lease?.inProgress.some((one) => one.node === node);
+    const mayBlock = action !== undefined && action !== 'apply' && !lease?.inProgress.some((one) => one.node === node);
     for (const of of ['vm', 'image', 'configuration'] as const) {
       report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const lost = lostSettingFindings(
@@ -97,21 +101,10 @@ async function sourcesOf(
 ): Promise<Sources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
-  const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
-    ({ role }) => role === 'controlplane',
-  );
-  let bundle: string | undefined;
-  const nextConfiguration: Sources['nextConfiguration'] = async ({ name, variant }) => {
-    bundle ??= await talos.secretsOf(
-      controlPlanes.flatMap((one) => appliedConfiguration(state, one.name) ?? [])[0] ?? '',
-    );
+  const render = configurationsOf(stack, config, state);
+  const nextConfiguration: Sources['nextConfiguration'] = ({ name, variant }) => {
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
-    return render(
-      withPlaintexts(config, plaintexts),
-      name,
-      bundle,
-      isNew ? undefined : wantedSchematics(state)[variant],
-    );
+    return render(name, isNew ? { schematic: NEW_SCHEMATIC } : {});
   };
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   return { config, state, proxmox, talos, nextConfiguration, encrypted: [...plaintexts.values()] };

@@ -6,24 +6,28 @@ import { etcdOf } from '../../../config/etcd';
 import { installerImage } from '../../../config/plan';
 import type { Slot } from '../../../config/schema';
 import { OWN_PACK } from '../../engine/policyPacks';
-import { recordUpgrade } from '../../engine/repairs/repairs';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import type { PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/staleness';
-import { CommandError, messageOf } from '../../run/exit';
+import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
-import { policyPacksFor } from '../policyChecks';
 import { stepOptions } from '../procedureRun';
 import type { RunningNode } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
+import { recordInState } from './recordInState';
 
 /** The release of the stack file. The image factory chose its schematic's id, which is in the state by now. */
-export async function wantedRelease({ stack }: ReplacementOptions, { planned }: RunningNode): Promise<ReleaseTarget> {
+export async function wantedRelease(
+  { stack }: ReplacementOptions,
+  { planned, inputs }: RunningNode,
+  { keepsRelease }: PlannedNode,
+): Promise<ReleaseTarget> {
   const schematic = wantedSchematics(await readState(stack))[planned.variant];
   if (schematic === undefined)
     throw new CommandError(`Expected the schematic '${planned.variant}' in the stack's state, found none.`);
-  return { ...planned.release, schematic };
+  // A new Kubernetes follows as another change.
+  return { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
 }
 
 export class TalosUpgrade extends Upgrade {
@@ -31,7 +35,7 @@ export class TalosUpgrade extends Upgrade {
     private readonly options: ReplacementOptions,
     private readonly node: PlannedNode,
     private readonly running: RunningNode,
-    release: ReleaseTarget,
+    private readonly release: ReleaseTarget,
   ) {
     const { config, inputs } = running;
     const image = installerImage(config, release.schematic, release.talos);
@@ -39,9 +43,14 @@ export class TalosUpgrade extends Upgrade {
   }
 
   override async join(): Promise<void> {
-    const { options, node, running } = this;
+    const { options, node, running, release } = this;
+    const { name } = node;
     await super.join();
-    await recordInState(options, running, node, `Talos ${node.to}`, `prox-ops upgrade ${node.name}`);
+    await recordInState(options, running.planned, node, {
+      what: `Talos ${node.to}`,
+      again: `prox-ops upgrade ${name}`,
+      run: node.keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
+    });
     await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), node.name);
   }
 }
@@ -66,23 +75,23 @@ export function talosRollback(
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
 export class KubernetesPartUpdate extends KubernetesUpdate {
-  /** @param back the slot to which the only control plane returns, because its API server does not start. */
+  /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
   constructor(
     private readonly options: ReplacementOptions,
     private readonly node: PlannedNode,
     private readonly running: RunningNode,
-    back?: Slot,
+    private readonly back?: { slot: Slot; withoutApi: boolean },
   ) {
     const { name, urns, part = 'kubelet' } = node;
     const { config, planned, inputs } = running;
-    const { kubernetes } = (back && config.releases[back]) ?? planned.release;
+    const { kubernetes } = (back && config.releases[back.slot]) ?? planned.release;
     const apply = (): Promise<void> =>
       applyUpdate(options, {
         targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
         run: {
           onlyNodes: [name],
           ...(part === 'control plane' && { keptKubelets: { [name]: inputs.release.kubernetes } }),
-          ...(back && { slots: { [name]: back } }),
+          ...(back && { slots: { [name]: back.slot } }),
         },
         message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
         signal: undefined,
@@ -93,7 +102,7 @@ export class KubernetesPartUpdate extends KubernetesUpdate {
       { ...inputs, release: { ...inputs.release, kubernetes } },
       stepOptions(options, name),
       { part, apply },
-      back !== undefined,
+      back?.withoutApi,
     );
   }
 
@@ -101,33 +110,7 @@ export class KubernetesPartUpdate extends KubernetesUpdate {
     const { options, node, running } = this;
     await super.join();
     const what = `Kubernetes ${running.planned.release.kubernetes}`;
-    if (node.part === 'kubelet')
-      await recordInState(options, running, node, what, `prox-ops roll --nodes ${node.name}`);
-  }
-}
-
-/** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
-async function recordInState(
-  options: ReplacementOptions,
-  { planned }: RunningNode,
-  node: PlannedNode,
-  what: string,
-  again: string,
-): Promise<void> {
-  const { name, urns } = node;
-  const report = (message: string): void => options.log.progress(message, name);
-  report(`runs ${what}: recording that in the state`);
-  try {
-    await recordUpgrade(options.stack, name, planned.templateVmId, { report });
-    await applyUpdate(options, {
-      targets: urns,
-      run: { upgradedInPlace: [name] },
-      message: `prox-ops: ${name} runs ${what}`,
-      signal: undefined,
-      policyPacks: policyPacksFor(options, [node]),
-    });
-  } catch (error) {
-    const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then: ${again}`;
-    throw new CommandError(`${messageOf(error)}\n${next}`);
+    const record = { what, again: `prox-ops roll --nodes ${node.name}`, run: { upgradedInPlace: [node.name] } };
+    if (node.part === 'kubelet' && !this.back) await recordInState(options, running.planned, node, record);
   }
 }

@@ -2,6 +2,7 @@ import { discardNewVm } from '@prox-ops/operations/apiServer/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import { undoOf } from '@prox-ops/operations/settings/takeBack';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
@@ -9,6 +10,7 @@ import { Blocked } from '../../run/exit';
 import { isReversible, phaseOf, type Phase } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { abortNode, onlyForwards, refuseRemoved } from '../abort';
+import { tryReadLease } from '../lease';
 import { PhaseTracker } from '../phaseTracker';
 import { policyPacksFor } from '../policyChecks';
 import { stepOptions } from '../procedureRun';
@@ -16,6 +18,7 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { repeatSkippedSteps } from '../repeatInterruptedLeave';
 import { nodeInputs } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
+import { takeBackSettings } from './settings';
 
 /** In a batch, the driver runs these one node at a time. The engine, which works on all at once, finds them done. */
 const DRIVER_PHASES: readonly Phase[] = ['preflight', 'drain', 'evacuate', 'restore', 'uncordon', 'health'];
@@ -47,6 +50,9 @@ export class Leftover implements Method {
   async restore(): Promise<void> {
     const { options, name } = this;
     await refuseRemoved(options.stack, name);
+    const progress = (await tryReadLease(options.stack))?.inProgress.find(({ node }) => node === name);
+    const undo = progress && undoOf(progress);
+    if (undo) return takeBackSettings(options, name, undo);
     const isHalfReplaced = (await readState(options.stack)).halfReplacedNodes().includes(name);
     if (isHalfReplaced) await abortNode(options, name);
     if (!isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
@@ -116,7 +122,7 @@ export class Replacement extends Leftover {
       await this.repeatLeave(new AbortController().signal);
       await this.update([this], undefined);
     }
-    if (this.options.batch) await (await this.steps()).undoDrain();
+    if (this.options.batch) await (await this.steps()).finish();
   }
 
   override async inspect(): Promise<Progress> {
@@ -166,6 +172,7 @@ export class Replacement extends Leftover {
           replacedVms: replacedVms(nodes),
           linkedClones: names.filter((name) => options.linkable?.includes(name)),
           ...(options.batch && { wholeBatch: true }),
+          ...(options.watch && { watch: options.watch }),
         },
         onEvent: (event) => {
           const urn = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata.urn;

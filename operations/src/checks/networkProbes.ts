@@ -6,8 +6,13 @@ import { ownNodes } from '../lifecycle/ownCluster.js';
 import { fenced } from '../lease/rolloutLease.js';
 
 /** Probes the network from the node that has just joined, while its lease is held. */
-export function probeDuringJoin(step: Step): NetworkProbe {
-  return new NetworkProbe({ node: step.node.name, write: (act) => fenced(step, act), signal: step.ctx.signal });
+export function probeDuringJoin(step: Step, pullsImage = false): NetworkProbe {
+  return new NetworkProbe({
+    node: step.node.name,
+    write: (act) => fenced(step, act),
+    signal: step.ctx.signal,
+    pullsImage,
+  });
 }
 
 /**

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { stripVTControlCharacters } from 'node:util';
 import { messageOf } from '../runtime/errors.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { secretFile } from './secretFile.js';
@@ -7,6 +8,8 @@ import * as output from './talosOutput.js';
 export const TALOS_PORT = 50_000;
 
 export type RebootMode = 'default' | 'powercycle' | 'force';
+
+export type ApplyMode = 'no-reboot' | 'staged' | 'try';
 
 export type TalosTrouble =
   /** No connection, or no answer in time. */
@@ -41,15 +44,7 @@ const KILL_AFTER = 2_000;
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
   TalosCli,
-  | 'clientOf'
-  | 'clock'
-  | 'discovered'
-  | 'linkAddresses'
-  | 'links'
-  | 'machineConfiguration'
-  | 'recoverEtcd'
-  | 'secretsOf'
-  | 'specs'
+  'clientOf' | 'discovered' | 'linkAddresses' | 'links' | 'recoverEtcd' | 'secretsOf' | 'specs'
 >;
 
 /**
@@ -177,9 +172,32 @@ export class TalosCli {
     await this.run(address, ['shutdown', '--force', '--wait=false'], QUICK);
   }
 
-  /** Downloads an installer image to the machine, so that the upgrade later does not depend on the network. */
-  async pullImage(address: string, image: string): Promise<void> {
-    await this.run(address, ['image', 'pull', image, '--namespace', 'system'], INSTALL);
+  /** Downloads an image to the machine, so that a later change does not depend on the network. */
+  async pullImage(address: string, image: string, namespace = 'system', seconds = INSTALL / 1000): Promise<void> {
+    await this.run(address, ['image', 'pull', image, '--namespace', namespace], seconds * 1000);
+  }
+
+  /**
+   * @param mode staged: it takes effect with the next boot. try: Talos takes it back after `seconds`, unless it is applied
+   * again in another mode.
+   */
+  async applyConfiguration(address: string, text: string, mode: ApplyMode, seconds?: number): Promise<void> {
+    const file = await secretFile('machine.yaml', text);
+    const timeout = seconds === undefined ? [] : ['--timeout', `${seconds}s`];
+    try {
+      await this.run(address, ['apply-config', '--mode', mode, ...timeout, '--file', file.path], SLOW);
+    } finally {
+      file.remove();
+    }
+  }
+
+  /** The last lines of a service's log. @param source a service, or a container as NAMESPACE/POD:CONTAINER. */
+  async logs(address: string, source: string): Promise<string[]> {
+    const container = source.includes('/') ? ['--kubernetes'] : [];
+    const text = await this.run(address, ['logs', source, ...container, '--tail', '1000'], QUICK);
+    return stripVTControlCharacters(text)
+      .split('\n')
+      .map((line) => (line.startsWith(`${address}: `) ? line.slice(address.length + 2) : line));
   }
 
   /** Installs Talos from an installer image, and starts the reboot without waiting for it. */
@@ -228,9 +246,10 @@ export class TalosCli {
     return output.parseDiscovered(await this.run(address, ['get', 'members', '-o', 'json'], QUICK));
   }
 
-  /** The time of the machine and of its time server. */
-  async clock(address: string): Promise<output.ClockReading> {
-    return answered(output.parseClock(await this.run(address, ['time'], QUICK)), address, 'time');
+  /** The time of the machine and of its time server. @param server another one, whose name the machine looks up. */
+  async clock(address: string, server?: string): Promise<output.ClockReading> {
+    const args = server === undefined ? ['time'] : ['time', '--check', server];
+    return answered(output.parseClock(await this.run(address, args, QUICK)), address, 'time');
   }
 
   /** Creates secrets.yaml from a control plane's machine configuration. Does not connect to a machine. */
@@ -290,7 +309,11 @@ export class TalosCli {
       });
       child.on('close', (code) => {
         clearTimeout(timer);
-        const text = Buffer.concat(err).toString().trim();
+        // With a configuration that it refuses, Talos sends the differences, which may have secrets.
+        const text = Buffer.concat(err)
+          .toString()
+          .replace(/\ndiff:.*/s, '')
+          .trim();
         if (late) reject(new TalosError('unreachable', `${command}: no answer within ${deadline / 1000} s`));
         else if (code !== 0) {
           // The error is at the end, possibly after a help text.
@@ -307,7 +330,7 @@ function describeCall(args: string[]): string {
   const target = args[args.indexOf('--nodes') + 1] ?? '';
   const text = args.slice(
     0,
-    args.findIndex((arg) => ['--talosconfig', '--nodes', '--with-secrets'].includes(arg)),
+    args.findIndex((arg) => ['--talosconfig', '--nodes', '--with-secrets', '--file'].includes(arg)),
   );
   return `talosctl ${text.join(' ')} (${target})`;
 }

@@ -35,7 +35,7 @@ export abstract class InPlace implements Method {
   async join(): Promise<void> {
     this.machine = 'changed';
     await this.steps.join(['gate', 'etcd']);
-    await this.steps.undoDrain();
+    await this.steps.finish();
   }
 
   restore(): Promise<void> {

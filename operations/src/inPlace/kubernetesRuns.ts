@@ -1,10 +1,11 @@
 import { awaitsNewerApi, componentOf } from '../checks/staticPods.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { holds } from '../clients/kubernetesObjects.js';
-import { messageOf } from '../runtime/errors.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { expectWithin, watching, type Step } from '../lifecycle/step.js';
 import { systemPods } from '../apiServer/apiServer.js';
+import { recordProgress } from '../lease/rolloutLease.js';
 import { readNode } from '../drain/cordon.js';
 
 const PODS = '/api/v1/pods';
@@ -35,6 +36,10 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
     const found = node?.status?.nodeInfo?.kubeletVersion ?? 'none';
     if (!node || found !== version) return { waiting: `its kubelet ${version} (still ${found})` };
     return holds(node, 'Ready') ? { done: undefined } : { waiting: 'the node to be Ready' };
+  }).catch(async (error: unknown) => {
+    // Only a node that is at fault itself may be rolled back. Without an API, nothing can be recorded or is known.
+    if (error instanceof PreconditionFailed) await recordProgress(step, { fault: error.found });
+    throw error;
   });
   step.report(`Ready, kubelet ${version}`);
 }

@@ -1,4 +1,4 @@
-import type { LifecycleStep, StepContext } from '../lifecycle/contract.js';
+import type { LifecycleStep, StepContext, Watch } from '../lifecycle/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../lifecycle/step.js';
 import { continueStep, join, leave, stepWithoutLease } from '../lifecycle/steps.js';
 import { entryOf } from '../lifecycle/table.js';
@@ -8,8 +8,12 @@ export interface InPlaceOptions {
   /** Its signal stops the change only before the machine is touched; then the node is restored. */
   ctx?: Partial<StepContext>;
   deps?: Partial<StepDeps>;
+  /** Seconds that a changed node is watched once it is healthy. */
+  watch?: number | undefined;
   onPhase?: (phase: InPlacePhase, state: 'started' | 'finished' | 'failed') => void;
 }
+
+const RETURNING: LifecycleStep[] = ['evacuation', 'drain', 'turn'];
 
 /** Runs lifecycle steps of a node in this process, without the engine, and reports their phases. All throw StepError. */
 export class NodeSteps {
@@ -33,6 +37,12 @@ export class NodeSteps {
     return this.options.ctx?.signal?.aborted === true;
   }
 
+  /** Ctrl-C ends it, because no further node follows then. */
+  get watch(): Watch {
+    const { watch: seconds = 0, ctx } = this.options;
+    return { seconds, ...(ctx?.signal && { stop: ctx.signal }) };
+  }
+
   /** Returns early after Ctrl-C. */
   async leave(steps: LifecycleStep[], ctx: Partial<StepContext> = {}): Promise<void> {
     for (const step of steps)
@@ -43,14 +53,19 @@ export class NodeSteps {
   }
 
   /** A join does nothing when its leave never ran. */
-  async join(steps: LifecycleStep[], inputs = this.inputs): Promise<void> {
+  async join(steps: LifecycleStep[], inputs = this.inputs, ctx: Partial<StepContext> = {}): Promise<void> {
     for (const step of steps)
-      await this.phase(entryOf(step).joining, () => join(step, inputs, this.unstoppable, this.deps));
+      await this.phase(entryOf(step).joining, () => join(step, inputs, { ...this.unstoppable, ...ctx }, this.deps));
   }
 
   /** Allows replicas and pods on a running node again, checks the cluster's health, and releases the lease. */
   undoDrain(): Promise<void> {
-    return this.join(['evacuation', 'drain', 'turn']);
+    return this.join(RETURNING);
+  }
+
+  /** The same for a node that was changed, which is watched before the lease is released. */
+  finish(steps = RETURNING): Promise<void> {
+    return this.join(steps, this.inputs, { watch: this.watch });
   }
 
   underLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {

@@ -5,8 +5,8 @@ import { expectWithin, type Step } from '../lifecycle/step.js';
 import { fenced } from '../lease/rolloutLease.js';
 
 /** Reboots the machine through Talos and waits until it has booted. The join checks later whether it is healthy. */
-export async function rebootMachine(step: Step, mode: RebootMode): Promise<void> {
-  await rebootAndWait(step, () => step.session.talos.reboot(step.node.address, mode));
+export async function rebootMachine(step: Step, mode: RebootMode, write = fenced): Promise<void> {
+  await rebootAndWait(step, () => step.session.talos.reboot(step.node.address, mode), write);
 }
 
 /**

@@ -43,8 +43,23 @@ export interface NodeInProgress {
   memberships?: Memberships;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
   savedBoot?: string;
+  /** The way back from a change of its settings. Written before its machine is changed. */
+  undo?: Undo;
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
   fault?: string;
+}
+
+/** What a change of settings does to a node. The state has its previous machine configuration. */
+export interface Undo {
+  drained?: true;
+  /** It gets another machine configuration. */
+  configured?: true;
+  /** The previous values of the arguments of its VM that change. */
+  vm?: Record<string, unknown>;
+  /** Its VM is stopped for that. */
+  restarts?: true;
+  /** One of its disks grows. */
+  grown?: true;
 }
 
 /** The content of the rollout lease. */
@@ -83,6 +98,7 @@ const PARTS = [
   ['prox-ops.io/saved-boot', 'savedBoot'],
   ['prox-ops.io/served', 'served'],
   ['prox-ops.io/memberships', 'memberships'],
+  ['prox-ops.io/undo', 'undo'],
 ] as const satisfies [string, keyof NodeInProgress][];
 
 /** The record with this node added or updated. */

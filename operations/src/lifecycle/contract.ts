@@ -170,10 +170,19 @@ export interface StepContext {
   successor?: NodeTarget | null;
   /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
   keepsRunning?: true;
+  /** Absent: as long as the run context says, or not at all. */
+  watch?: Watch;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
   /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */
   devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
+}
+
+/** How long the health checks keep running after a changed node has passed them. */
+export interface Watch {
+  seconds: number;
+  /** Ends it early. */
+  stop?: AbortSignal;
 }
 
 /** Time. Tests replace it with a virtual clock. */

@@ -7,6 +7,7 @@ import {
   refuseOldDelete,
   refuseOnlyControlPlane,
   refuseUnguarded,
+  refuseUnplanned,
 } from './planRefusal.js';
 import type { Environment } from './runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
@@ -100,6 +101,7 @@ export function diffStep(
   // The engine asks this in a destroy, too, to find what depends on a deleted VM. Then all nodes go.
   if (isTornDown(olds.access.clusterName, env, processes)) return replaced;
   if (step === 'turn') {
+    refuseUnplanned(olds.node.name, env);
     announceReplacement(olds.node.name, env);
     refuseOldDelete(olds, env);
     refuseOnlyControlPlane(olds, env);

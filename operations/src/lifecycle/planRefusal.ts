@@ -25,6 +25,14 @@ export function announceReplacement(node: string, env: Environment = process.env
   );
 }
 
+/** Call for each node that is replaced. @throws Error if the run has planned to keep its VM. */
+export function refuseUnplanned(node: string, env: Environment = process.env): void {
+  if (runContext(env).changedInPlace?.[node] === undefined) return;
+  throw new Error(
+    `${node} keeps its VM, as planned, although the stack file now asks for a new one. Run npx prox-ops plan to see why.`,
+  );
+}
+
 /** Call for each node before the engine diffs its VM. */
 export function noteGuard(node: string, made: Settled, now: Settled): void {
   if (!guards(made) && guards(now)) unguarded.add(node);

@@ -1,4 +1,4 @@
-import type { LinstorAccess, NodeTarget, Settings } from './contract.js';
+import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
 
 /**
  * Settings that a `prox-ops` command passes to the engines that it starts: the program (index.ts), its lifecycle steps
@@ -17,6 +17,8 @@ export interface RunContext {
   overrides?: Partial<Record<'rollout' | 'linstor', Record<string, unknown>>> | undefined;
   /** Current settings of the lifecycle steps. Absent: a step uses the ones that its resource was created with. */
   steps?: StepSettings;
+  /** Seconds that a replaced node is watched once it is healthy. */
+  watch?: number;
 
   /** Workers that the run replaces at the same time (`--parallel`). */
   batch?: readonly string[];
@@ -33,6 +35,8 @@ export interface RunContext {
   linkedClones?: readonly string[];
   /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
   upgradedInPlace?: readonly string[];
+  /** Nodes that the run changes in place. Their VMs get new settings without a replacement. */
+  changedInPlace?: Record<string, ChangedInPlace>;
   /**
    * Nodes whose replacement stopped before their VM was deleted, as they last joined. They return to service unchanged,
    * although the stack file already has the change that would replace them.
@@ -44,6 +48,13 @@ export interface RunContext {
   importSecrets?: string;
   /** Create and configure the machines, but do not bootstrap etcd. Only for a state without a cluster. */
   beforeKubernetes?: boolean;
+}
+
+/** What a node keeps in an update, although the stack file has something else. */
+export interface ChangedInPlace {
+  release?: ReleaseTarget;
+  /** Arguments of its VM. `null` removes one. */
+  vm?: Record<string, unknown>;
 }
 
 export interface StepSettings {
@@ -90,6 +101,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   keepsAccessInInputs: FLAG,
   overrides: byName('settings', isObject),
   steps: ['the settings of the steps', (value) => isObject(value) && isObject(value['settings'])],
+  watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,
   slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
@@ -97,6 +109,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   replacedVms: NAMES,
   linkedClones: NAMES,
   upgradedInPlace: NAMES,
+  changedInPlace: byName('what it keeps', isObject),
   restored: byName('a node', (node) => isObject(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
   keptKubelets: byName('a version', isText),
   importSecrets: TEXT,

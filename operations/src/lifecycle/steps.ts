@@ -1,7 +1,8 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
-import { awaitHealthy, CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
+import { CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
+import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storage/linstor/join.js';
 import { cordonedByUs } from '../checks/nodes.js';
 import { excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
@@ -40,6 +41,7 @@ import {
 import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from './batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from './contract.js';
+import { runContext } from './runContext.js';
 import { orRollBack, stepError } from './stepError.js';
 import { entryOf, stepsOf } from './table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
@@ -362,7 +364,9 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const context = { session, settings, access, clock: ctx.clock, probe, away, excused: await excusedNodes(step) };
   const baseline = (await ownRecord(step))?.before;
   const checks = afterChange(CHECKS, await expectedBack(step));
-  const health = await awaitHealthy(context, { checks, signal: ctx.signal, report: step.report, baseline });
+  const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
+  const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };
+  const health = await awaitLastingHealth(context, options);
   if (!health.ok) await unhealthy(step, health);
   step.report(health.summary);
   await ownChecksAfter(step);

@@ -13,6 +13,8 @@ import {
 /** One way to change one node. It throws when something fails, and makes no decision about what follows. */
 export interface Method {
   readonly name: string;
+  /** Whether `restore` also undoes `change`, so that the node is restored after any failure. */
+  readonly isReversible?: boolean;
   /** Takes the lease, and the node out of service. May return early after Ctrl-C. */
   leave(): Promise<void>;
   /** Changes its machine, at the same time as the others of its batch. */
@@ -103,21 +105,23 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
 
   for (const node of due('refuse')) end(node, (await run.isLocked?.(node.error)) ? 'locked' : 'refused');
 
-  for (const node of due('restore').reverse()) {
+  const restore = async (node: Open): Promise<void> => {
     run.report('abort: returning the node to service', node.method.name);
     const { cause, error } = await attempt(node.method, () => node.method.restore());
     // The steps do not know that the node has kept its release.
     if (cause) end(node, 'unfinished', `abort failed: ${messageOf(error).replace(orRollBack(node.method.name), '')}`);
     else end(node, 'restored');
-  }
+  };
+  for (const node of due('restore').reverse()) await restore(node);
 
   const failed: (Open & Partial<Decision>)[] = due('hold');
   for (const { method, error, reason } of due('finish')) {
     if (error !== undefined && reason !== undefined)
       run.report(`${reasonOf(error)}: ${reason}, so this node is finished first`, method.name);
     const node = await attempt(method, () => method.join());
-    if (node.cause) failed.push(node);
-    else end(node, 'changed');
+    if (!node.cause) end(node, 'changed');
+    else if (method.isReversible === true && (await decide(node, run)).action === 'restore') await restore(node);
+    else failed.push(node);
   }
 
   const othersOut = failed.length > 1 || endings.includes('unfinished');
@@ -132,7 +136,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
 async function decide({ method, cause }: Open, { signal }: Run): Promise<Decision & Partial<Open>> {
   if (cause === undefined) return { action: 'finish' };
   try {
-    const progress = await method.inspect();
+    const progress = { ...(await method.inspect()), isReversible: method.isReversible };
     if (cause === 'failure' && signal?.aborted)
       return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: 'stopped by Ctrl-C' };
     const isBystander = cause === 'failure' && progress.failed === undefined;

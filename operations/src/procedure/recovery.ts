@@ -1,8 +1,8 @@
 import type { JoiningPhase, LeavingPhase } from '../lifecycle/table.js';
 
 /** The phases of a change that keeps the VM. */
-export type InPlacePhase = LeavingPhase | JoiningPhase | 'pull' | 'etcd quorum' | 'change' | 'roll back';
-export type Phase = InPlacePhase | 'delete VM' | 'create VM' | 'configure';
+export type InPlacePhase = LeavingPhase | JoiningPhase | 'pull' | 'etcd quorum' | 'change' | 'configure' | 'roll back';
+export type Phase = InPlacePhase | 'delete VM' | 'create VM';
 
 /** How far the change of a node has come. */
 export interface Progress {
@@ -37,6 +37,8 @@ export interface Facts extends Progress {
   cause: 'failure' | 'stop' | 'resume' | 'abort' | 'rollback';
   /** The run continues with this node anyway. */
   isNext?: boolean;
+  /** See `Method`. */
+  isReversible?: boolean | undefined;
   /** Other nodes of its batch stay out of service. */
   othersOut?: boolean;
   /** Undefined: the change has no previous release, like a reboot. */
@@ -59,7 +61,7 @@ export function rollbackMayHelp(failed: Phase | undefined): boolean {
 
 /** What happens to a node whose change did not simply succeed. The first row that applies decides. */
 export function decideRecovery(node: string, facts: Facts): Decision {
-  const { cause, machine, failed, onlyForwards, isNext, othersOut, rollback } = facts;
+  const { cause, machine, failed, onlyForwards, isNext, isReversible, othersOut, rollback } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
   const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: prox-ops roll`;
   const kept = (why = ''): string => `not rolled back: ${why}. The rollout lease is still held for it`;
@@ -68,6 +70,7 @@ export function decideRecovery(node: string, facts: Facts): Decision {
     [cause === 'rollback', 'roll back'],
     [machine === 'untouched', 'refuse'],
     [isNext, 'finish'],
+    [isReversible, 'restore'],
     [machine === 'old' && onlyForwards === undefined, 'restore'],
     [cause === 'abort', 'hold', noRestore],
     [cause !== 'failure', 'finish', onlyForwards ?? 'its machine is changed already'],

@@ -172,7 +172,7 @@ describe('driver/plan', () => {
     assert.equal(plan.inPlace.length, 1);
   });
 
-  it('allows an in-place upgrade only when nothing but Talos changes', () => {
+  it('needs no new VM for Talos, memory or a patch release of Kubernetes', () => {
     const gate = (from: string, to: string) =>
       step(
         'replace',
@@ -191,8 +191,9 @@ describe('driver/plan', () => {
     const needs = (paths: string[], to = 'v1.34.1') =>
       planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('v1.34.1', to)).nodes[0]?.needsReplacement;
     assert.deepEqual(needs(['description', 'clone.vmId']), []);
-    assert.deepEqual(needs(['description', 'memory.dedicated']), ['memory.dedicated changed']);
-    assert.deepEqual(needs(['description'], 'v1.34.2'), ['Kubernetes v1.34.1 -> v1.34.2']);
+    assert.deepEqual(needs(['description', 'memory.dedicated'], 'v1.34.2'), []);
+    assert.deepEqual(needs(['description', 'bios']), ['bios changed']);
+    assert.deepEqual(needs(['description'], 'v1.35.0'), ['Kubernetes v1.34.1 -> v1.35.0']);
   });
 
   it('recognizes a change of only Kubernetes, which an adopted machine gets in place', () => {

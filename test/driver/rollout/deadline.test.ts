@@ -128,7 +128,8 @@ describe('a rollout with a deadline', function () {
   it('pauses between the parts of a Kubernetes update, and the next run finishes it', async () => {
     const request: RollRequest = { nodes: ['c1', 'c2', 'c3', 'w1'], method: 'kubernetes' };
     const { site, start, changed, outcome } = await cluster('4h', request);
-    await site.expect(0, start({ timeLimit: 601 }));
+    // The first node is assumed to need 10 minutes, and its watch.
+    await site.expect(0, start({ timeLimit: 606 }));
     assert.deepEqual([changed(), outcome()], [['c1', 'c2', 'c3'], 'paused']);
     site.assertHealthy();
     await site.expect(0, start({}));

@@ -77,6 +77,8 @@ describe('a rollback', function () {
   ] as const)
     it(`on request replaces a node that cannot go back in place (${method}, ${defect})`, async () => {
       const site = await Scenario.start({ nodes: ['w1'], method }, broken(defect));
+      // A patch release of Kubernetes would go back automatically.
+      if (method === 'kubernetes') site.file.edit('strategy:', 'rollback: manual, strategy:');
       const vm = site.world.machines.of('w1');
       await site.expect(4, site.roll());
       await site.expect(0, site.rollback('w1'));

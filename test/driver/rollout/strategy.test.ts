@@ -22,8 +22,8 @@ describe('how a node gets its release', () => {
     assert.equal(action({ to: 'v1.12.4' }), 'replace');
   });
 
-  it('replaces the node when more than Talos changes', () => {
-    assert.equal(action({ needsReplacement: ['memory changed'] }), 'replace');
+  it('replaces the node when a change needs a new VM', () => {
+    assert.equal(action({ needsReplacement: ['bios changed'] }), 'replace');
   });
 
   it('replaces the node for a major release, and only when it is approved', () => {
@@ -82,7 +82,32 @@ describe('how a node gets its release', () => {
         /w1: Kubernetes v1\.36\.1 needs a change of the machine configuration.* adopted\.nodes\.w1\.keepConfiguration/,
       );
       const both = node({ ...same, to: 'v1.12.5', kubernetes: { ...kubernetes, alone: false } });
-      assert.throws(() => steps([both]), /can only change Talos, found: Kubernetes v1\.35\.0 -> v1\.36\.1/);
+      assert.throws(() => steps([both]), /cannot keep its VM for this change: Kubernetes v1\.35\.0 -> v1\.36\.1/);
+    });
+  });
+
+  describe('when settings change', () => {
+    const settings = { method: 'restart' as const, configuration: [], vm: ['memory'], grows: false, why: ['memory'] };
+    const same = { to: 'v1.12.4', sameImage: true as const };
+    const steps = (given: PlannedNode[], options: StrategyOptions = {}) =>
+      withStrategy(given, config, options).map(({ name, action, part }) => [name, action, part].join(' ').trim());
+
+    it('takes the method of the settings, and a worker before a control plane', () => {
+      const nodes = [node({ ...same, settings, name: 'c1', role: 'controlplane' }), node({ ...same, settings })];
+      assert.deepEqual(steps(nodes), ['w1 restart', 'c1 restart']);
+      assert.deepEqual(steps(nodes, { strategy: 'replace' }), ['c1 replace', 'w1 replace']);
+    });
+
+    it('gives a node its settings, then a patch release of Talos, then one of Kubernetes', () => {
+      const all = { settings, kubernetes: { from: 'v1.35.0', to: 'v1.35.1', alone: false } };
+      assert.deepEqual(steps([node({ ...all, name: 'c1', role: 'controlplane' }), node(all)]), [
+        ...['w1 restart', 'c1 restart', 'c1 upgrade', 'w1 upgrade'],
+        ...['c1 kubernetes control plane', 'c1 kubernetes kubelet', 'w1 kubernetes kubelet'],
+      ]);
+    });
+
+    it('gives the settings to the new VM of a node that is replaced anyway', () => {
+      assert.deepEqual(steps([node({ settings, to: 'v1.13.0' })]), ['w1 replace']);
     });
   });
 
@@ -99,20 +124,20 @@ describe('how a node gets its release', () => {
     });
 
     it('is replaced if another change needs it, or on request', () => {
-      assert.equal(actionOf({ needsReplacement: ['memory changed'] }), 'replace');
+      assert.equal(actionOf({ needsReplacement: ['bios changed'] }), 'replace');
       assert.equal(actionOf({ to: 'v1.13.0' }, { strategy: 'replace' }), 'replace');
     });
   });
 
   it('names every node that cannot be upgraded in place, with the reason and the next command', () => {
     const nodes = [
-      node({ needsReplacement: ['cpu changed'] }),
+      node({ needsReplacement: ['bios changed'] }),
       node({ name: 'w2' }),
       node({ name: 'w3', to: 'v2.0.0' }),
     ];
     assert.throws(
       () => withStrategy(nodes, config, { strategy: 'in-place', approveMajor: true }),
-      /^CommandError: w1: .* can only change Talos, found: cpu changed\. .* --strategy replace --nodes w1\nw3: .* cannot be installed in place/,
+      /^CommandError: w1: it cannot keep its VM for this change: bios changed\. .* --strategy replace --nodes w1\nw3: .* cannot be installed in place/,
     );
   });
 

@@ -39,6 +39,9 @@ export interface FakeMachine {
   etcdStopped?: boolean;
   /** Why its API server is not ready, although it has etcd. */
   apiTrouble?: string | undefined;
+  configuration?: string;
+  /** By service. */
+  logs?: Record<string, string[]>;
   /** Version of the settings of its static pods. */
   configVersion?: string;
 }
@@ -59,6 +62,8 @@ export class FakeTalos implements Talos {
   snapshot = snapshotBytes();
   /** Called for every reboot. */
   onReboot: (machine: FakeMachine) => void = () => undefined;
+  /** Called for every configuration that is applied. */
+  onConfiguration: (machine: FakeMachine) => void = () => undefined;
   /** If true, a leave returns an error, although it works. */
   leaveCutOff = false;
   /** If true, a leave reports success, but the member stays. */
@@ -69,6 +74,27 @@ export class FakeTalos implements Talos {
     if (machine.stage === 'maintenance')
       throw new TalosError('foreign', 'x509: certificate signed by unknown authority');
     return Promise.resolve({ stage: machine.stage, ready: machine.ready, unmet: machine.unmet ?? [] });
+  }
+
+  async machineConfiguration(address: string): Promise<string> {
+    return Promise.resolve(this.reached(address).configuration ?? '');
+  }
+
+  async applyConfiguration(address: string, text: string, mode: string): Promise<void> {
+    const machine = this.reached(address);
+    this.writes.push(`apply ${address} ${mode}`);
+    if (mode !== 'staged') machine.configuration = text;
+    return Promise.resolve(this.onConfiguration(machine));
+  }
+
+  async logs(address: string, source: string): Promise<string[]> {
+    return Promise.resolve([...(this.reached(address).logs?.[source] ?? [])]);
+  }
+
+  async clock(address: string, server = 'ntp'): Promise<{ server: string; machine: number; reference: number }> {
+    this.reached(address);
+    if (server.endsWith('.invalid')) throw new TalosError('other', `lookup ${server}: no such host`);
+    return Promise.resolve({ server, machine: 0, reference: 0 });
   }
 
   async maintenanceStatus(address: string): Promise<MachineStatus> {

@@ -1,11 +1,13 @@
 import { diffBracket, LIFECYCLE, lifecycleProvider, lifecycleType, stepSettings } from '@prox-ops/operations';
 import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
 import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
+import { OneByOne } from '@prox-ops/operations/settings/oneByOne';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { product } from '../product';
 import type { Process } from '../process';
 import { schematicOf } from '../world/machines';
+import { configurationOf } from '../world/settings';
 import { stepPortsOf, type StepPorts } from '../world/stepPorts';
 import type { World } from '../world/world';
 import { PREFIX } from './backend';
@@ -14,6 +16,7 @@ import { configurationProvider, vmProvider } from './providers';
 
 const planning = product('build/config/plan');
 const { describeMachine, targetOf } = planning;
+const { bootConfiguration } = product('build/config/bootConfiguration');
 const { markNodes } = product('build/config/marks');
 const { inRun } = product('build/config/overrides');
 
@@ -76,6 +79,13 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   const schematic = schematicOf(node.variant);
   const made = { talos: release.talos, kubernetes: release.kubernetes, schematic };
   const vm = urn(VM_TYPE, 'vm');
+  const text = world.settings.of(world.machines.of(name)) && configurationOf(config, node);
+  // As the hook of components/lifecycle/settingsGuards.ts.
+  const guard = (): Promise<void> =>
+    new OneByOne({ clock: ports.clock, report: (line) => world.tell(line) }, ports.deps).beforeConfiguration(
+      { inputs: common, kind: role, times: config.rollout },
+      text ?? '',
+    );
   const steps = [...LIFECYCLE].reverse().filter(({ step }) => step !== 'etcd' || role === 'controlplane');
   return [
     { urn: urn(IDENTITY_TYPE, 'identity'), type: IDENTITY_TYPE, parent, inputs: common, provider: IDENTITY },
@@ -94,9 +104,10 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
         kubernetes: release.kubernetes,
         kubelet: node.kubelet ?? release.kubernetes,
         satellite: node.satellite,
+        ...(text && { machineConfigurationInput: text }),
       },
       ids: { node: vm },
-      provider: configurationProvider(world, process, node),
+      provider: configurationProvider(world, process, node, guard),
     },
     ...steps.map(({ step }) => ({
       urn: urn(lifecycleType(step), step),
@@ -114,7 +125,8 @@ function vmInputs(config: StackConfig, node: NodePlan, release: LifecycleInputs[
     vmId: node.vmId,
     name: node.name,
     nodeName: node.host,
-    description: describeMachine({ ...node.release }, release.schematic, undefined),
+    description: describeMachine({ ...node.release }, release.schematic, bootConfiguration(config, node)),
+    memory: { dedicated: node.hardware.memory },
     tags: node.tags,
     clone: { vmId: node.templateVmId },
     smbios: { uuid: node.uuid },
@@ -122,6 +134,7 @@ function vmInputs(config: StackConfig, node: NodePlan, release: LifecycleInputs[
     deleteUnreferencedDisksOnDestroy: false,
     purgeOnDestroy: false,
     ...(node.kept && { kept: config.cluster.name }),
+    ...node.inPlace?.vm,
   };
 }
 

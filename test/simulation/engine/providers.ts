@@ -1,6 +1,8 @@
 import { TalosError } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
+import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
+import { sessionOf } from '../world/clients';
 import type { Vm } from '../world/vm';
 import { volumeOf, type World } from '../world/world';
 import { HalfMade, type Provider } from './model';
@@ -11,7 +13,7 @@ const LOOKS_EVERY = 2_000;
 const CONFIGURED_WITHIN = 600_000;
 
 /** Properties whose change replaces the VM. */
-const REPLACING = ['description', 'clone', 'smbios', 'initialization'];
+const REPLACING = ['description', 'clone', 'smbios', 'initialization', 'memory'];
 
 interface VmInputs {
   vmId: number;
@@ -19,6 +21,7 @@ interface VmInputs {
   nodeName: string;
   smbios: { uuid: string };
   clone: { vmId: number };
+  memory: { dedicated: number };
 }
 
 /** The Proxmox provider: clones the template, configures the VM and starts it. It deletes whatever has the id. */
@@ -30,6 +33,7 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
     diff: (olds, news) => {
       if (news['kept'] !== undefined) return 'same';
       const differs = (key: string): boolean => JSON.stringify(olds[key]) !== JSON.stringify(news[key]);
+      if (node.inPlace) return !node.inPlace.release && differs('clone') ? 'replace' : 'update';
       if (node.upgraded) return differs('clone') ? 'replace' : 'update';
       if (forced || REPLACING.some(differs)) return 'replace';
       return ['nodeName', 'tags'].some(differs) ? 'update' : 'same';
@@ -59,14 +63,17 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       return { id: String(vmId) };
     },
     update: async (inputs) => {
-      const { vmId, nodeName, smbios } = inputs as unknown as VmInputs;
+      const { vmId, nodeName, smbios, memory } = inputs as unknown as VmInputs;
       await ask(`update VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
         if (!vm) throw new Error(`unable to find VM ${vmId}`);
         // The guard that runs before each update.
         if (vm.uuid !== smbios.uuid) throw new Error(`VM ${vmId} was left half made by an earlier update`);
         vm.host = nodeName;
-        machines.start(vm);
+        const settings = world.settings.of(vm);
+        if (!settings) return machines.start(vm);
+        if (world.settings.isNews(vm, { memory: memory.dedicated })) checkNewSettings(world, process, vm);
+        settings.configuredMemory = memory.dedicated;
       });
     },
     delete: async (outputs) => {
@@ -84,6 +91,7 @@ export function configurationProvider(
   world: World,
   process: Process,
   { name, role, satellite, address, release, kubelet = release.kubernetes }: NodePlan,
+  guard: () => Promise<void>,
 ): Provider {
   const { machines, clock } = world;
   const apply = (vm: Vm | undefined): boolean => {
@@ -110,10 +118,16 @@ export function configurationProvider(
   return {
     diff: (olds, news) => {
       if (olds['node'] !== news['node']) return 'replace';
-      const differs = ['kubernetes', 'kubelet', 'satellite'].some((key) => olds[key] !== news[key]);
+      const differs = ['kubernetes', 'kubelet', 'satellite', 'machineConfigurationInput'].some(
+        (key) => olds[key] !== news[key],
+      );
       return differs ? 'update' : 'same';
     },
-    update: async () => {
+    update: async ({ machineConfigurationInput: text }) => {
+      if (typeof text === 'string') {
+        await guard();
+        return sessionOf(world, process).talos.applyConfiguration(address, text, 'no-reboot');
+      }
       if (!(await ask())) throw new Error(`${name}: the Talos API does not answer`);
     },
     create: async () => {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { runContext } from '@prox-ops/operations';
 import { forgetAnnouncements } from '@prox-ops/operations/lifecycle/planRefusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
@@ -81,9 +82,10 @@ export class SimulatedStack {
       restored = {},
       upgradedInPlace = [],
       keptKubelets = {},
+      changedInPlace = {},
       onlyNodes = this.nodes,
     } = runContext(env);
-    const run = { onlyNodes, slots, restored, upgradedInPlace, keptKubelets };
+    const run = { onlyNodes, slots, restored, upgradedInPlace, keptKubelets, changedInPlace };
     return describeNodes({ world, process, env, replace }, file.read().config, run);
   }
 
@@ -136,7 +138,10 @@ export class SimulatedStack {
 const IDLE = { show: () => undefined, work: () => Promise.resolve(), mayContinue: () => true };
 
 function eventOf(when: 'before' | 'after' | 'failed', step: Step, error?: unknown): EngineEvent {
-  const metadata = { ...step, keys: [], logical: true, provider: '' };
+  const [olds, news] = [step.old?.inputs ?? {}, step.new?.inputs ?? {}];
+  const diffs =
+    step.type === VM_TYPE ? Object.keys(news).filter((key) => !isDeepStrictEqual(olds[key], news[key])) : [];
+  const metadata = { ...step, diffs, keys: [], logical: true, provider: '' };
   const event =
     when === 'before'
       ? { resourcePreEvent: { metadata } }

@@ -9,6 +9,7 @@ import {
   type Session as Clients,
   type Talos,
 } from '@prox-ops/operations';
+import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
 import type { Any } from './apiServer';
 import type { Vm } from './vm';
@@ -142,7 +143,7 @@ function notServed(request: string): never {
 }
 
 function talosOf(world: World, process: Process): Talos {
-  const { machines } = world;
+  const { machines, settings } = world;
   const { etcd, controlPlanes } = machines;
   const unreachable = (why: string): Error => new TalosError('unreachable', why);
   /** @param insecure whether a machine without a configuration answers. */
@@ -158,7 +159,8 @@ function talosOf(world: World, process: Process): Talos {
       writes,
       () => {
         const vm = machines.at(address);
-        if (!vm || vm.stage === 'booting') throw unreachable(`dial tcp ${address}:50000: connection refused`);
+        if (!vm || vm.stage === 'booting' || settings.isCutOff(vm))
+          throw unreachable(`dial tcp ${address}:50000: connection refused`);
         if (!insecure && vm.stage === 'maintenance') throw new TalosError('foreign', 'x509: unknown authority');
         return act(vm);
       },
@@ -166,7 +168,21 @@ function talosOf(world: World, process: Process): Talos {
     );
   const write = { writes: true };
   return {
-    machineStatus: (address) => on(address, 'get machinestatus', statusOf),
+    machineStatus: (address) =>
+      on(address, 'get machinestatus', (vm) =>
+        vm.broken === 'kubelet' && settings.of(vm) ? { ...statusOf(vm), ...NO_KUBELET } : statusOf(vm),
+      ),
+    machineConfiguration: (address) => on(address, 'get machineconfig', (vm) => settings.of(vm)?.active ?? ''),
+    applyConfiguration: (address, configuration, mode, seconds) => {
+      const apply = (vm: Vm): void => {
+        world.tell(`${process.name} applies a configuration to ${vm.name}, mode ${mode}`);
+        if (settings.isNews(vm, { configuration })) checkNewSettings(world, process, vm);
+        settings.apply(vm, configuration, mode, seconds);
+      };
+      return on(address, 'apply-config', apply, write);
+    },
+    logs: (address, source) => on(address, `logs ${source}`, () => []),
+    clock: (address) => on(address, 'time', () => ({ server: 'ntp', machine: 0, reference: 0 })),
     maintenanceStatus: (address) => on(address, 'get machinestatus', statusOf, { insecure: true }),
     extensions: (address) =>
       on(address, 'get extensions', ({ release }) => [{ name: 'schematic', version: release.schematic }]),
@@ -203,6 +219,8 @@ function talosOf(world: World, process: Process): Talos {
       on(address, 'get discoveredvolumes', (vm) => (vm.disks?.scsi1 ? [`disk-${machines.dataOf(vm)}`] : [])),
   };
 }
+
+const NO_KUBELET = { ready: false, unmet: ['services: service(s) not healthy: kubelet'] };
 
 function statusOf({ stage }: Vm): { stage: string; ready: boolean; unmet: string[] } {
   return { stage, ready: stage === 'running', unmet: [] };

@@ -25,6 +25,7 @@ export class Machines {
   readonly storage: DiskStorage[] = [];
   /** The next machine that gets a release has this defect with it. */
   nextDefect: Defect | undefined;
+  onBoot: (vm: Vm) => void = () => undefined;
   private generation = 1;
 
   constructor(
@@ -91,6 +92,7 @@ export class Machines {
 
   boot(vm: Vm): void {
     vm.stage = 'booting';
+    this.onBoot(vm);
     vm.bootId = `boot-${vm.generation}-${this.clock.now()}`;
     this.later(vm, BOOTS, () => {
       if (vm.broken === 'boot') return;
@@ -135,6 +137,13 @@ export class Machines {
     if (this.nextDefect !== 'boot') this.spoil(vm);
     if (before.apiServer !== vm.apiServer) this.controlPlanes.restartApiServer(vm);
     if (vm.broken !== 'kubelet') this.later(vm, KUBELET, () => vm.node && this.register(vm, vm.node));
+  }
+
+  /** It reports its node again, or falls silent. */
+  restartKubelet(vm: Vm): void {
+    const { node } = vm;
+    if (node && vm.broken === 'kubelet') this.noticeSilence(node.name);
+    else if (node) this.later(vm, KUBELET, () => this.register(vm, node));
   }
 
   stop(vm: Vm): void {
@@ -229,11 +238,15 @@ export class Machines {
     this.controlPlanes.stop(node.name);
     this.linstor.satelliteDown(node.name);
     for (const storage of this.storage) storage.update();
+    this.noticeSilence(node.name);
+  }
+
+  private noticeSilence(node: string): void {
     this.clock.after(SILENT_AFTER, () => {
-      const path = `/api/v1/nodes/${node.name}`;
-      if (this.serves(node.name) || !this.api.at(path)) return;
+      const path = `/api/v1/nodes/${node}`;
+      if (this.serves(node) || !this.api.at(path)) return;
       this.api.change(path, { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
-      this.workloads.fail(node.name);
+      this.workloads.fail(node);
     });
   }
 }

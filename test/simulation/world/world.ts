@@ -8,6 +8,7 @@ import { LinstorWorld } from './linstor';
 import { LonghornWorld } from './longhorn';
 import { RookWorld } from './rook';
 import { Machines, schematicOf } from './machines';
+import { Settings } from './settings';
 import type { Release, Vm } from './vm';
 import { Workloads, type Workload } from './workloads';
 
@@ -29,6 +30,7 @@ export class World implements Surroundings {
   readonly workloads = new Workloads(this.api, this.clock);
   readonly linstor = new LinstorWorld(this.clock);
   readonly machines = new Machines(this.clock, this.api, this.workloads, this.linstor);
+  readonly settings = new Settings(this.clock, this.machines);
   readonly truth: Truth = new Truth(this);
   readonly hosts: string[];
   readonly processes = new Map<number, Process>();

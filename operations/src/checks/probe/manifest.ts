@@ -30,6 +30,8 @@ export interface ProbeSpec {
   seconds: number;
   /** Absent: there is no pod to connect to. */
   peer?: Peer;
+  /** The node must ask the registry for the image, also if it has it. */
+  pullsImage?: boolean | undefined;
 }
 
 export type ProbeJob = KubeObject<{ activeDeadlineSeconds?: number }>;
@@ -90,10 +92,11 @@ function targetsOf({ peer }: ProbeSpec): [part: ProbePart, target: string][] {
   ];
 }
 
-function container(name: ProbePart, target: string, { image, seconds }: ProbeSpec): object {
+function container(name: ProbePart, target: string, { image, seconds, pullsImage }: ProbeSpec): object {
   return {
     name,
     image,
+    ...(pullsImage && { imagePullPolicy: 'Always' }),
     args: ['connect', target, `--timeout=${Math.max(1, Math.floor(seconds / 3))}s`],
     // This puts the error into the pod's status, so no permission to read logs is needed.
     terminationMessagePolicy: 'FallbackToLogsOnError',

@@ -14,6 +14,8 @@ export interface ProbeOptions {
   /** Every write to the cluster goes through here. */
   write: <T>(act: () => Promise<T>) => Promise<T>;
   signal: AbortSignal;
+  /** See `ProbeSpec`. */
+  pullsImage?: boolean;
 }
 
 type Jobs = `/apis/batch/v1/namespaces/${string}/jobs`;
@@ -57,7 +59,8 @@ export class NetworkProbe implements Probe {
     const peer = await peerOf(session.kubernetes, node);
     const seconds = Math.max(1, Math.floor(settings.healthCheckTimeout * SHARE));
     const name = `prox-ops-probe-${randomBytes(5).toString('hex')}`;
-    const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, ...(peer && { peer }) };
+    const { pullsImage } = this.options;
+    const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, ...(peer && { peer }) };
     return new OneProbe(ctx, this.options, spec).run();
   }
 }

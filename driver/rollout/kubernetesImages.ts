@@ -1,0 +1,34 @@
+import { kubernetesImages } from '@prox-ops/operations/settings/differences';
+import { connectCluster } from '../engine/access';
+import { readState } from '../engine/state';
+import { configurationsOf } from '../plan/machines/render';
+import type { PlannedNode } from '../plan/plan';
+import { CommandError, messageOf } from '../run/exit';
+import { stackConfig } from '../stack/stackFile';
+import { tryReadLease } from './lease';
+import { namesInProgress } from './nodesInProgress';
+import type { ReplacementOptions } from './update';
+
+/**
+ * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
+ * place pulls its images before the first one is changed. @throws CommandError if one cannot.
+ */
+export async function pullKubernetesImages(
+  { stack, log, signal }: ReplacementOptions,
+  nodes: PlannedNode[],
+): Promise<void> {
+  const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
+  if (updated.length === 0) return;
+  const [config, state, lease] = await Promise.all([stackConfig(stack), readState(stack), tryReadLease(stack)]);
+  const { talos } = await connectCluster(stack, config);
+  const render = configurationsOf(stack, config, state);
+  // A node in progress has pulled them, and must be finished even if it cannot pull now.
+  for (const { name } of updated.filter((node) => !namesInProgress(lease).includes(node.name)))
+    for (const { image, namespace } of kubernetesImages(await render(name))) {
+      if (signal.aborted) return;
+      log.progress(`pulling ${image}`, name);
+      await talos.pullImage(config.nodes[name]?.address ?? '', image, namespace).catch((error: unknown) => {
+        throw new CommandError(`Kubernetes stays as it is, because ${name} cannot pull ${image}: ${messageOf(error)}`);
+      });
+    }
+}

@@ -1,0 +1,43 @@
+import type { RunContext } from '@prox-ops/operations';
+import type { NodePlan } from '../../../config/plan';
+import { OWN_PACK } from '../../engine/policyPacks';
+import { recordUpgrade } from '../../engine/repairs/repairs';
+import type { PlannedNode } from '../../plan/plan';
+import { CommandError, messageOf } from '../../run/exit';
+import { policyPacksFor } from '../policyChecks';
+import { applyUpdate, type ReplacementOptions } from '../update';
+
+interface Recorded {
+  /** What the node runs now, in words. */
+  what: string;
+  /** The command that repeats the change. */
+  again: string;
+  run: RunContext;
+}
+
+/** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
+export async function recordInState(
+  options: ReplacementOptions,
+  planned: NodePlan,
+  node: PlannedNode,
+  { what, again, run }: Recorded,
+): Promise<void> {
+  const { name, urns, keepsRelease, newTemplate } = node;
+  const report = (message: string): void => options.log.progress(message, name);
+  const packs = policyPacksFor(options, [node]);
+  report(`runs ${what}: recording that in the state`);
+  try {
+    if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
+    await applyUpdate(options, {
+      targets: urns,
+      run: { onlyNodes: [name], ...run },
+      message: `prox-ops: ${name} runs ${what}`,
+      signal: undefined,
+      // Our own policies would refuse a node that is between two changes.
+      policyPacks: keepsRelease ? packs.filter((pack) => pack !== OWN_PACK) : packs,
+    });
+  } catch (error) {
+    const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then: ${again}`;
+    throw new CommandError(`${messageOf(error)}\n${next}`);
+  }
+}

@@ -1,0 +1,158 @@
+import type { InPlaceOptions, ReleaseTarget } from '@prox-ops/operations';
+import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import type { Undo } from '@prox-ops/operations/lease/leaseRecord';
+import { openStep, type StepInputs } from '@prox-ops/operations/lifecycle/step';
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import { riskyChanges } from '@prox-ops/operations/settings/differences';
+import { conditionOf } from '@prox-ops/operations/settings/machine';
+import { SettingsChange, type NewSettings } from '@prox-ops/operations/settings/settingsChange';
+import { takeBack } from '@prox-ops/operations/settings/takeBack';
+import { withoutDefaults } from '@prox-ops/operations/vm/vmArguments';
+import { plain } from '../../engine/deployment';
+import { OWN_PACK } from '../../engine/policyPacks';
+import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
+import { appliedConfiguration } from '../../plan/machines/compare';
+import { configurationsOf } from '../../plan/machines/render';
+import type { PlannedNode } from '../../plan/plan';
+import { tryReadLease } from '../lease';
+import { stepOptions } from '../procedureRun';
+import { nodeInputs } from '../runningNode';
+import { applyUpdate, type ReplacementOptions } from '../update';
+import { recordInState } from './recordInState';
+
+/** The method for an entry of the plan that changes settings. */
+export async function settingsMethod(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+  const { stack, log } = options;
+  const { name, settings } = node;
+  const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
+  const record = (): Promise<void> =>
+    recordInState(options, planned, node, {
+      what: 'its new settings',
+      again: `prox-ops roll --nodes ${name}`,
+      run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
+    });
+  if (!settings) return new Recording(name, record);
+  // `up` grows a disk without a reboot.
+  const method = node.action === 'apply' ? 'apply' : settings.method;
+  const { vm } = settings;
+  const grows = settings.grows && method !== 'apply';
+  const render = configurationsOf(stack, config, state);
+  const wanted: NewSettings = {
+    method,
+    configuration: settings.configuration.length > 0 ? await render(name, joined) : undefined,
+    previousVm: vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined,
+    grows,
+    updateVm: (kept) => updateVm(options, name, joined, kept),
+    timeout: config.rollout.applyTimeout,
+  };
+  const steps = stepOptions(options, name);
+  log.progress(node.why.join('; '), name);
+  const why = await needsNoGate(options, inputs, steps, wanted);
+  if (why === undefined) return new RecordedChange(inputs, steps, wanted, record);
+  log.progress(why, name);
+  return new Recording(name, record);
+}
+
+/** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
+async function needsNoGate(
+  { stack }: ReplacementOptions,
+  inputs: StepInputs,
+  { ctx, deps }: InPlaceOptions,
+  { method, configuration, previousVm: vm, grows }: NewSettings,
+): Promise<string | undefined> {
+  const step = await openStep('apply', inputs, ctx, deps);
+  const { name, address } = step.node;
+  if (method === 'apply' && (await conditionOf(step)) !== 'working')
+    return 'it does not work now, and its new settings may be the cure';
+  const isInProgress = (await tryReadLease(stack))?.inProgress.some(({ node }) => node === name) === true;
+  if (isInProgress) return method === 'apply' ? 'it is in progress, and is checked before it returns' : undefined;
+  if (configuration === undefined || vm || grows) return undefined;
+  const live = await step.session.talos.machineConfiguration(address).catch(() => undefined);
+  return live !== undefined && riskyChanges(live, configuration).length === 0 ? 'it has them already' : undefined;
+}
+
+/** The state gets new settings only after the node has passed the health gate. Until then, it has the way back. */
+class RecordedChange extends SettingsChange {
+  constructor(
+    inputs: StepInputs,
+    options: InPlaceOptions,
+    settings: NewSettings,
+    private readonly record: () => Promise<void>,
+  ) {
+    super(inputs, options, settings);
+  }
+
+  override async join(): Promise<void> {
+    await super.join();
+    await this.record();
+  }
+}
+
+/** Only updates the node's resources. Their hooks still check a machine that works and would change. */
+class Recording implements Method {
+  constructor(
+    readonly name: string,
+    readonly change: () => Promise<void>,
+  ) {}
+
+  leave = nothing;
+  join = nothing;
+  restore = nothing;
+
+  inspect(): Promise<Progress> {
+    return Promise.resolve({ machine: 'untouched' });
+  }
+}
+
+function nothing(): Promise<void> {
+  return Promise.resolve();
+}
+
+/** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
+export async function takeBackSettings(options: ReplacementOptions, name: string, undo: Undo): Promise<void> {
+  const [{ inputs, joined }, state] = await Promise.all([nodeInputs(options.stack, name), readState(options.stack)]);
+  const steps = new NodeSteps(inputs, stepOptions({ ...options, signal: new AbortController().signal }, name));
+  await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
+  await takeBack(steps, undo, {
+    configuration: undo.configured ? appliedConfiguration(state, name) : undefined,
+    updateVm: (kept) => updateVm(options, name, joined, kept),
+  });
+}
+
+/** The arguments of the VM in the state. A system disk keeps the size that it has grown to. */
+function previousVm(state: StackState, name: string, properties: string[], size: number): Record<string, unknown> {
+  const inputs = vmInputs(state, name);
+  const withSize = (disks: object[]): object[] => disks.map((disk, index) => (index === 0 ? { ...disk, size } : disk));
+  const valueOf = (key: string): unknown =>
+    key === 'disks' ? withSize(inputs[key] as object[]) : (inputs[key] ?? null);
+  return Object.fromEntries(properties.map((key) => [key, valueOf(key)]));
+}
+
+function vmInputs(state: StackState, name: string): Record<string, unknown> {
+  return withoutDefaults(plain(state.ofNode(name).find(({ type }) => type === VM_TYPE)?.inputs ?? {})) as never;
+}
+
+/** Only the VM and the sizes of its disks. Its description names the release and the patches, which follow later. */
+async function updateVm(
+  options: ReplacementOptions,
+  name: string,
+  release: ReleaseTarget | undefined,
+  kept: Record<string, unknown> = {},
+): Promise<void> {
+  const state = await readState(options.stack);
+  const resources = state.ofNode(name).filter(({ type }) => type === VM_TYPE || type === DATA_DISK_SIZE_TYPE);
+  const vm = { description: vmInputs(state, name)['description'] ?? null, ...kept };
+  // That hook asks the Kubernetes API, which is down while the only control plane is off.
+  await applyUpdate(
+    { ...options, beforeUpdate: nothing },
+    {
+      targets: resources.map(({ urn }) => urn),
+      run: { onlyNodes: [name], changedInPlace: { [name]: { vm, ...(release && { release }) } } },
+      message: `prox-ops: settings of the VM of ${name}`,
+      signal: undefined,
+      // Our own policies have checked the plan, and would refuse a node that is between two changes.
+      policyPacks: (options.policyPacks ?? []).filter((pack) => pack !== OWN_PACK),
+    },
+  );
+}

@@ -1,0 +1,45 @@
+import type { Watch } from '../lifecycle/contract.js';
+import type { CheckContext } from './check.js';
+import { awaitHealthy, ownFaults, runChecks, type HealthReport } from './runner.js';
+
+/** Milliseconds between two rounds of checks. */
+const ROUND_EVERY = 5_000;
+
+type Options = Parameters<typeof awaitHealthy>[1] & { node: string; watch?: Watch | undefined };
+
+/**
+ * Waits until the cluster is healthy, and keeps checking for the time of the watch. Any failure in that time must end
+ * within `healthTimeout`. A failure of the node itself also starts the watch again, at most `healthTries` times.
+ * @returns the last round: ok, or its failures.
+ */
+export async function awaitLastingHealth(ctx: CheckContext, options: Options): Promise<HealthReport> {
+  const { clock, settings } = ctx;
+  const { node, report, watch = { seconds: 0 } } = options;
+  let health = await awaitHealthy(ctx, options);
+  let end = clock.elapsed() + watch.seconds * 1000;
+  let relapses = 0;
+  let shown = '';
+  while (health.ok && clock.elapsed() < end && watch.stop?.aborted !== true) {
+    const left = end - clock.elapsed();
+    const text = `healthy. Watching it for ${timeText(left)} more`;
+    if (text !== shown) report((shown = text));
+    await clock.delay(Math.min(ROUND_EVERY, left), watch.stop).catch(() => undefined);
+    // The last round of a long watch also tests the network again.
+    if (clock.elapsed() >= end && watch.seconds * 1000 > ROUND_EVERY) ctx.probe?.forget();
+    health = await runChecks(ctx, options.checks, options.baseline);
+    if (health.ok) continue;
+    const isOwn = ownFaults(health, node) !== '';
+    if (isOwn && ++relapses >= settings.healthTries) return health;
+    report(`a check failed while the node was watched: ${health.summary}`);
+    health = await awaitHealthy(ctx, options);
+    if (isOwn) end = clock.elapsed() + watch.seconds * 1000;
+  }
+  return health;
+}
+
+/** Rounded up to whole minutes or to 10 s, so that a log gets few lines. */
+function timeText(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  if (seconds > 60) return `${Math.ceil(seconds / 60)} min`;
+  return `${seconds > 10 ? Math.ceil(seconds / 10) * 10 : seconds} s`;
+}

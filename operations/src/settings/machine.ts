@@ -1,0 +1,80 @@
+import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import { TalosError } from '../clients/talos.js';
+import { rebootMachine } from '../inPlace/reboots.js';
+import { requireLease } from '../lease/rolloutLease.js';
+import { expectWithin, type Step } from '../lifecycle/step.js';
+import { powerOff, powerOn } from '../power/machinePower.js';
+import type { Look } from '../runtime/waiting.js';
+
+/** Milliseconds for a drained machine to shut down. Then Proxmox cuts its power. */
+const SHUTS_DOWN_WITHIN = 180_000;
+
+/** Whether the node is the only control plane, and its API server does not answer. */
+export async function hasTakenApiDown(step: Step): Promise<boolean> {
+  return isOnlyControlPlane(step) && (await step.session.apiServers.notReady(step.node.address)) !== undefined;
+}
+
+function isOnlyControlPlane({ node, inputs }: Step): boolean {
+  return inputs.access.controlPlanes.every((address) => address === node.address);
+}
+
+/**
+ * Like `fenced`, for a change that may take the only API server down. Without an API, the lease cannot be read, and no
+ * other run can take it.
+ */
+export async function whileHeld<T>(step: Step, write: () => Promise<T>): Promise<T> {
+  try {
+    if (!(await hasTakenApiDown(step))) await requireLease(step);
+  } catch (error) {
+    if (!(error instanceof KubernetesUnreachable && isOnlyControlPlane(step))) throw error;
+  }
+  return write();
+}
+
+/** Shuts the machine down, lets `change` work on its VM, and starts it again. */
+export async function restartVm(step: Step, change: () => Promise<void>): Promise<void> {
+  const { node, session, ctx, report } = step;
+  const { talos, proxmox } = session;
+  const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
+  const power = { node, talos, proxmox, clock: ctx.clock, report, write };
+  await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
+  await write(change);
+  await powerOn(power, proxmox);
+}
+
+/** Reboots the machine. @param configuration is in effect afterwards. */
+export async function rebootWith(step: Step, configuration: string | undefined): Promise<void> {
+  if (configuration !== undefined)
+    await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'staged'));
+  await rebootMachine(step, 'default', whileHeld);
+}
+
+/** The configuration that the machine runs, once its Talos API answers. @param timeout in seconds. */
+export function awaitConfiguration(step: Step, timeout: number): Promise<string> {
+  const look = async (): Promise<Look<string>> => {
+    try {
+      return { done: await step.session.talos.machineConfiguration(step.node.address) };
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      return { waiting: 'its Talos API to answer' };
+    }
+  };
+  return expectWithin(step, { expected: 'an answer of its Talos API', timeout, look });
+}
+
+/** Whether the node serves. A new configuration cannot make a broken one worse, and may be the cure. */
+export async function conditionOf({ session, node, ctx }: Step): Promise<'working' | 'broken' | 'silent'> {
+  const look = async (): ReturnType<typeof conditionOf> => {
+    const status = await session.talos.machineStatus(node.address).catch(() => undefined);
+    if (!status) return 'silent';
+    if (status.stage !== 'running' || status.unmet.some((one) => /^(nodeReady|services)/.test(one))) return 'broken';
+    const isServing = node.role === 'worker' || (await session.apiServers.notReady(node.address)) === undefined;
+    return isServing ? 'working' : 'broken';
+  };
+  // On a slow disk, a working API server fails a single check now and then.
+  for (let tries = 1; ; tries++) {
+    const condition = await look();
+    if (condition === 'working' || tries === 3) return condition;
+    await ctx.clock.delay(2_000);
+  }
+}

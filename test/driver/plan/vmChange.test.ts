@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import type { Change } from '../../../driver/engine/changes';
+import { vmChangeOf } from '../../../driver/plan/vmChange';
+
+describe('what it takes to change a VM', () => {
+  const before = {
+    description: 'Talos v1.13.0, schematic abc, Kubernetes v1.35.0',
+    smbios: { uuid: 'a' },
+    disks: [{ size: 20 }],
+    networkDevices: [{ macAddress: 'A' }],
+    initialization: { datastoreId: 'local', ipConfigs: [{ ipv4: { address: '10.0.0.1/24', gateway: '10.0.0.254' } }] },
+  };
+
+  /** The needs of a change of this path, for which the engine would replace the VM. */
+  function needs(path: string, after: object = {}, more: Partial<Change> = {}): string[] {
+    const change = { urn: '', type: '', name: '', ops: ['replace' as const], paths: [path], before };
+    const found = vmChangeOf({ ...change, after: { ...before, ...after }, ...more });
+    return Object.entries(found).flatMap(([need, paths]) => (paths.length > 0 ? need : []));
+  }
+
+  const address = (ipv4: object) => ({ initialization: { datastoreId: 'local', ipConfigs: [{ ipv4 }] } });
+
+  it('is a restart for options that Proxmox changes while the VM is off', () => {
+    for (const path of ['memory.dedicated', 'cpu.cores', 'disks[1].cache', 'networkDevices[0].mtu', 'smbios.serial'])
+      assert.deepEqual(needs(path), ['restart'], path);
+    assert.deepEqual(needs('initialization', address({ address: '10.0.0.1/24', gateway: '10.0.0.2' })), ['restart']);
+  });
+
+  it('is a new VM for another identity, for other disks, and for what is not known', () => {
+    assert.deepEqual(needs('smbios.uuid', { smbios: { uuid: 'b' } }), ['replace']);
+    assert.deepEqual(needs('networkDevices[0].macAddress', { networkDevices: [{ macAddress: 'B' }] }), ['replace']);
+    assert.deepEqual(needs('initialization', address({ address: '10.0.0.2/24' })), ['replace']);
+    assert.deepEqual(needs('disks[1].size', { disks: [{ size: 20 }, { size: 5 }] }), ['replace']);
+    assert.deepEqual(needs('disks[0].size', { disks: [{ size: 10 }] }), ['replace']);
+    for (const path of ['bios', 'nodeName', 'disks[0].datastoreId', 'other'])
+      assert.deepEqual(needs(path), ['replace']);
+  });
+
+  it('is a new VM for an adopted one that the engine would replace, and else a restart', () => {
+    const adopted = { before: { ...before, description: 'made by hand' } };
+    assert.deepEqual(needs('memory.dedicated', {}, adopted), ['replace']);
+    assert.deepEqual(needs('memory.dedicated', {}, { ...adopted, ops: ['update'] }), ['restart']);
+  });
+
+  it('is a health gate for a further NIC, and nothing for a tag or a larger disk', () => {
+    assert.deepEqual(needs('networkDevices[1].vlanId'), ['live']);
+    assert.deepEqual([needs('tags[2]'), needs('disks[0].size', { disks: [{ size: 30 }] })], [[], []]);
+  });
+});

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import type { Event } from './faults';
+import { SETTINGS } from './request';
+import { Scenario } from './scenario';
+import type { Defect } from './world/vm';
+
+const mistake = (how: Defect): Event => ({ step: 'roll', request: 1, fault: { kind: 'bad machine', how } });
+
+describe('a mistake in the settings', function () {
+  this.timeout(30_000);
+
+  const CASES = SETTINGS.flatMap((method) =>
+    (['kubelet', 'memory', 'boot'] as const).map((how) => [method, how] as const),
+  );
+  for (const [method, how] of CASES)
+    it(`is taken back from the first node (${method}, ${how})`, async () => {
+      const site = await Scenario.start({ nodes: ['c1', 'w1', 'w2'], method, keepsDisks: true }, mistake(how));
+      const generation = site.world.machines.of('w1')?.generation;
+      await site.expect(3, site.change());
+      assert.deepEqual(
+        ['w1', 'w2', 'c1'].map((node) => site.outcomeOf(node)),
+        ['restored', undefined, undefined],
+      );
+      assert.match(site.message, /w1 has its previous settings again, and no other node was changed/);
+      assert.deepEqual(site.world.settings.changed(), []);
+      assert.equal(site.world.machines.of('w1')?.generation, generation);
+      site.assertHealthy();
+    });
+
+  for (const method of SETTINGS)
+    it(`is taken back from the only control plane, whose API is down meanwhile (${method})`, async () => {
+      const site = await Scenario.start({ nodes: ['c1'], method, oneControlPlane: true }, mistake('API server'));
+      await site.expect(3, site.change());
+      site.assertHealthy();
+    });
+
+  it('is taken back by Talos if the run is killed', async () => {
+    const kill: Event = { step: 'configure c1', request: 5, fault: { kind: 'kill', who: 'both' } };
+    const site = await Scenario.start(
+      { nodes: ['c1'], method: 'apply', oneControlPlane: true },
+      mistake('API server'),
+      kill,
+    );
+    await site.expect('killed', site.change());
+    assert.equal(site.world.isApiUp(), false);
+    await site.world.clock.run(site.world.clock.delay(600_000), 3_600_000);
+    assert.equal(site.world.isApiUp(), true);
+  });
+
+  it('is taken back after a kill, also if the stack file no longer has it', async () => {
+    const kill: Event = { step: 'health w1', request: 1, fault: { kind: 'kill', who: 'both' } };
+    const site = await Scenario.start({ nodes: ['w1'], method: 'restart' }, kill);
+    await site.expect('killed', site.change());
+    site.file.edit('memory: 12288, disk: 20, dataDisk', 'memory: 8192, disk: 20, dataDisk');
+    await site.expect(0, site.change());
+    assert.equal(site.world.settings.of(site.world.machines.of('w1'))?.memory, 8192);
+    site.assertHealthy();
+  });
+});
+
+describe('a patch release of Kubernetes', function () {
+  this.timeout(30_000);
+
+  it('is pulled on all nodes before the first one gets it', async () => {
+    const site = await Scenario.start({ nodes: ['c1', 'w1'], method: 'kubernetes' });
+    await site.expect(0, site.change());
+    assert.match(site.story, /(pulling \S+kubelet:v1\.34\.2[^]*){2}c1 \(1\/3\)/);
+  });
+
+  it('changes no node if one cannot pull it', async () => {
+    const site = await Scenario.start({ nodes: ['c1', 'w1'], method: 'kubernetes' });
+    site.world.trouble = ({ request }) => (request === 'talosctl image pull w1' ? { answer: 'refused' } : {});
+    await site.expect(2, site.change());
+    assert.match(site.message, /Kubernetes stays as it is, because w1 cannot pull/);
+    assert.equal(site.outcomeOf('c1'), undefined);
+  });
+
+  it('is taken back from a node whose kubelet does not start with it', async () => {
+    const site = await Scenario.start({ nodes: ['w1', 'w2'], method: 'kubernetes' }, mistake('kubelet'));
+    await site.expect(3, site.change());
+    assert.deepEqual([site.outcomeOf('w1'), site.outcomeOf('w2')], ['rolled back', undefined]);
+    site.assertHealthy();
+  });
+});

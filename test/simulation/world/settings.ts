@@ -1,0 +1,118 @@
+import { TalosError } from '@prox-ops/operations';
+import type { NodePlan } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { VirtualClock } from '../clock';
+import type { Machines } from './machines';
+import type { Vm } from './vm';
+
+/** The parts of a machine configuration that the simulation changes. `machine.env` needs a reboot. */
+export function configurationOf({ talos }: StackConfig, { role, release }: NodePlan): string {
+  const kubelet = { image: `ghcr.io/siderolabs/kubelet:${release.kubernetes}`, extraArgs: talos.kubelet.extraArgs };
+  const patches = talos.patches.cluster.map((patch) => patch['machine'] as object);
+  const cluster = talos.patches[role].map((patch) => patch['cluster'] as object);
+  const merged = (parts: object[]) => JSON.stringify(Object.assign({}, ...parts));
+  return `machine: ${merged([{ type: role, kubelet }, ...patches])}\ncluster: ${merged(cluster)}\n`;
+}
+
+interface MachineSettings {
+  active: string;
+  /** What the next boot gets. */
+  persisted: string;
+  /** In MiB: of the running machine, and of its VM. */
+  memory: number;
+  configuredMemory: number;
+  /** `active` and `memory` before any change. */
+  first: string;
+  isNew: boolean;
+  /** Its end is due only if this is still the current trial. */
+  trial?: object | undefined;
+}
+
+/** The machine configurations and the memory of running nodes. New settings may have a defect, which the old ones cure. */
+export class Settings {
+  private readonly all = new Map<Vm, MachineSettings>();
+
+  constructor(
+    private readonly clock: VirtualClock,
+    private readonly machines: Machines,
+  ) {
+    machines.onBoot = (vm) => this.booted(vm);
+  }
+
+  add(vm: Vm, configuration: string, memory: number): void {
+    const first = `${configuration} ${memory}`;
+    this.all.set(vm, {
+      active: configuration,
+      persisted: configuration,
+      memory,
+      configuredMemory: memory,
+      first,
+      isNew: false,
+    });
+  }
+
+  /** Undefined in a simulation that changes no settings. */
+  of(vm: Vm | undefined): MachineSettings | undefined {
+    return vm && this.all.get(vm);
+  }
+
+  /** Machines that run other settings than at first, or will after their next boot. */
+  changed(): Vm[] {
+    const hasChanged = ({ isNew, persisted, configuredMemory, first }: MachineSettings) =>
+      isNew || `${persisted} ${configuredMemory}` !== first;
+    return [...this.all].filter(([, settings]) => hasChanged(settings)).map(([vm]) => vm);
+  }
+
+  /** A configuration with this defect takes the machine off the network. */
+  isCutOff(vm: Vm): boolean {
+    return vm.broken === 'boot' && this.all.has(vm);
+  }
+
+  /** Whether this configuration or memory would be new to the machine. Its first ones are not. */
+  isNews(vm: Vm, change: { configuration: string } | { memory: number }): boolean {
+    const { active, first, configuredMemory } = this.all.get(vm)!;
+    if ('memory' in change) return change.memory !== configuredMemory && !first.endsWith(` ${change.memory}`);
+    return change.configuration !== active && !first.startsWith(change.configuration);
+  }
+
+  apply(vm: Vm, text: string, mode: string, seconds = 60): void {
+    const settings = this.all.get(vm)!;
+    const { active } = settings;
+    if (mode !== 'try') settings.trial = undefined;
+    if (mode !== 'staged' && text.includes('"env"') !== active.includes('"env"'))
+      throw new TalosError('other', "this config change can't be applied in immediate mode");
+    if (mode !== 'try') settings.persisted = text;
+    else {
+      const trial = (settings.trial = {});
+      this.clock.after(1000 * seconds, () => void (settings.trial === trial && this.activate(vm, active)));
+    }
+    if (mode !== 'staged') this.activate(vm, text);
+  }
+
+  private activate(vm: Vm, text: string): void {
+    const settings = this.all.get(vm)!;
+    const [, pods] = settings.active.split('\n');
+    settings.active = text;
+    if (vm.stage !== 'running' || !this.noteDefect(vm)) return;
+    if (pods !== text.split('\n')[1]) this.machines.controlPlanes.restartApiServer(vm);
+    this.machines.restartKubelet(vm);
+  }
+
+  private booted(vm: Vm): void {
+    const settings = this.all.get(vm);
+    if (!settings) return;
+    Object.assign(settings, { active: settings.persisted, memory: settings.configuredMemory, trial: undefined });
+    this.noteDefect(vm);
+  }
+
+  /** @returns whether the machine has got new settings, or its first ones again. */
+  private noteDefect(vm: Vm): boolean {
+    const settings = this.all.get(vm)!;
+    const isNew = `${settings.active} ${settings.memory}` !== settings.first;
+    if (isNew === settings.isNew) return false;
+    settings.isNew = isNew;
+    if (isNew) this.machines.spoil(vm);
+    else vm.broken = undefined;
+    return true;
+  }
+}

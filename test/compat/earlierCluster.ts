@@ -114,7 +114,7 @@ export class EarlierCluster {
   vm(node: string) {
     const { lab } = this.engine;
     const { vmid } = lab.status().vms.find(({ name }) => name === node) ?? assert.fail(`${node} has no VM`);
-    const { generation, disks } = lab.parts.proxmox.hardware(vmid)!;
-    return { generation, dataDisk: disks.find(({ slot }) => slot === 'scsi1') ?? assert.fail('no data disk') };
+    const { generation, disks, memory } = lab.parts.proxmox.hardware(vmid)!;
+    return { generation, memory, dataDisk: disks.find(({ slot }) => slot === 'scsi1') ?? assert.fail('no data disk') };
   }
 }

@@ -12,6 +12,8 @@ const [INTERRUPTED, WITHOUT_UP, BY_PULUMI, AFTER_UP] = WORKERS;
 const ONLY_IN_STATE = ['deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy', 'timeouts'];
 const ARCHIVE = ['archive.age', '--passphrase-file', 'archive-passphrase'] as const;
 const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+/** The earlier release must still read the stack file. */
+const NO_WATCH = ['--set', 'rollout.watchTime=0', '--set', 'rollout.firstWatchTime=0'];
 const FAST = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
 
 /** Tests on one cluster that an earlier release builds. Each continues where the one before has ended. */
@@ -49,7 +51,8 @@ export function testUpdateFrom(release: Release): void {
     }
   }
 
-  const roll = (node: string, ...more: string[]) => cluster.succeeds('roll', '--yes', '--nodes', node, ...more);
+  const roll = (node: string, ...more: string[]) =>
+    cluster.succeeds('roll', '--yes', ...NO_WATCH, '--nodes', node, ...more);
 
   /** The events of the latest run, as its file has them. */
   function lastLog() {
@@ -152,7 +155,13 @@ export function testUpdateFrom(release: Release): void {
     });
   });
 
-  it('keeps the data disk in a `roll` after an `up`, also if only the memory changes', async () => {
+  it('keeps the VM of a node that gets more memory', async () => {
+    cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 2560 });
+    await replacesAndKeepsData([], () => roll(AFTER_UP, ...FAST));
+    assert.equal(cluster.vm(AFTER_UP).memory, 2560);
+  });
+
+  it('keeps the data disk in a replacement after an `up`, also if only the memory changes', async () => {
     cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 3072 });
     // Pulumi alone cannot move a disk that its VM still owns without a new release.
     if (format === 1)
@@ -160,6 +169,6 @@ export function testUpdateFrom(release: Release): void {
         (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
         /owns it, so Proxmox would delete it/,
       );
-    await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST));
+    await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST, '--strategy', 'replace'));
   });
 }

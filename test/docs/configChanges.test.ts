@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { effectOnPage } from '../support/change-table';
 import { configChanges } from '../support/config-changes';
 import { generatedPart } from '../support/generated-part';
 import { REPOSITORY } from '../support/stack-files';
@@ -12,6 +13,18 @@ describe('docs/config-changes.md', () => {
     assert.deepEqual(
       [...rows].map(([, key, what]) => `${key}: ${what}`),
       configChanges((address) => address).flatMap(([, changes]) => changes.map(({ key, what }) => `${key}: ${what}`)),
+    );
+  });
+
+  // test/e2e/config-changes.test.ts compares the page with the plans of a cluster, and applies the changes under the monitor.
+  it('has no row that reaches two nodes unchecked, except those that cannot hurt', () => {
+    const page = readFileSync(join(REPOSITORY, 'docs/config-changes.md'), 'utf8');
+    const all = configChanges((address) => address).flatMap(([, changes]) => changes);
+    const oneByOne = /^(applied to|reboots|restarts|upgrades|updates Kubernetes on|\*\*replaces\*\*|creates|removes) /;
+    const isChecked = (effect: string) => oneByOne.test(effect) || /^(no node changes|\*\*refused)/.test(effect);
+    assert.deepEqual(
+      all.filter((change) => !effectOnPage(page, change).split('; ').every(isChecked)).map(({ key }) => key),
+      ['tags', 'onBoot', 'startup', 'labels', 'taints'].map((key) => `nodes.<name>.${key}`),
     );
   });
 });

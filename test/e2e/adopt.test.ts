@@ -6,7 +6,7 @@ import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { editStack, generations, powerCut, rollAt } from '../support/engine-cluster';
 import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../support/handmade';
-import { HandmadeLab } from '../support/handmade-lab';
+import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { rawStack } from '../support/stack-files';
 
 describe('adopting and rolling a cluster that was made without prox-ops', function () {
@@ -126,7 +126,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
     });
 
     it('gives an adopted node the VM of the stack file with --replace, without a new release', async () => {
-      await lab.proxOps(0, 'roll', '--yes', '--replace', 'talos-01', '--set', 'rollout.healthPasses=1');
+      await lab.proxOps(0, 'roll', '--yes', '--replace', 'talos-01', ...QUICK);
       assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
     });
   });

@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
-import { runEnvironment } from '@prox-ops/operations';
-import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { parseDocument } from 'yaml';
 import { applyChange, configChanges, compatibleGroups, type ConfigChange, WORKER } from '../support/config-changes';
 import { effectsOf, type Effects } from '../support/change-effects';
-import { changeTables, needsNoReplacement, type Row } from '../support/change-table';
+import { changeTables, effectOnPage, type Row } from '../support/change-table';
 import { generations } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { generatedPart, withGeneratedPart } from '../support/generated-part';
@@ -62,18 +60,26 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     writeFileSync(engine.stackFile, document.toString({ lineWidth: 0 }));
   }
 
-  /** The effects of a change, from a preview. */
-  async function previewOf(one: ConfigChange): Promise<Effects> {
+  async function planOf(one: ConfigChange): Promise<Effects> {
     change(one);
-    const log = join(engine.project, 'preview.json');
-    const environment = { ...runEnvironment({ planOnly: true }), PULUMI_DEBUG_COMMANDS: 'true' };
-    const preview = await engine.pulumi(['preview', '--event-log', log], environment);
+    const plan = await engine.proxOps('plan', '--json');
     change();
-    const events = readFileSync(log, 'utf8').trim().split('\n');
-    rmSync(log);
-    const effects = effectsOf(events.map((line) => JSON.parse(line) as EngineEvent));
-    assert.equal(preview.code === 0, effects.refused === undefined, preview.output);
-    return effects;
+    return effectsOf(plan);
+  }
+
+  /** The changes that the page lists with such an effect, in groups that can be applied at once. */
+  function groupsWith(effect: RegExp): ConfigChange[][] {
+    const page = readFileSync(PAGE, 'utf8');
+    const all = configChanges(address).flatMap(([, changes]) => changes);
+    return compatibleGroups(all.filter((one) => one.previewOnly === undefined && effect.test(effectOnPage(page, one))));
+  }
+
+  /** The next group is applied on top of this one, because a disk cannot shrink again. */
+  async function assertApplied(group: ConfigChange[]): Promise<void> {
+    await assertArrived(group);
+    const again = await engine.pulumi(['preview', '--expect-no-changes']);
+    assert.equal(again.code, 0, again.output);
+    unchanged = readFileSync(engine.stackFile, 'utf8');
   }
 
   /** Runs `act` and asserts that no machine was restarted or replaced. */
@@ -98,25 +104,26 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
   }
 
   /** Asserts that some of the changes reached the machines. */
-  async function assertApplied(group: ConfigChange[]): Promise<void> {
+  async function assertArrived(group: ConfigChange[]): Promise<void> {
     const vm = engine.lab.status().vms.find(({ name }) => name === WORKER);
     const hardware = engine.lab.parts.proxmox.hardware(vm?.vmid ?? 0);
     const gibibytes = hardware?.disks.map(({ bytes }) => bytes / 2 ** 30);
     for (const { what } of group) {
       if (what === 'a larger system disk') assert.equal(gibibytes?.[0], 120);
       if (what === 'a larger data disk') assert.equal(gibibytes?.[1], 250);
+      if (what === 'more memory') assert.equal(hardware?.memory, 40960);
       if (what === 'a trunk for Multus') assert.equal(hardware?.nics.at(-1)?.trunks, '62;81');
       if (what === 'a node label') assert.equal((await labelsOf(WORKER)).rack, 'two');
     }
   }
 
-  it('matches what the engine does', async () => {
+  it('matches the plans of a cluster', async () => {
     const topics: [title: string, rows: Row[]][] = [];
     const failures: string[] = [];
     for (const [title, changes] of configChanges(address)) {
       const ofTopic: Row[] = [];
       for (const one of changes)
-        await previewOf(one).then(
+        await planOf(one).then(
           (effects) => ofTopic.push({ change: one, effects }),
           (error: unknown) => failures.push(`${one.key}, ${one.what}: ${String(error)}`),
         );
@@ -129,10 +136,6 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     assert.equal(generatedPart(readFileSync(PAGE, 'utf8'), SCRIPT), tables);
   });
 
-  it('has no change that reboots a machine', () => {
-    assert.doesNotMatch(generatedPart(readFileSync(PAGE, 'utf8'), SCRIPT), /\*\*reboots\*\*/);
-  });
-
   it('refuses a smaller disk in the preview', async () => {
     change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'hardware'], { disk: 80 }]] });
     await undisturbed(async () => {
@@ -143,22 +146,30 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     change();
   });
 
-  it('applies every change without a replacement while all machines run', async () => {
-    const page = readFileSync(PAGE, 'utf8');
-    const all = configChanges(address).flatMap(([, changes]) => changes);
-    const quiet = all.filter((one) => one.previewOnly === undefined && needsNoReplacement(page, one));
-    assert.ok(quiet.length >= 25, `expected at least 25 changes, found ${quiet.length}`);
-    for (const group of compatibleGroups(quiet)) {
+  it('applies settings one node at a time while all machines run', async () => {
+    const groups = groupsWith(/^(applied to|at once on|no node changes)/);
+    assert.ok(groups.flat().length >= 23, `expected at least 23 changes, found ${groups.flat().length}`);
+    for (const group of groups) {
       change(...group);
       await undisturbed(async () => {
         const up = await engine.proxOps('up');
         assert.equal(up.code, 0, up.output);
       });
       await assertApplied(group);
-      const again = await engine.pulumi(['preview', '--expect-no-changes']);
-      assert.equal(again.code, 0, again.output);
-      // The next group is applied on top of this one, because a disk cannot shrink again.
-      unchanged = readFileSync(engine.stackFile, 'utf8');
+    }
+  });
+
+  it('reboots and restarts one node at a time, and keeps all VMs', async () => {
+    const before = generations(engine);
+    for (const group of groupsWith(/^(reboots|restarts) /)) {
+      change(...group);
+      const up = await engine.proxOps('up');
+      assert.match(up.output, /This update would (restart|reboot) /);
+      const roll = await engine.proxOps('roll', '--yes');
+      assert.equal(roll.code, 0, roll.output);
+      assert.deepEqual(generations(engine), before);
+      await assertInvariants(engine);
+      await assertApplied(group);
     }
   });
 

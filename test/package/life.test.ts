@@ -15,6 +15,7 @@ import { promisify } from 'node:util';
 import { parse, parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
+import { SHORT_WATCH } from '../../lab/inventory/project';
 import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
@@ -55,13 +56,14 @@ describe('the life of a cluster with the installed package', () => {
     mkdirSync(folder);
   }
 
-  /** As the tutorial does. */
+  /** As the tutorial does, and with short watch times. */
   function addDataDisk(): void {
     const file = join(folder, 'Pulumi.home.yaml');
     const tutorial = parse(/```yaml\n([^`]+)/.exec(readFileSync(join(REPOSITORY, 'docs/tutorial.md'), 'utf8'))![1]!);
     const stack = parseDocument(readFileSync(file, 'utf8'));
     stack.setIn(['config', 'prox-ops:roles', 'worker', 'dataDisk'], tutorial['prox-ops:roles'].worker.dataDisk);
     stack.setIn(['config', 'prox-ops:talos', 'patches'], tutorial['prox-ops:talos'].patches);
+    stack.setIn(['config', 'prox-ops:rollout'], SHORT_WATCH);
     writeFileSync(file, stack.toString());
   }
 

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDocument } from 'yaml';
 import { clientOf, type Target, targetOf } from '../../lab/cli/context';
 import { requestsText } from '../../lab/cli/real-view';
+import { SHORT_WATCH } from '../../lab/inventory/project';
 import type { RealStatus } from '../../lab/real/routes';
 import type { Requests } from '../../lab/real/tally';
 import { run } from '../../tools/process';
@@ -70,6 +71,13 @@ export class RealLab {
     return this.succeeds('run', 'prox-ops', ...args);
   }
 
+  /** With the variables that docs/architecture.md names for it. */
+  pulumi(...args: string[]) {
+    const saved = join(this.target.directory.project, '.prox-ops/stacks/lab');
+    const variables = [`PULUMI_BACKEND_URL=file://${saved}/state`, `PULUMI_CONFIG_PASSPHRASE_FILE=${saved}/passphrase`];
+    return this.command('run', 'env', ...(existsSync(saved) ? variables : []), 'pulumi', ...args);
+  }
+
   kubectl(...args: string[]): Promise<string> {
     return this.succeeds('run', 'kubectl', ...args);
   }
@@ -84,12 +92,13 @@ export class RealLab {
     await this.kubectl('apply', '--server-side', '--validate=false', '-f', file);
   }
 
-  /** Sets a value of the stack file, or deletes it. @param path for example nodes.lab-work-1.labels */
+  /** Sets a value of the stack file, or deletes it. The section `rollout` keeps its short watch. @param path for example nodes.lab-work-1.labels */
   set(path: string, value: unknown): void {
     const file = join(this.target.directory.project, 'Pulumi.lab.yaml');
     const document = parseDocument(readFileSync(file, 'utf8'));
     const keys = ['config', ...`prox-ops:${path}`.split('.')];
-    if (value === undefined) document.deleteIn(keys);
+    if (path === 'rollout') document.setIn(keys, { ...SHORT_WATCH, ...(value as object) });
+    else if (value === undefined) document.deleteIn(keys);
     else document.setIn(keys, value);
     writeFileSync(file, document.toString());
   }

@@ -91,6 +91,47 @@ describe('a cluster of real Talos nodes', function () {
     await assertWorkerIsFor('games');
   });
 
+  it('takes a typing error back from the first node, and touches no other', async () => {
+    const before = await watchers();
+    lab.set('talos.kubelet.extraArgs', { 'max-pod': '250' });
+
+    const { replaced, requests } = await lab.watching(async () => {
+      const { code, output } = await lab.command('run', 'prox-ops', 'up');
+      assert.equal(code, 3, output);
+      assert.match(output, /lab-work-1 failed with its new settings[^]*Talos logged:[^]*unknown flag: --max-pod/);
+    });
+
+    assert.deepEqual(replaced, []);
+    const after = await watchers();
+    assert.equal(before.filter((one) => !after.includes(one)).length, 1, 'one kubelet was restarted');
+    assert.deepEqual([requests.counts.service.failed, requests.counts.dns.failed], [0, 0]);
+    await assertReadyWith(OLD, ['lab-ctrl-1']);
+    await lab.proxOps('health');
+    lab.set('talos.kubelet', undefined);
+  });
+
+  it('gives a worker more memory, and keeps a file on its system disk', async () => {
+    const volumes = [{ name: 'notes', hostPath: { path: '/var/notes', type: 'DirectoryOrCreate' } }];
+    const mounts = { volumeMounts: [{ name: 'notes', mountPath: '/notes' }], securityContext: { privileged: true } };
+    const notes = shellOn('lab-work-2', 'notes', 'sleep 7200', { volumes }, mounts);
+    const inPod = (...command: string[]) =>
+      lab.kubectl('-n', 'kube-system', 'exec', 'deployment/notes', '--', ...command);
+    await lab.apply({ ...notes, metadata: { name: 'notes', namespace: 'kube-system' } });
+    await eventually(() => inPod('sh', '-c', 'echo milk >/notes/list'));
+    const bootId = async () => (await lab.get<V1Node>('node', 'lab-work-2')).status?.nodeInfo?.bootID;
+    const before = await bootId();
+    lab.set('nodes.lab-work-2.hardware.memory', 9216);
+
+    const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes'));
+
+    assert.deepEqual(replaced, []);
+    assert.notEqual(await bootId(), before);
+    assert.equal((await lab.machines()).find(({ node }) => node === 'lab-work-2')?.memory, 9216);
+    assert.equal(await inPod('cat', '/notes/list'), 'milk\n');
+    assert.ok(keptServing(requests), JSON.stringify(requests));
+    await lab.kubectl('-n', 'kube-system', 'delete', 'deployment/notes');
+  });
+
   it('gets a new VM for its only control plane, while the application keeps serving', async () => {
     const before = await watchers();
     assert.equal(before.length, 5);

@@ -1,30 +1,25 @@
-import { ChangeSet, type Change } from '../../driver/engine/changes';
-import { planFrom } from '../../driver/plan/plan';
-import { VM_TYPE } from '../../driver/engine/state';
-import { vmEffects } from '../../driver/plan/vmEffects';
-import type { EngineEvent } from '@pulumi/pulumi/automation';
+import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, VM_TYPE } from '../../driver/engine/state';
+import { splitUrn } from '../../driver/run/urn';
+import type { Finished } from './engine-lab';
 
-/** What an update would do, from the engine's events. Nodes are sorted names. */
+/** What a rollout would do, from `prox-ops plan --json`. Nodes are sorted names. */
 export interface Effects {
-  /** Why the preview fails. */
+  /** Why there is no plan. */
   refused?: string;
-  replaced: string[];
-  added: string[];
-  removed: string[];
-  /** VMs that would reboot, stop or move, and why. */
-  disturbed: string[];
-  /** Properties of running VMs that are updated. */
-  vms: { nodes: string[]; properties: string[] };
-  /** Running nodes that get a new machine configuration. */
-  configured: string[];
+  /** The nodes that the procedure changes one by one, by its method. */
+  methods: Record<string, string[]>;
+  /** Nodes whose VM or machine configuration is changed by an update, at the same time as others. */
+  atOnce: string[];
   /** Nodes whose new settings are only stored, for their next replacement. */
   stored: string[];
   /** Changes of resources that belong to no node, like `templates created`. */
   shared: string[];
 }
 
-const DATA_DISK_SIZE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize';
-const CONFIGURATION = 'talos:machine/configurationApply:ConfigurationApply';
+interface Resource {
+  urn: string;
+  ops: string[];
+}
 
 /** Resources without a node that matter to an operator. */
 const SHARED: [type: RegExp, name: string][] = [
@@ -40,55 +35,41 @@ const REFUSALS: [message: RegExp, why: string][] = [
   [/disks cannot shrink/, 'disks cannot shrink'],
 ];
 
-/** @throws Error when the preview failed for a reason that the page does not explain. */
-export function effectsOf(events: EngineEvent[]): Effects {
-  const refused = refusalIn(events);
-  const changes = new ChangeSet();
-  for (const event of events) changes.add(event);
-  const plan = planFrom(changes);
-  const acting = (action: string) => plan.nodes.filter((node) => node.action === action).map(({ name }) => name);
-  const inPlace = plan.inPlace.filter(({ node, ops }) => node !== undefined && ops.includes('update'));
-  const vms = inPlace.filter(({ type }) => type === VM_TYPE || type === DATA_DISK_SIZE);
-  const nodesOf = (changes: Change[]) => [...new Set(changes.map(({ node = '' }) => node))].sort();
-  const configured = inPlace.filter(({ type }) => type === CONFIGURATION);
+/** @throws Error when the plan failed for a reason that the page does not explain. */
+export function effectsOf({ stdout, output }: Finished): Effects {
+  const refused = REFUSALS.find(([message]) => message.test(output))?.[1];
+  if (refused !== undefined) return { refused, methods: {}, atOnce: [], stored: [], shared: [] };
+  if (!stdout.includes('"nodes"')) throw new Error(output);
+  const plan = JSON.parse(stdout) as Record<'prepare' | 'inPlace', Resource[]> & {
+    nodes: { name: string; action: string }[];
+  };
+  const methods: Effects['methods'] = {};
+  for (const { name, action } of plan.nodes) methods[action] = sorted([...(methods[action] ?? []), name]);
+  const isOfMachine = ({ urn }: Resource) =>
+    [VM_TYPE, CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE].includes(splitUrn(urn).type);
+  const nodesOf = (resources: Resource[]) => sorted(resources.flatMap((one) => nodeOf(one) ?? []));
   return {
-    ...(refused !== undefined && { refused }),
-    replaced: acting('replace').sort(),
-    added: acting('add'),
-    removed: acting('remove'),
-    disturbed: disturbances(inPlace),
-    vms: { nodes: nodesOf(vms), properties: propertiesOf(vms) },
-    configured: nodesOf(configured),
-    stored: nodesOf(inPlace.filter(({ type }) => type.startsWith('pulumi-nodejs:dynamic/') && type !== DATA_DISK_SIZE)),
-    shared: sharedOf([...plan.prepare, ...plan.inPlace.filter(({ node }) => node === undefined)]),
+    methods,
+    atOnce: nodesOf(plan.inPlace.filter(isOfMachine)),
+    stored: nodesOf(plan.inPlace.filter((one) => !isOfMachine(one))),
+    shared: sharedOf([...plan.prepare, ...plan.inPlace].filter((one) => nodeOf(one) === undefined)),
   };
 }
 
-function refusalIn(events: EngineEvent[]): string | undefined {
-  const errors = events.flatMap(({ diagnosticEvent: event }) => (event?.severity === 'error' ? [event.message] : []));
-  if (errors.length === 0) return undefined;
-  const known = REFUSALS.find(([message]) => errors.some((error) => message.test(error)));
-  if (known) return known[1];
-  throw new Error(errors.join('\n'));
+function nodeOf({ urn }: Resource): string | undefined {
+  return urn.includes('prox-ops:node:TalosNode') ? /^k8s-[a-z]+-\d+/.exec(splitUrn(urn).name)?.[0] : undefined;
 }
 
-function disturbances(inPlace: Change[]): string[] {
-  return vmEffects(inPlace).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
+function sorted(names: string[]): string[] {
+  return [...new Set(names)].sort();
 }
 
-function propertiesOf(vms: Change[]): string[] {
-  const paths = vms
-    .flatMap(({ type, paths = [] }) => (type === DATA_DISK_SIZE ? ['disks'] : paths))
-    .map((path) => path.replace(/[[.].*/, ''));
-  return [...new Set(paths)].sort();
-}
-
-function sharedOf(changes: Change[]): string[] {
+function sharedOf(changes: Resource[]): string[] {
   return SHARED.flatMap(([type, name]) => {
-    const own = changes.filter((change) => type.test(change.type));
-    const replaced = ({ ops }: Change) => ops.some((op) => op.includes('replace'));
+    const own = changes.filter(({ urn }) => type.test(splitUrn(urn).type));
+    const replaced = ({ ops }: Resource) => ops.some((op) => op.includes('replace'));
     const plain = own.filter((change) => !replaced(change));
-    const done: [what: string, of: Change[]][] = [
+    const done: [what: string, of: Resource[]][] = [
       ['created', plain.filter(({ ops }) => ops.includes('create'))],
       ['replaced', own.filter(replaced)],
       ['changed', plain.filter(({ ops }) => ops.includes('update'))],

@@ -8,12 +8,21 @@ export interface Row {
   effects: Effects;
 }
 
-const NO_REPLACEMENT = 'no replacement';
+const VERBS: Record<string, string> = {
+  apply: 'applied to',
+  reboot: 'reboots',
+  restart: 'restarts',
+  upgrade: 'upgrades',
+  kubernetes: 'updates Kubernetes on',
+  replace: '**replaces**',
+  add: 'creates',
+  remove: 'removes',
+};
 
-/** Whether the page lists the change as one that replaces and reboots nothing. */
-export function needsNoReplacement(page: string, { key, what }: ConfigChange): boolean {
+/** The effect that the page lists for the change. */
+export function effectOnPage(page: string, { key, what }: ConfigChange): string {
   const cells = page.split('\n').map((line) => line.split('|').map((cell) => cell.trim()));
-  return cells.some(([, ...row]) => row[0] === `\`${key}\`` && row[1] === what && row[2] === NO_REPLACEMENT);
+  return cells.find(([, ...row]) => row[0] === `\`${key}\`` && row[1] === what)?.[3] ?? '';
 }
 
 /** One Markdown table per topic. @param groups names for sets of nodes, like `every worker` */
@@ -31,24 +40,17 @@ function table(rows: Row[], groups: Map<string, string[]>): string {
   return markdownTable([['key', 'change', 'effect', 'also affected'], ...cells]);
 }
 
-function verdict({ refused, disturbed, replaced, added, removed }: Effects, groups: Map<string, string[]>): string {
+function verdict({ refused, methods, atOnce }: Effects, groups: Map<string, string[]>): string {
   if (refused !== undefined) return `**refused**: ${refused}`;
-  if (disturbed.length > 0) return `**reboots**: ${disturbed.join('; ')}`;
-  if (replaced.length > 0) return `**replaces** ${named(replaced, groups)}`;
-  if (added.length > 0) return 'creates the node';
-  if (removed.length > 0) return 'removes the node';
-  return NO_REPLACEMENT;
+  const parts = Object.entries(methods).map(([action, nodes]) => `${VERBS[action] ?? action} ${named(nodes, groups)}`);
+  return (
+    [...parts, ...(atOnce.length > 0 ? [`at once on ${named(atOnce, groups)}`] : [])].join('; ') || 'no node changes'
+  );
 }
 
-function details({ refused, vms, configured, stored, shared }: Effects, groups: Map<string, string[]>): string[] {
-  if (refused !== undefined) return [];
-  const quiet = vms.nodes.length + configured.length === 0 && stored.length > 0;
-  return [
-    ...(vms.nodes.length > 0 ? [`VM of ${named(vms.nodes, groups)}: ${vms.properties.join(', ')}`] : []),
-    ...(configured.length > 0 ? [`configuration of ${named(configured, groups)}`] : []),
-    ...(quiet ? [`the next replacement of ${named(stored, groups)}`] : []),
-    ...shared,
-  ];
+function details({ methods, atOnce, stored, shared }: Effects, groups: Map<string, string[]>): string[] {
+  const quiet = Object.keys(methods).length + atOnce.length === 0 && stored.length > 0;
+  return [...(quiet ? [`the next replacement of ${named(stored, groups)}`] : []), ...shared];
 }
 
 function named(nodes: string[], groups: Map<string, string[]>): string {

@@ -7,7 +7,7 @@ export interface ConfigChange {
   /** Describes the change in the table. */
   what: string;
   edits: Edit[];
-  /** Why the test only previews the change. Without it, changes that replace nothing are also applied. */
+  /** Why the test only previews the change. Without it, changes of settings are also applied. */
   previewOnly?: string;
 }
 
@@ -44,19 +44,22 @@ const NEXT = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
 const RELEASES = [
   change(
     'releases',
-    'another Talos release (`prox-ops release`)',
+    'a minor release of Talos (`prox-ops release`)',
     [['prox-ops:releases', 'b'], NEXT],
     [['prox-ops:releases', 'active'], 'b'],
   ),
   change('releases.b', 'a release in the other slot, not active', [['prox-ops:releases', 'b'], NEXT]),
-  change('releases.a.talos', 'another Talos release in the active slot', [
-    ['prox-ops:releases', 'a', 'talos'],
-    'v1.11.5',
-  ]),
-  change('releases.a.kubernetes', 'another Kubernetes release in the active slot', [
+  change('releases.a.talos', 'a patch release of Talos', [['prox-ops:releases', 'a', 'talos'], 'v1.11.5']),
+  change('releases.a.kubernetes', 'a patch release of Kubernetes', [
     ['prox-ops:releases', 'a', 'kubernetes'],
     'v1.34.2',
   ]),
+  change(
+    'releases',
+    'a minor release of Kubernetes',
+    [['prox-ops:releases', 'b'], { ...NEXT, kubernetes: 'v1.35.0' }],
+    [['prox-ops:releases', 'active'], 'b'],
+  ),
   change(
     'nodes.<name>.release',
     'the other slot for one node',
@@ -159,6 +162,10 @@ function machine(): ConfigChange[] {
     change('nodes.<name>.patches', 'the same for one node', [
       node('patches'),
       patch({ udev: { rules: ['SUBSYSTEM=="drm"'] } }),
+    ]),
+    change('talos.patches.controlplane', 'a flag of etcd', [
+      talos('patches', 'controlplane'),
+      [{ cluster: { etcd: { extraArgs: { 'snapshot-count': '20000' } } } }],
     ]),
     change('talos.kernelArgs', 'a kernel argument', [talos('kernelArgs'), { gpu: ['iommu=pt'] }]),
     change('talos.extensions', 'a system extension', [

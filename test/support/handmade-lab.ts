@@ -11,6 +11,12 @@ import { EngineLab } from './engine-lab';
 import { testNetwork } from './network';
 import { surprises, type Machine, type PlanOutput } from './unnamed-changes';
 
+/** Options of `roll`. */
+export const QUICK = ['healthPasses=1', 'watchTime=0', 'firstWatchTime=0'].flatMap((one) => [
+  '--set',
+  `rollout.${one}`,
+]);
+
 /** The administrator's name in the API server's audit log. */
 const ADMINISTRATOR = 'admin';
 const READS = new Set(['get', 'list', 'watch']);
@@ -98,7 +104,7 @@ export class HandmadeLab {
   /** Replaces all nodes, and asserts that their machines change as the plan says. */
   async roll(plan: PlanOutput, ...args: string[]): Promise<void> {
     const before = await Promise.all(this.spec.nodes.map(async (node) => [node, await this.machine(node)] as const));
-    await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', '--set', 'rollout.healthPasses=1', ...args);
+    await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', ...QUICK, ...args);
     const found = before.map(async ([node, was]) => surprises(node.name, was, await this.machine(node), plan));
     assert.deepEqual((await Promise.all(found)).flat(), []);
   }

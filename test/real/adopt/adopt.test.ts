@@ -88,6 +88,7 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
     const plan = JSON.parse(await lab.proxOps('plan', '--json')) as PlanOutput;
     const before = await Promise.all(SPEC.nodes.map(async (one) => [one, await machine(one)] as const));
+    lab.set('rollout', undefined);
     await lab.proxOps('roll', '--yes');
     const { items } = await lab.get<V1NodeList>('nodes');
     assert.deepEqual(

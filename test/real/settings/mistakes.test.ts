@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict';
+import type { V1NodeList } from '@kubernetes/client-node';
+import { GATEWAY, PORTS } from '../../../lab/real/site';
+import { MINUTE, RealLab } from '../harness';
+
+/** No host of the lab's network has it. */
+const NO_HOST = '192.168.77.250';
+const MIRROR = `http://${GATEWAY}:${PORTS.registry}`;
+
+/** Each test leaves the cluster and the stack file as it found them. */
+describe('mistakes in the settings of real Talos nodes', function () {
+  this.timeout(20 * MINUTE);
+  let lab: RealLab;
+
+  before(async function () {
+    this.timeout(45 * MINUTE);
+    lab = await RealLab.start('test-mistakes', 1, 2);
+    lab.set('rollout', { applyTimeout: 30, healthTimeout: 180, nodeReadyTimeout: 120, maxRemediations: 0 });
+    await lab.proxOps('up');
+  });
+  after(() => lab?.close());
+
+  /** Asserts that the first node fails, gets its settings back, and that no other one is begun. */
+  async function assertTakenBack(command: string[], node: string, why: RegExp): Promise<void> {
+    const { replaced } = await lab.watching(async () => {
+      const { code, output } = await lab.command('run', 'prox-ops', ...command);
+      assert.equal(code, 3, output);
+      assert.match(output, why);
+      assert.deepEqual(output.match(/lab-\S+(?= \(\d\/\d\))/g), [node]);
+    });
+    assert.deepEqual(replaced, []);
+    await lab.proxOps('health');
+  }
+
+  async function withSetting(path: string, wrong: unknown, right: unknown, act: () => Promise<void>): Promise<void> {
+    lab.set(path, wrong);
+    await act().finally(() => lab.set(path, right));
+  }
+
+  const withPatch = (role: string, patch: object, act: () => Promise<void>) =>
+    role === 'worker'
+      ? withSetting('talos.patches.worker', [patch], undefined, act)
+      : withSetting('nodes.lab-ctrl-1.patches', [patch], undefined, act);
+
+  it('takes a wrong name server back', () =>
+    withSetting('cluster.nameservers', [NO_HOST], [GATEWAY], () =>
+      assertTakenBack(['up'], 'lab-work-1', /no name server answers/),
+    ));
+
+  it('takes a wrong registry mirror back', async () => {
+    const mirrors = (endpoint: string) => ({
+      ...Object.fromEntries(['ghcr.io', 'gcr.io', 'registry.k8s.io'].map((name) => [name, [MIRROR]])),
+      'lab.test': [endpoint],
+    });
+    await withSetting('talos.registryMirrors', mirrors(`http://${GATEWAY}:5999`), mirrors(MIRROR), () =>
+      assertTakenBack(['up'], 'lab-work-1', /cannot pull images from lab\.test[^]*Talos logged/),
+    );
+  });
+
+  it('lets Talos take back a route that cuts the node off', () => {
+    const routes = [{ network: `${GATEWAY}/32`, gateway: NO_HOST }];
+    return withPatch('worker', { machine: { network: { interfaces: [{ interface: 'eth0', routes }] } } }, () =>
+      assertTakenBack(['up'], 'lab-work-1', /its Talos API does not answer/),
+    );
+  });
+
+  it('takes back a sysctl that does not exist', () =>
+    withPatch('worker', { machine: { sysctls: { 'net.core.somaxcon': '4096' } } }, () =>
+      assertTakenBack(['roll', '--yes'], 'lab-work-1', /Talos logged:[^]*somaxcon/),
+    ));
+
+  it('takes a wrong flag of the only API server back', () =>
+    withPatch('controlplane', { cluster: { apiServer: { extraArgs: { 'no-such-flag': 'true' } } } }, () =>
+      assertTakenBack(['up'], 'lab-ctrl-1', /Talos logged:[^]*unknown flag: --no-such-flag/),
+    ));
+
+  it('takes back a patch with which a node does not boot', () =>
+    withPatch('worker', { machine: { files: [{ op: 'append', path: '/var/none/x', content: 'x' }] } }, () =>
+      assertTakenBack(['roll', '--yes'], 'lab-work-1', /lab-work-1 failed with its new settings/),
+    ));
+
+  it('stops a bare pulumi up at the first node, and takes its mistake back', () =>
+    withSetting('talos.kubelet', { extraArgs: { 'max-pod': '250' } }, undefined, async () => {
+      const { code, output } = await lab.pulumi('up', '--yes', '--skip-preview');
+      assert.notEqual(code, 0);
+      assert.equal(new Set(output.match(/lab-\S+ failed with its new settings/g)).size, 1, output);
+      await lab.proxOps('health');
+    }));
+
+  it('applies a right setting to all nodes', async () => {
+    lab.set('talos.kubelet', { extraArgs: { 'max-pods': '200' } });
+    await lab.proxOps('up');
+    const { items } = await lab.get<V1NodeList>('nodes');
+    assert.deepEqual(
+      items.map(({ status }) => status?.capacity?.['pods']),
+      ['200', '200', '200'],
+    );
+    assert.match(await lab.proxOps('plan'), /Nothing to do/);
+  });
+});

@@ -38,6 +38,7 @@ export function dataDiskResources(hardware: Hardware, kind: string): object[] {
   const resources: Record<string, [id: string, spec: object]> = {
     disks: ['sdb', { size: disk.bytes, symlinks: ['/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_drive-scsi1'] }],
     discoveredvolumes: ['sdb1', { parent: 'sdb', uuid: uuidOf(disk) }],
+    'mountstatuses.block.talos.dev': ['u-data', { source: '/dev/sdb1', target: '/var/mnt/data' }],
     volumestatuses: [
       'u-data',
       { phase: 'ready', type: 'partition', location: '/dev/sdb1', parentLocation: '/dev/sdb' },

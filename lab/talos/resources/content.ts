@@ -59,6 +59,7 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.member, new Map(facts.members.map((member) => [member.node, memberContent(member)]))],
     [TYPES.system, new Map([['systeminformation', systemInformation(facts.hardware)]])],
     [TYPES.volume, new Map([...volumes(facts.hardware), ...userVolumes(facts)])],
+    [TYPES.mount, mounts(facts)],
     [TYPES.disk, disks(facts.hardware)],
     [TYPES.discovered, discovered(facts.hardware)],
   ];
@@ -237,7 +238,7 @@ const MIB = 2 ** 20;
 /** Sizes of the fixed partitions in bytes. EPHEMERAL gets the remaining space. */
 const PARTITIONS = { EFI: 2200 * MIB, META: MIB, STATE: 100 * MIB };
 const READY = 6;
-const WAITING = 0;
+const FAILED = 1;
 const DIRECTORY = 3;
 const XFS = 1;
 
@@ -276,7 +277,7 @@ function volumes({ disks: [system] }: Hardware): Contents {
   );
 }
 
-/** Talos finds a user volume by its label, or creates it on the data disk. Without that disk, it waits. */
+/** Talos finds a user volume by its label, or creates it on the data disk. Without that disk, it fails. */
 function userVolumes({ configuration = '', hardware }: Facts): Contents {
   const data = hardware.disks[1];
   const documents = parseAllDocuments(configuration).map((document) => document.toJS() as Record<string, unknown>);
@@ -285,14 +286,21 @@ function userVolumes({ configuration = '', hardware }: Facts): Contents {
     found.map(({ name, volumeType }, index): [string, Content] => {
       const place = data && volumeType !== 'directory' ? ['/dev/sdb', `/dev/sdb${index + 1}`] : ['', ''];
       const [parentLocation, location] = place;
-      const waits = !data && volumeType !== 'directory';
+      const fails = !data && volumeType !== 'directory';
       const type = volumeType === 'directory' ? 'directory' : 'partition';
       return [
         `u-${String(name)}`,
         {
-          yaml: { phase: waits ? 'waiting' : 'ready', type, location, parentLocation, filesystem: 'xfs' },
+          yaml: {
+            phase: fails ? 'failed' : 'ready',
+            type,
+            location,
+            parentLocation,
+            filesystem: 'xfs',
+            ...(fails && { errorMessage: 'no disks matched selector for volume' }),
+          },
           proto: {
-            phase: waits ? WAITING : READY,
+            phase: fails ? FAILED : READY,
             type: type === 'directory' ? DIRECTORY : 0,
             location,
             parent_location: parentLocation,
@@ -300,6 +308,15 @@ function userVolumes({ configuration = '', hardware }: Facts): Contents {
           },
         },
       ];
+    }),
+  );
+}
+
+function mounts(facts: Facts): Contents {
+  return new Map(
+    [...userVolumes(facts)].flatMap(([id, { yaml }]): [string, Content][] => {
+      const { phase, location: source } = yaml as { phase: string; location: string };
+      return phase === 'ready' ? [[id, { yaml: { source, target: `/var/mnt/${id.slice(2)}` } }]] : [];
     }),
   );
 }

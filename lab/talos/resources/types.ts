@@ -171,6 +171,16 @@ export const TYPES = {
     ],
     'resources.VolumeStatusSpec',
   ),
+  mount: type(
+    'MountStatuses.block.talos.dev',
+    'runtime',
+    'MountStatus',
+    [],
+    [
+      ['Source', '{.source}'],
+      ['Target', '{.target}'],
+    ],
+  ),
   disk: type(
     'Disks.block.talos.dev',
     'runtime',

@@ -16,6 +16,7 @@ const RULES: Record<string, string[]> = {
   '/machine.LifecycleService/Upgrade': ADMINS,
   // Readers only in maintenance mode. The handler checks that.
   '/machine.MachineService/ApplyConfiguration': [ADMIN, READER],
+  '/machine.MachineService/DiskUsage': READERS,
   '/machine.MachineService/EtcdAlarmList': [...READERS, ETCD_BACKUP],
   '/machine.MachineService/EtcdMemberList': [...READERS, ETCD_BACKUP],
   '/machine.MachineService/EtcdSnapshot': [...OPERATORS, ETCD_BACKUP],

@@ -20,6 +20,7 @@ export const systemMethods: Methods = {
     '/storage.StorageService/Disks': disks,
   },
   streaming: {
+    [`${M}/DiskUsage`]: diskUsage,
     [`${M}/Events`]: events,
     [`${M}/Logs`]: logs,
     [`${M}/Read`]: read,
@@ -110,6 +111,11 @@ async function logs({ boot }: Guest, { id, follow, tail_lines: tail }: LogsReque
   if (!lines) throw unknown(`log "${id}" was not registered`);
   for (const line of lines.slice(tail < 0 ? 0 : Math.max(0, lines.length - tail)))
     await send({ bytes: Buffer.from(`${line}\n`) });
+}
+
+/** The lab's machines store no files, so every directory is empty. */
+async function diskUsage(_guest: Guest, { paths }: { paths: string[] }, send: Send): Promise<void> {
+  for (const name of paths) await send({ name, size: '6', relative_name: '.' });
 }
 
 async function read(guest: Guest, { path }: { path: string }, send: Send): Promise<void> {

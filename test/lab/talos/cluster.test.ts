@@ -60,6 +60,16 @@ describe('talos: a cluster and the real talosctl', () => {
     assert.match(missing.stderr, /code = NotFound/);
   });
 
+  it('reports the size of a directory', async () => {
+    const { stdout } = await site.ok('usage', '/var/lib/containerd', '-n', site.address(4));
+    assert.match(stdout, /\b6 +\.\n$/);
+  });
+
+  it('lists no mounts without a user volume', async () => {
+    const { stdout } = await site.ok('get', 'mountstatuses.block.talos.dev', '-o', 'json', '-n', site.address(4));
+    assert.equal(stdout, '');
+  });
+
   it('returns the machine configuration to an administrator', async () => {
     const node = ['-n', site.address(4)];
     const { stdout } = await site.ok('get', 'machineconfig', 'v1alpha1', '-o', 'jsonpath={.spec}', ...node);

@@ -18,8 +18,8 @@ export const linstor = z
       .describe('Secret in that namespace with the client certificate, for a controller with `apiTLS`.'),
     storagePool: text.default('lvm-thick').describe('Storage pool that must be empty before its node is replaced.'),
     placeCount: whole(1).default(2).describe('Replicas per volume.'),
-    evacuationTimeout: seconds.default(45 * 60).describe('Seconds to move the replicas of a node.'),
-    settleTimeout: seconds.default(30 * 60).describe('Seconds until all replicas are up to date after a node is back.'),
+    evacuationTimeout: seconds.default(45 * 60).describe('Seconds without progress while the replicas of a node move.'),
+    settleTimeout: seconds.default(30 * 60).describe('Seconds without progress while storage becomes complete again.'),
   })
   .describe('LINSTOR storage. Absent: the cluster has none.');
 
@@ -64,7 +64,7 @@ const silences = z
 
 export const rollout = z
   .strictObject({
-    drainTimeout: seconds.default(300).describe('Seconds for one attempt to drain a node.'),
+    drainTimeout: seconds.default(300).describe('Seconds without progress in one attempt to drain a node.'),
     drainAttempts: whole(1).default(3).describe('Attempts before the node is uncordoned again.'),
     deleteEmptyDirData: flag.default(true).describe('Evict pods with an emptyDir, whose data is lost.'),
     evictUnmanagedPods: flag.default(false).describe('Evict pods without a controller, which are not recreated.'),
@@ -98,10 +98,12 @@ export const rollout = z
       .array(form(/^[A-Z][A-Z0-9_]*$/, 'the code of a warning of Ceph, like MON_DISK_LOW'))
       .default([])
       .describe('Warnings of Ceph that do not stop a rollout. Missing copies, OSDs and monitors always do.'),
-    nodeReadyTimeout: seconds.default(600).describe('Seconds until a new node is Ready.'),
+    nodeReadyTimeout: seconds
+      .default(600)
+      .describe('Seconds until a new node is Ready, or since it last downloaded images.'),
     etcdTimeout: seconds.default(600).describe('Seconds for an etcd member to leave, and for a new one to catch up.'),
     snapshotDirectory: text.default('.prox-ops/snapshots').describe('Directory for etcd snapshots.'),
-    healthTimeout: seconds.default(300).describe('Seconds for all health checks together.'),
+    healthTimeout: seconds.default(300).describe('Seconds without progress until all health checks must pass.'),
     healthCheckTimeout: seconds.default(30).describe('Seconds for one health check.'),
     healthPasses: whole(1).default(2).describe('Times in a row that each check must pass.'),
     healthTries: whole(1).default(3).describe('Attempts before the node counts as unhealthy.'),

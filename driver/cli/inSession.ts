@@ -1,3 +1,4 @@
+import { shareStop } from '@prox-ops/operations/runtime/stopNote';
 import { resolve } from 'node:path';
 import { teardownLeftBehind } from '@prox-ops/operations';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -64,6 +65,7 @@ export async function inSession(
   const summary = process.env.GITHUB_STEP_SUMMARY ?? '';
   if (summary !== '') keepStepSummary(log, summary);
   const interrupt = handleInterrupts(log, view, options.json === true);
+  shareStop(runId, interrupt.signal);
   try {
     logOpened(log, invocation);
     const { targets, problems } = targetsFrom(await learnSecrets(stack));

@@ -85,7 +85,7 @@ const CASES: Case[] = [
     subject: OTHER,
     at: 'drain',
     code: 4,
-    says: /every volume to be available without this node\. Found: no change for 20 s/,
+    says: /every volume to be available without this node\. Found: no progress for 20 s/,
   },
   // Storage must settle after the node is back.
   {

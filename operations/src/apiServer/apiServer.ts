@@ -7,6 +7,7 @@ import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { Downloads } from '../node/downloads.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../lifecycle/step.js';
 import { readNode } from '../drain/cordon.js';
@@ -77,7 +78,9 @@ export async function awaitApiServer(step: Step, holdsLease: boolean): Promise<v
       `still waiting for ${waiting}`,
     );
   };
-  await waitFor(step, { timeout: settings.nodeReadyTimeout, look, onTimeout });
+  const timeout = settings.nodeReadyTimeout;
+  const downloads = new Downloads(step, timeout);
+  await waitFor(step, { timeout, look: async () => downloads.with(await look()), onTimeout });
   step.report('its API server is ready');
 }
 

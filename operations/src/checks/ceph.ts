@@ -9,6 +9,7 @@ import {
   isHarmless,
   isRecovery,
   isUnavailable,
+  leftToRecover,
   reportedCodes,
 } from '../storage/rookCeph/health.js';
 import { skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
@@ -38,7 +39,7 @@ export async function cephProblems({
     const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
     if (!found) return [];
     const text = `Ceph ${fullName(ceph)}: ${found.text}`;
-    return [{ ...found, key: text, text }];
+    return [{ ...found, key: text, text, left: leftToRecover(ceph) }];
   });
 }
 

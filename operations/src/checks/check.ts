@@ -1,5 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { Clock, ClusterAccess, Settings } from '../lifecycle/contract.js';
+import type { Left } from '../runtime/waiting.js';
 
 /** What a check works with. */
 export interface CheckContext {
@@ -41,6 +42,8 @@ export interface Problem {
   occasional?: true;
   /** Storage that copies data: it only needs time. */
   recovering?: true;
+  /** How far it is from being solved, if that can be measured. */
+  left?: Left;
   /** The broken node that causes it. It does not stop the replacement of that node. */
   curedBy?: string;
   /** What to do if it blocks a rollout. */

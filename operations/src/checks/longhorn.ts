@@ -1,4 +1,4 @@
-import { usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
+import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
 import { skipped, verdict, type Check, type Problem } from './check.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
@@ -16,10 +16,11 @@ export const longhornCheck: Check = {
 };
 
 /** One for each missing replica: a volume that has always lacked one must still get back the one that it loses now. */
-function problemsOf({ name, robustness, state, missing }: UsedVolume): Problem[] {
+function problemsOf(volume: UsedVolume): Problem[] {
+  const { name, robustness, state, missing } = volume;
   return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
     key: index === 0 ? name : `${name} lacks ${index + 1}`,
     text: `Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`,
-    ...(robustness === 'degraded' && { recovering: true }),
+    ...(robustness === 'degraded' && { recovering: true, left: leftToRebuild([volume]) }),
   }));
 }

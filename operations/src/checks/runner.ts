@@ -1,8 +1,8 @@
 import type { Settings } from '../lifecycle/contract.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
-import { OVER, until, WaitTimeout } from '../runtime/waiting.js';
+import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from './baseline.js';
-import { textOf, type Check, type CheckContext, type CheckResult } from './check.js';
+import { textOf, type Check, type CheckContext, type CheckResult, type Problem } from './check.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -46,9 +46,8 @@ export type HealthLimits = Pick<Settings, 'healthTimeout' | 'healthCheckTimeout'
 /** Longest gap between two rounds of checks, in milliseconds. */
 const ROUND_EVERY = 5_000;
 /**
- * Recovering storage may take longer than `healthTimeout`, as long as it makes progress. It counts as stuck when its
- * report has not changed for this many milliseconds. Ceph itself waits 10 minutes before it copies the data of a lost
- * OSD.
+ * Milliseconds without progress for recovering storage, instead of `healthTimeout`. Ceph itself waits 10 minutes before
+ * it copies the data of a lost OSD.
  */
 const STUCK_AFTER = 30 * 60_000;
 
@@ -109,23 +108,27 @@ export function ownFaults({ checks }: HealthReport, node: string): string {
   return textOf(problems.filter((problem) => problem.node === node));
 }
 
+interface HealthWait {
+  signal: AbortSignal;
+  report: (message: string) => void;
+  checks?: readonly Check[];
+  baseline?: Baseline | undefined;
+  /** Measures progress that no check sees. */
+  left?: () => Promise<Left>;
+  /** Called in each round while storage recovers. It may throw. */
+  onRecovering?: (waiting: string) => void;
+}
+
 /**
  * Runs the checks until they all pass `healthPasses` times in a row; any failure restarts the count. The time is
- * divided into `healthTries` tries, and each failed try is reported.
+ * divided into `healthTries` tries, and each failed try is reported. After a try with progress, they start again.
  * @returns the last round: ok, or the failures when the time was up.
  */
-export async function awaitHealthy(
-  ctx: CheckContext,
-  options: {
-    signal: AbortSignal;
-    report: (message: string) => void;
-    checks?: readonly Check[];
-    baseline?: Baseline | undefined;
-  },
-): Promise<HealthReport> {
+export async function awaitHealthy(ctx: CheckContext, options: HealthWait): Promise<HealthReport> {
   const { healthTries, healthTimeout } = ctx.settings;
-  const round = new Rounds(ctx, options.checks ?? CHECKS, options.baseline);
+  const round = new Rounds(ctx, options);
   for (let attempt = 1; ; attempt++) {
+    const before = round.progress.since;
     try {
       const timeout = (healthTimeout * 1000) / healthTries;
       return await until({
@@ -137,12 +140,13 @@ export async function awaitHealthy(
       });
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
+      const hasAdvanced = round.progress.since > before;
       if (round.recovers()) {
         options.report(`waiting for storage to recover: ${error.waiting}`);
         attempt--;
-        continue;
-      }
-      options.report(`try ${attempt} of ${healthTries}: ${error.waiting}`);
+      } else if (hasAdvanced) options.report(`waiting while the cluster makes progress: ${error.waiting}`);
+      else options.report(`try ${attempt} of ${healthTries}: ${error.waiting}`);
+      if (hasAdvanced) attempt = 0;
       if (attempt === healthTries) return round.failure();
     }
   }
@@ -152,22 +156,34 @@ class Rounds {
   private last: HealthReport | undefined;
   private lastFailed: HealthReport | undefined;
   private passes = 0;
-  /** What recovering storage last reported, and when that changed. */
-  private progress = { text: '', since: 0 };
+  readonly progress: Progress;
 
   constructor(
     private readonly ctx: CheckContext,
-    private readonly checks: readonly Check[],
-    private readonly baseline: Baseline | undefined,
-  ) {}
+    private readonly options: HealthWait,
+  ) {
+    this.progress = new Progress(ctx.clock, STUCK_AFTER);
+  }
 
-  /** Whether the only problem is recovering storage that makes progress. */
+  /** Whether the only problem is recovering storage that is not stuck. */
   recovers(): boolean {
-    const failed = (this.last?.checks ?? []).flatMap(({ result }) => (result.outcome === 'fail' ? [result] : []));
-    const recovering = failed.every(
-      ({ problems }) => problems?.every((problem) => problem.recovering === true) ?? false,
+    const problems = this.problems();
+    const isStuck = this.ctx.clock.elapsed() - this.progress.since >= STUCK_AFTER;
+    return problems.length > 0 && problems.every(({ recovering }) => recovering) && !isStuck;
+  }
+
+  /** A check that has failed itself counts as one. */
+  private problems(): Partial<Problem>[] {
+    return (this.last?.checks ?? []).flatMap(({ result }) =>
+      result.outcome === 'fail' ? (result.problems ?? {}) : [],
     );
-    return failed.length > 0 && recovering && this.ctx.clock.elapsed() - this.progress.since < STUCK_AFTER;
+  }
+
+  private async measure(summary: string): Promise<void> {
+    const problems = this.problems();
+    const left = Object.fromEntries(problems.flatMap((problem) => Object.entries(problem.left ?? {})));
+    this.progress.note({ ...left, ...(await this.options.left?.()), problems: problems.length });
+    if (problems.some((problem) => Object.keys(problem.left ?? {}).length > 0)) this.options.onRecovering?.(summary);
   }
 
   /** The result when the time is up. A last round that passed is not enough: what crashes is Ready between crashes. */
@@ -179,11 +195,10 @@ class Rounds {
   }
 
   async look(): Promise<{ done: HealthReport } | { waiting: string }> {
-    const report = await runChecks(this.ctx, this.checks, this.baseline);
+    const report = await runChecks(this.ctx, this.options.checks, this.options.baseline);
     this.last = report;
     if (!report.ok) this.lastFailed = report;
-    if (report.summary !== this.progress.text)
-      this.progress = { text: report.summary, since: this.ctx.clock.elapsed() };
+    await this.measure(report.summary);
     // The cluster got worse since the last round, so the network must be tested again, too.
     if (!report.ok && this.passes > 0) this.ctx.probe?.forget();
     this.passes = report.ok ? this.passes + 1 : 0;

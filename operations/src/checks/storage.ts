@@ -4,7 +4,7 @@ import { staysOnNode, workloadOf } from '../storage/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
 import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
-import { faults, nodeFaults } from '../storage/linstor/rules.js';
+import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */
 const CSI_POD = /(^|-)csi(-|$)/;
@@ -47,9 +47,10 @@ interface Part {
 async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {
   if (!session.linstor) return undefined;
   const [resources, nodes] = await Promise.all([session.linstor.resources(), session.linstor.nodes()]);
+  const left = leftToSync(resources);
   return {
     name: `LINSTOR (${nodes.length} nodes)`,
-    problems: [...faults(resources, away), ...nodeFaults(nodes, excused)],
+    problems: [...faults(resources, away).map((text) => ({ key: text, text, left })), ...nodeFaults(nodes, excused)],
   };
 }
 

@@ -102,6 +102,12 @@ export class TalosCli {
     return output.parseDataDisk(...(await Promise.all([list('disks'), list('discoveredvolumes')])), slots);
   }
 
+  /** Bytes of the image layers that containerd has downloaded, or is downloading. It deletes some after unpacking them. */
+  async downloadedBytes(address: string): Promise<number> {
+    const text = await this.run(address, ['usage', '/var/lib/containerd/io.containerd.content.v1.content'], QUICK);
+    return answered(output.parseUsage(text), address, 'disk usage');
+  }
+
   /** The running Talos version, e.g. v1.13.0. */
   async version(address: string): Promise<string> {
     return answered(output.parseVersion(await this.run(address, ['version', '--json'], QUICK)), address, 'version');

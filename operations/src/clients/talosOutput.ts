@@ -239,6 +239,12 @@ function goTime(text = ''): number | undefined {
   return Number.isNaN(at) ? undefined : at;
 }
 
+/** The last line of `usage` is the directory itself: `[NODE] SIZE .` */
+export function parseUsage(text: string): number | undefined {
+  const size = /(?:^|\s)(\d+) +\S+\s*$/.exec(text)?.[1];
+  return size === undefined ? undefined : Number(size);
+}
+
 export function parseVersion(text: string): string | undefined {
   type Shape = { version?: { tag?: string } };
   return parseObjects<Shape>(text)[0]?.version?.tag;

@@ -110,7 +110,7 @@ class Eviction {
       (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
     );
     await Promise.all(due.map((pod) => this.evict(pod)));
-    return { waiting: this.describe(left) };
+    return { waiting: this.describe(left), left: { pods: left.length } };
   }
 
   private async checkPower(): Promise<void> {
@@ -163,7 +163,8 @@ async function waitUntilDetached(step: Step): Promise<void> {
       .filter(({ spec }) => spec?.nodeName === step.node.name)
       .map(({ spec, metadata }) => spec?.source?.persistentVolumeName ?? metadata.name)
       .filter((volume) => !staying.has(volume));
-    return left.length === 0 ? { done: undefined } : { waiting: `volumes to be detached: ${listed(left.sort())}` };
+    if (left.length === 0) return { done: undefined };
+    return { waiting: `volumes to be detached: ${listed(left.sort())}`, left: { volumes: left.length } };
   };
   await expectWithin(step, {
     expected: 'all volumes to be detached',

@@ -155,7 +155,8 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
     if (!isHealthy(view, member)) return { waiting: 'its etcd member to be healthy' };
     target ??= Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
     const applied = view.live.get(member.id)?.status.raftAppliedIndex ?? 0;
-    if (applied < target) return { waiting: `its etcd member to catch up (${applied} of ${target})` };
+    if (applied < target)
+      return { waiting: `its etcd member to catch up (${applied} of ${target})`, left: { entries: target - applied } };
     return { done: { etcd: `voter ${member.id}` } };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {

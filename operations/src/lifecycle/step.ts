@@ -10,6 +10,7 @@ import { realClock } from '../runtime/clock.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { holderName, type Processes, realProcesses } from '../runtime/processes.js';
 import { redactor } from '../runtime/redact.js';
+import { isStopping } from '../runtime/stopNote.js';
 import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
 
 /** External dependencies of a step. Tests replace them. */
@@ -22,6 +23,8 @@ export interface StepDeps {
   /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */
   keepSnapshot?: (talos: Session['talos'], address: string) => Promise<string>;
   processes: Processes;
+  /** Whether the user has pressed Ctrl-C in this run. Also for steps that must not just end then. */
+  isStopping?: (runId: string) => boolean;
   /** Calls `callback` every `ms` milliseconds without keeping the process alive. @returns a function that stops it. */
   every: (ms: number, callback: () => void) => () => void;
   env: Readonly<Record<string, string | undefined>>;
@@ -51,6 +54,8 @@ export interface WaitOptions<T> extends Pick<
   'timeout' | 'look' | 'watch' | 'watchCoversAll' | 'onTimeout'
 > {
   every?: number;
+  /** It may take hours, and the work continues without us: see `afterCtrlC`. */
+  endsAfterCtrlC?: boolean;
 }
 
 export const realDeps: StepDeps = {
@@ -58,6 +63,7 @@ export const realDeps: StepDeps = {
   proxmox: ({ proxmoxEndpoint, proxmoxToken }) => new ProxmoxClient(proxmoxEndpoint, proxmoxToken),
   talos: ({ talosconfig }) => new TalosCli(talosconfig),
   processes: realProcesses,
+  isStopping,
   every: (ms, callback) => {
     const timer = setInterval(callback, ms).unref();
     return () => clearInterval(timer);
@@ -123,14 +129,40 @@ const LOOK_BESIDE_WATCH = 15_000;
 /** Waits with the step's clock and reports progress. @throws WaitTimeout, AbortError. */
 export async function waitFor<T>(step: Step, options: WaitOptions<T>): Promise<T> {
   const { clock, signal } = step.ctx;
+  const heed = options.endsAfterCtrlC ? afterCtrlC(step) : undefined;
+  const look: typeof options.look = async () => {
+    const found = await options.look();
+    if ('waiting' in found) heed?.(found.waiting);
+    return found;
+  };
   return until({
     clock,
     signal,
     every: options.watch ? LOOK_BESIDE_WATCH : LOOK_EVERY,
     ...options,
+    look,
     timeout: options.timeout * 1000,
     onWaiting: (text) => step.report(`waiting: ${text}`),
   });
+}
+
+/** Seconds that storage still gets after Ctrl-C. Often that is enough to finish the node. */
+const AFTER_CTRL_C = 120;
+
+export class StoppedWaiting extends PreconditionFailed {}
+
+/** @returns a function to call while storage is awaited. It answers Ctrl-C at once, and throws StoppedWaiting soon after. */
+export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (waiting: string) => void {
+  let end: number | undefined;
+  return (waiting) => {
+    if (end === undefined && deps.isStopping?.(runId)) {
+      end = clock.elapsed() + AFTER_CTRL_C * 1000;
+      report(`Ctrl-C: the storage gets ${AFTER_CTRL_C} s more, then the run stops waiting for it`);
+    }
+    if (end === undefined || clock.elapsed() < end) return;
+    const next = 'wait until the storage has finished, which it does without prox-ops; then npx prox-ops roll';
+    throw new StoppedWaiting(`the storage to finish within ${AFTER_CTRL_C} s after Ctrl-C`, waiting, next);
+  };
 }
 
 /** A wait that fails with a message after its timeout. */

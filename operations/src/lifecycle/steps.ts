@@ -11,6 +11,7 @@ import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
 import { declaredByUs, withdraw } from '../drain/outOfService.js';
 import { evacuateNode } from '../storage/linstor/evacuate.js';
+import { Downloads } from '../node/downloads.js';
 import { joinReady } from '../node/waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
 import { checkBeforeDelete } from './checkBeforeDelete.js';
@@ -46,6 +47,7 @@ import { orRollBack, stepError } from './stepError.js';
 import { entryOf, stepsOf } from './table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
+  afterCtrlC,
   openStep,
   OWN_RUN,
   realDeps,
@@ -366,7 +368,9 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const checks = afterChange(CHECKS, await expectedBack(step));
   const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };
-  const health = await awaitLastingHealth(context, options);
+  const downloads = new Downloads(step, settings.healthTimeout / settings.healthTries);
+  const waiting = { left: () => downloads.left(), onRecovering: afterCtrlC(step) };
+  const health = await awaitLastingHealth(context, { ...options, ...waiting });
   if (!health.ok) await unhealthy(step, health);
   step.report(health.summary);
   await ownChecksAfter(step);

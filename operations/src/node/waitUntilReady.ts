@@ -5,6 +5,7 @@ import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { Downloads } from './downloads.js';
 import { schematicOf } from './runningRelease.js';
 import { waitFor, watching, type Step } from '../lifecycle/step.js';
 import { reportMissingVolumes } from '../dataDisk/steps.js';
@@ -25,7 +26,8 @@ const LOOK_EVERY = 2_000;
 
 /**
  * Waits until Talos runs the planned version and schematic, and the node is Ready with the planned kubelet. A machine
- * that stalls is rebooted through Talos, if this rollout drained it. @throws PreconditionFailed with the last state.
+ * that stalls, and downloads nothing, is rebooted through Talos, if this rollout drained it.
+ * @throws PreconditionFailed with the last state.
  */
 export async function joinReady(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   try {
@@ -51,7 +53,8 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
     try {
       // Each attempt, and the reboot after it, gets an equal share of the timeout.
       const timeout = nodeReadyTimeout / (reboots + 1);
-      return await waitFor(step, { ...options, timeout, look: () => machine.look() });
+      const downloads = new Downloads(step, timeout);
+      return await waitFor(step, { ...options, timeout, look: async () => downloads.with(await machine.look()) });
     } catch (error) {
       if (!(error instanceof WaitTimeout)) throw error;
       if (slice === reboots) throw stalled(step, error.waiting, rebooted);
@@ -64,7 +67,10 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
 
 function stalled(step: Step, waiting: string, reboots: number): PreconditionFailed {
   const expected = `${step.node.name} to be Ready within ${step.settings.nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
-  return new PreconditionFailed(expected, `${waiting}, after ${reboots} reboots`);
+  const hint = /\bext-\S+ not running/.test(waiting)
+    ? '. An extension may be waiting for its ExtensionServiceConfig'
+    : '';
+  return new PreconditionFailed(expected, `${waiting}, after ${reboots} reboots${hint}`);
 }
 
 async function remediate(step: Step, machine: JoiningMachine, waiting: string, count: number): Promise<void> {

@@ -1,8 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../lifecycle/contract.js';
 
-/** Result of one check: done, or what it still waits for, in words for the operator. */
-export type Look<T> = { done: T } | { waiting: string };
+/** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
+export type Left = Record<string, number>;
+
+/** Result of one check: done, or what it still waits for, in words for the operator. Without `left`, nothing was measured. */
+export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined };
 
 /** Watches something: calls `onChange` on every change, and resolves when the stream ends. */
 export type Watcher = (onChange: () => void, signal: AbortSignal) => Promise<void>;
@@ -10,7 +13,7 @@ export type Watcher = (onChange: () => void, signal: AbortSignal) => Promise<voi
 export interface Waiting<T> {
   clock: Clock;
   signal: AbortSignal;
-  /** Milliseconds. */
+  /** Milliseconds without progress (see `Progress`). For a `look` that measures nothing, that is the whole wait. */
   timeout: number;
   look: () => Promise<Look<T>>;
   /** A change in any of these triggers another check. */
@@ -36,6 +39,49 @@ export class WaitTimeout extends Error {
   }
 }
 
+/**
+ * The one rule for progress: something is nearer to its goal than ever before, or has reached it. Other changes do not
+ * count, so a number that rises or swings, or work that starts again from zero, keeps no wait alive.
+ */
+export class Progress {
+  private readonly seen = new Map<string, { least: number; most: number; isDone?: true }>();
+  private readonly began: number;
+  private advancedAt: number | undefined;
+
+  /**
+   * @param learnsFor milliseconds in which the amount of work may still become known. Later, new and grown work is ignored:
+   * a cluster in use always has some.
+   */
+  constructor(
+    private readonly clock: Pick<Clock, 'elapsed'>,
+    private readonly learnsFor: number,
+  ) {
+    this.began = clock.elapsed();
+  }
+
+  get hasAdvanced(): boolean {
+    return this.advancedAt !== undefined;
+  }
+
+  /** The time of the last progress, or of the start. */
+  get since(): number {
+    return this.advancedAt ?? this.began;
+  }
+
+  note(left: Left): void {
+    const now = this.clock.elapsed();
+    const isLearning = now - this.began <= this.learnsFor;
+    for (const [thing, distance] of Object.entries(left)) {
+      const known = this.seen.get(thing);
+      if (known && distance < known.least) [known.least, this.advancedAt] = [distance, now];
+      else if (isLearning && distance > (known?.most ?? -Infinity))
+        this.seen.set(thing, { ...known, least: distance, most: distance });
+    }
+    for (const [thing, known] of this.seen)
+      if (!known.isDone && !(thing in left)) [known.isDone, this.advancedAt] = [true, now];
+  }
+}
+
 const FIRST_GAP = 100;
 const GAP_GROWTH = 1.5;
 const REWATCH_GAP = 500;
@@ -46,12 +92,12 @@ const BURST = 100;
 export const OVER = new DOMException('The wait is over', 'AbortError');
 
 /**
- * Calls `look` until it is done: after each watched change, and at the latest after `every`.
+ * Calls `look` until it is done: after each watched change, and at the latest after `every`. Progress restarts the timeout.
  * @throws WaitTimeout with the last result; AbortError when the signal is aborted; any error of `look`.
  */
 export async function until<T>(options: Waiting<T>): Promise<T> {
   const { clock, signal, timeout, look, watch = [], every, watchCoversAll = watch.length > 0 } = options;
-  const deadline = clock.elapsed() + timeout;
+  const progress = new Progress(clock, timeout);
   const changes = watch.length > 0 ? new Changes(watch, clock, signal) : undefined;
   // Without a watch, poll quickly at first and then slow down.
   let gap = watchCoversAll ? every : Math.min(FIRST_GAP, every);
@@ -61,11 +107,13 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
       signal.throwIfAborted();
       changes?.forget();
       // If this process is paused during a check, its result may be old: the last one begins after the timeout.
-      const left = deadline - clock.elapsed();
+      const lookedAt = clock.elapsed();
       const found = await look();
       if ('done' in found) return found.done;
       if (found.waiting !== reported) options.onWaiting?.((reported = found.waiting));
-      if (left <= 0) return (options.onTimeout ?? fail)(new WaitTimeout(found.waiting, Math.round(timeout / 1000)));
+      if (found.left) progress.note(found.left);
+      const left = progress.since + timeout - lookedAt;
+      if (left <= 0) return (options.onTimeout ?? fail)(timedOut(found.waiting, timeout, progress));
       const pause = Math.min(gap, left);
       // An abort ends the pause. The next round throws its reason.
       if (!changes) await clock.delay(pause, signal).catch(() => undefined);
@@ -75,6 +123,11 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
   } finally {
     changes?.end();
   }
+}
+
+function timedOut(waiting: string, timeout: number, { hasAdvanced }: Progress): WaitTimeout {
+  const seconds = Math.round(timeout / 1000);
+  return new WaitTimeout(hasAdvanced ? `${waiting} (no progress for ${seconds} s)` : waiting, seconds);
 }
 
 function fail(timeout: WaitTimeout): never {

@@ -3,6 +3,7 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import type { NodeTarget, Settings } from '../lifecycle/contract.js';
 import type { Finding } from '../preflight/finding.js';
+import type { Left } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
 
 /** Cluster objects that all backends use. */
@@ -173,6 +174,8 @@ export interface StorageSystem {
   settings?: (node: string, kept: boolean) => Setting[];
   /** After the node's return: copies that are not complete yet. */
   rebuilds?: (node: string) => Rebuild[];
+  /** How much it must still copy, on all nodes: a copy may wait for others. */
+  left?: () => Left;
 }
 
 /** Reads and writes the settings of one storage system. */

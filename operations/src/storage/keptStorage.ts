@@ -107,7 +107,7 @@ async function forgetDataDisk(step: Step): Promise<void> {
 
 /**
  * Waits until every volume stays available without the node, except those that only this node has.
- * @throws PreconditionFailed when a volume would become unavailable, or when nothing changes for a long time.
+ * @throws PreconditionFailed when a volume would become unavailable, or when nothing advances for a long time.
  */
 export async function waitUntilDispensable(step: Step, drained: boolean): Promise<void> {
   const others = await otherMembersOut(step);
@@ -136,7 +136,7 @@ async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => 
     systems = (await trustedStorage(step)).systems;
     const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
-    if (lasting.length === 0) return obstacles.map(describeObstacle);
+    if (lasting.length === 0) return [obstacles.map(describeObstacle), systems];
     throw new PreconditionFailed(
       `every volume to stay available while ${step.node.name} is away`,
       listed(lasting.map(describeObstacle)),
@@ -157,17 +157,17 @@ function describeObstacle({ object, found }: Obstacle): string {
 export async function waitUntilComplete(step: Step): Promise<number> {
   const { keeps = [] } = (await requireLease(step)).progress;
   if (keeps.length === 0) return 0;
-  const progress = new Progress();
+  const progress = new CopiedBytes();
   await waitWhileMoving(step, `complete copies on ${step.node.name}`, async () => {
     const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
-    return progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? []));
+    return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
   });
   step.report(`all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`);
   return progress.copied;
 }
 
 /** What copies were missing at most, and what is left of it. */
-class Progress {
+class CopiedBytes {
   private readonly most = new Map<string, number>();
 
   get copied(): number {
@@ -185,25 +185,30 @@ class Progress {
 }
 
 /**
- * Storage that changes nothing for linstorSettleTimeout does not recover without help.
- * @param look returns what is left. @throws PreconditionFailed when that has not changed for so long.
+ * Storage that makes no progress for linstorSettleTimeout does not recover without help.
+ * @param look returns what is open, as text, and the systems that work on it. @throws PreconditionFailed after that time.
  */
-async function waitWhileMoving(step: Step, expected: string, look: () => Promise<string[]>): Promise<void> {
-  const { clock } = step.ctx;
-  const stuckAfter = step.settings.linstorSettleTimeout;
-  let last = { text: '', since: clock.elapsed() };
+async function waitWhileMoving(
+  step: Step,
+  expected: string,
+  look: () => Promise<[open: string[], systems: StorageSystem[]]>,
+): Promise<void> {
+  let waiting = '';
   await waitFor<void>(step, {
-    timeout: Infinity,
+    timeout: step.settings.linstorSettleTimeout,
     every: POLL,
+    endsAfterCtrlC: true,
     look: async (): Promise<Look<void>> => {
-      const left = await look();
-      if (left.length === 0) return { done: undefined };
-      const text = listed(left);
-      if (text !== last.text) last = { text, since: clock.elapsed() };
-      if (clock.elapsed() - last.since < stuckAfter * 1000) return { waiting: text };
+      const [open, systems] = await look();
+      if (open.length === 0) return { done: undefined };
+      const left = Object.fromEntries(systems.flatMap((system) => Object.entries(system.left?.() ?? {})));
+      waiting = listed(open);
+      return { waiting, left: { ...left, open: open.length } };
+    },
+    onTimeout: ({ seconds }) => {
       const next = 'repair the storage system, then npx prox-ops roll. A rollback of the node does not help';
       const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
-      throw new PreconditionFailed(expected, `no change for ${stuckAfter} s${setting}: ${text}`, next);
+      throw new PreconditionFailed(expected, `no progress for ${seconds} s${setting}: ${waiting}`, next);
     },
   });
 }

@@ -175,7 +175,7 @@ describe('a node whose data disk outlives its VM', () => {
       await leaveBy('turn', 'drain', 'evacuation', 'gate');
       diskState('w1', 'SyncTarget(50.00%)');
       await joinBy('evacuation', 'drain');
-      await expectStepError(joinBy('turn'), /complete copies on w1/, /no change for 1800 s/, /lease is still held/);
+      await expectStepError(joinBy('turn'), /complete copies on w1/, /no progress for 1800 s/, /lease is still held/);
       assert.equal(lease('fault'), undefined);
     });
 
@@ -194,7 +194,7 @@ describe('a node whose data disk outlives its VM', () => {
       world.linstor.replica('pvc-2', 'w3', 100);
       await leaveBy('turn', 'drain', 'evacuation');
       diskState('w3', 'Inconsistent');
-      await expectStepError(leaveBy('gate'), /no change for 1800 s/, /pvc-2 on w3: Inconsistent/);
+      await expectStepError(leaveBy('gate'), /no progress for 1800 s/, /pvc-2 on w3: Inconsistent/);
       assert.deepEqual(world.proxmox.writes, []);
       diskState('w3', 'UpToDate');
       await leaveBy('gate');

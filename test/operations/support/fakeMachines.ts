@@ -33,6 +33,7 @@ export interface FakeMachine {
   unmounted?: boolean;
   moreVolumes?: TalosVolume[];
   loopPools?: string[];
+  downloadedBytes?: number;
   /** Absent: no etcd runs there. */
   member?: EtcdMember & { raftIndex: number; raftAppliedIndex: number; errors: string };
   /** Its member has left, so etcd is stopped until the next boot. */
@@ -120,6 +121,10 @@ export class FakeTalos implements Talos {
       ...data,
       ...moreVolumes,
     ]);
+  }
+
+  async downloadedBytes(address: string): Promise<number> {
+    return Promise.resolve(this.reached(address).downloadedBytes ?? 0);
   }
 
   async loopPools(address: string): Promise<string[]> {

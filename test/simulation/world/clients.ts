@@ -214,6 +214,7 @@ function talosOf(world: World, process: Process): Talos {
       on(address, 'upgrade', (vm) => world.truth.reboot(process, vm, image.split(':').at(-1)), write),
     kubeconfig: () => Promise.resolve(''),
     volumes: (address) => on(address, 'get volumes', volumesOf),
+    downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),
     dataDiskContents: (address) =>
       on(address, 'get discoveredvolumes', (vm) => (vm.disks?.scsi1 ? [`disk-${machines.dataOf(vm)}`] : [])),

@@ -29,6 +29,7 @@ export function stepPortsOf(world: World, process: Process): StepPorts {
     // The file is tested elsewhere.
     keepSnapshot: (talos, address) => talos.etcdSnapshot(address, '').then(() => 'snapshot'),
     processes: processesOf(world, process),
+    isStopping: () => process.driver.interrupt.signal.aborted,
     every: (ms, callback) => {
       const stop = world.clock.every(ms, () => (process.alive ? callback() : stop()));
       return stop;

@@ -34,6 +34,8 @@ export interface Vm {
   /** The node that it was configured as. */
   node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
   bootId: string;
+  /** Bytes of the images that it has pulled. */
+  downloaded?: number;
   /** The version of its API server. Undefined: its pod shows none, so workers may get a release before it. */
   apiServer?: string;
   broken?: Defect | undefined;

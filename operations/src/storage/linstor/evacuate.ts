@@ -140,6 +140,7 @@ async function waitUntilEvacuated(step: Step, linstor: Linstor): Promise<void> {
     expected: 'no replica left on the node',
     setting: 'linstor.evacuationTimeout',
     timeout: step.settings.linstorEvacuationTimeout,
+    endsAfterCtrlC: true,
     look: () => watch.look(),
   });
 }

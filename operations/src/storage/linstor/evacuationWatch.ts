@@ -1,7 +1,7 @@
 import { describe, LinstorUnreachable, type Linstor } from './client.js';
 import type { LinstorEntry, LinstorResource, LinstorSnapshot } from './types.js';
 import { gib } from './placement.js';
-import { hasFlag, isDiskful, received, replicasToMove, sameName, sizeOf, syncing } from './rules.js';
+import { hasFlag, isDiskful, leftToSync, received, replicasToMove, sameName, sizeOf, syncing } from './rules.js';
 import { snapshotsOn } from './snapshots.js';
 import { guardedPools } from '../../lifecycle/settings.js';
 import { listed, messageOf } from '../../runtime/errors.js';
@@ -65,14 +65,16 @@ export class EvacuationWatch {
     if (satellite) refuseEvicted(satellite);
     this.noteFlag(satellite !== undefined && hasFlag(satellite, 'EVACUATE'));
     await this.askAgainWhenStalled(resources, left);
-    return { waiting: this.progress(resources, left) };
+    return { waiting: this.progress(resources, left), left: { replicas: left.length, ...leftToSync(resources) } };
   }
 
   /** LINSTOR deletes a snapshot from the node when its copy is complete. */
   private copied(snapshots: LinstorSnapshot[]): Look<void> {
     const here = snapshotsOn(snapshots, this.step.node.name);
     const left = here.filter((name) => this.before.snapshots?.includes(name));
-    return left.length === 0 ? { done: undefined } : { waiting: `snapshots to copy: ${listed(left)}` };
+    return left.length === 0
+      ? { done: undefined }
+      : { waiting: `snapshots to copy: ${listed(left)}`, left: { replicas: 0, snapshots: left.length } };
   }
 
   /** A cleared flag does not end the evacuation: LINSTOR still moves the replicas that it has started to move. */
@@ -123,7 +125,7 @@ function moves(resources: LinstorResource[], replica: LinstorResource): boolean 
   return copiesOf(resources, replica).some((copy) => syncing(copy).length > 0);
 }
 
-/** What LINSTOR shows of the replicas that are left and of their copies: any difference is progress. */
+/** What LINSTOR shows of the replicas that are left and of their copies: after any difference, no request is repeated yet. */
 function fingerprint(resources: LinstorResource[], left: LinstorResource[]): string {
   const shown = left.flatMap((replica) => [replica, ...copiesOf(resources, replica)]);
   return JSON.stringify(

@@ -1,9 +1,9 @@
 import { describe, type Linstor } from './client.js';
 import { readView, wantedPlaces } from './placement.js';
-import { faults, hasFlag, nodeFaults, placeCounts, unsettled } from './rules.js';
+import { faults, hasFlag, leftToSync, nodeFaults, placeCounts, unsettled } from './rules.js';
 import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
-import type { Step } from '../../lifecycle/step.js';
+import { StoppedWaiting, type Step } from '../../lifecycle/step.js';
 import { waitForLinstor, guardedLinstor, reach, reachTimeout, refuseEvicted } from './guard.js';
 import { LINSTOR } from './linstor.js';
 import { waitForPools } from './pools.js';
@@ -26,7 +26,11 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
     if (moving.length > 0) restedAt = undefined;
     // Without the percentage, which would print a new line of progress at every check.
     const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
-    if (moving.length > 0) return { waiting: `still moving: ${listed(names, 3)}` };
+    if (moving.length > 0)
+      return {
+        waiting: `still moving: ${listed(names, 3)}`,
+        left: { moving: moving.length, ...leftToSync(resources) },
+      };
     const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
@@ -36,7 +40,7 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
   };
   const timeout = step.settings.linstorSettleTimeout;
   const expected = `LINSTOR to finish moving data ${when}`;
-  await waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look });
+  await waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look, endsAfterCtrlC: true });
 }
 
 /**
@@ -64,7 +68,13 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
     step.report('its data disk is back: the replicas receive what has changed');
     return { linstor: 'online, with its data' };
   }
-  await waitUntilSettled(step, linstor, 'after the node came back');
+  try {
+    await waitUntilSettled(step, linstor, 'after the node came back');
+  } catch (error) {
+    // The node can get its pods back meanwhile. The health checks keep the lease until LINSTOR has finished.
+    if (error instanceof StoppedWaiting) return { linstor: 'restored, still copying' };
+    throw error;
+  }
   await assertReplicaCounts(step, linstor, progress.places);
   step.report('all data in place, no faults');
   return { linstor: 'restored' };

@@ -8,6 +8,7 @@ import {
   isDrbd,
   isUpToDate,
   lastCopies,
+  leftToSync,
   received,
   sameName,
   sizeOf,
@@ -34,6 +35,7 @@ import type {
 import { claimOf, stayingUsers, usersOf } from '../objects.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
+import type { Left } from '../../runtime/waiting.js';
 import type { Finding } from '../../preflight/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
@@ -213,6 +215,10 @@ export class LinstorSystem implements StorageSystem {
       { ...off, object: CONTROLLER, key: BALANCE },
       { ...off, object: node, key: EVICT },
     ];
+  }
+
+  left(): Left {
+    return leftToSync(this.view.resources);
   }
 
   rebuilds(node: string): Rebuild[] {

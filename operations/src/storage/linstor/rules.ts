@@ -155,6 +155,14 @@ export function received(resource: LinstorResource): number | undefined {
   return shares.length > 0 ? Math.min(...shares) : undefined;
 }
 
+/** For each resource with replicas that are not UpToDate: how many they are, less what they have received. */
+export function leftToSync(resources: LinstorResource[]): Record<string, number> {
+  const left: Record<string, number> = {};
+  for (const replica of resources.filter((one) => isDiskful(one) && isDrbd(one) && !isUpToDate(one)))
+    left[`LINSTOR ${replica.name}`] = (left[`LINSTOR ${replica.name}`] ?? 0) + 1 - (received(replica) ?? 0);
+  return left;
+}
+
 /** The size of a replica in bytes. */
 export function sizeOf(resource: LinstorResource): number {
   const kib = (resource.volumes ?? []).reduce((sum, volume) => sum + volumeKib(volume), 0);

@@ -1,6 +1,7 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
 import { listed } from '../../runtime/errors.js';
+import type { Left } from '../../runtime/waiting.js';
 import {
   BACK_UP,
   type Absence,
@@ -281,6 +282,10 @@ class Longhorn implements StorageSystem {
       });
   }
 
+  left(): Left {
+    return leftToRebuild(usedIn(this.objects));
+  }
+
   private isIncomplete(volume: string | undefined): boolean {
     const { state, robustness } = this.replicas.volume(volume)?.status ?? {};
     return state === 'attached' && robustness !== 'healthy';
@@ -312,23 +317,42 @@ export interface UsedVolume {
   state: string;
   /** How many healthy replicas it lacks. */
   missing: number;
+  /** Percent of its running rebuild; 0 without one. */
+  rebuilt: number;
+}
+
+/** Percent of a replica that each volume lacks. */
+export function leftToRebuild(volumes: UsedVolume[]): Left {
+  const incomplete = volumes.filter(({ robustness }) => robustness !== 'healthy');
+  return Object.fromEntries(
+    incomplete.map(({ name, missing, rebuilt }) => [`Longhorn ${name}`, 100 * missing - rebuilt]),
+  );
 }
 
 /** @returns undefined without Longhorn. */
 export async function usedVolumes(kubernetes: Kubernetes): Promise<UsedVolume[] | undefined> {
-  const [volumes, engines, replicas = []] = await Promise.all([
+  const [volumes, engines = [], replicas = []] = await Promise.all([
     kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
     kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
     kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
   ]);
+  return volumes && usedIn({ volumes, engines, replicas });
+}
+
+function usedIn({
+  volumes,
+  engines,
+  replicas,
+}: Pick<LonghornObjects, 'volumes' | 'engines' | 'replicas'>): UsedVolume[] {
   return volumes
-    ?.filter(({ status }) => status?.state === 'attached')
+    .filter(({ status }) => status?.state === 'attached')
     .map(({ metadata: { name }, spec, status: { robustness = 'unknown' } = {} }) => ({
       name,
       robustness,
       missing:
         (spec?.numberOfReplicas ?? 0) - replicas.filter((one) => one.spec?.volumeName === name && isGood(one)).length,
-      state: `${robustness}${percent(progressOf(engines ?? [], name))}`,
+      state: `${robustness}${percent(progressOf(engines, name))}`,
+      rebuilt: progressOf(engines, name) ?? 0,
     }));
 }
 

@@ -1,5 +1,6 @@
-import type { Conditioned } from '../../clients/kubernetesObjects.js';
+import { fullName, type Conditioned } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
+import type { Left } from '../../runtime/waiting.js';
 import type { ClusterObjects } from '../backend.js';
 import { Daemons, MONITOR, OSD } from './daemons.js';
 
@@ -47,6 +48,19 @@ export function isUnavailable(ceph: Conditioned): boolean {
 
 export function reportedCodes({ status }: Conditioned): string[] {
   return Object.keys(status?.ceph?.details ?? {});
+}
+
+/**
+ * The first number in each message about a recovery: objects, placement groups or daemons. While a daemon is down, Ceph
+ * cannot become complete, and the objects change only with what the cluster writes and deletes.
+ */
+export function leftToRecover(ceph: Conditioned): Left {
+  const codes = reportedCodes(ceph).filter(isRecovery);
+  const down = codes.filter((code) => code.endsWith('_DOWN'));
+  const numberIn = (code: string): number => Number(/\d+/.exec(ceph.status?.ceph?.details?.[code]?.message ?? '') ?? 1);
+  return Object.fromEntries(
+    (down.length > 0 ? down : codes).map((code) => [`${fullName(ceph)} ${code}`, numberIn(code)]),
+  );
 }
 
 /** Those of the codes that Ceph reports, with their messages. */

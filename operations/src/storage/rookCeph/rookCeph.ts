@@ -18,7 +18,16 @@ import {
   type StorageBackend,
 } from '../backend.js';
 import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
-import { codesOf, DAMAGED, INCOMPLETE, isExternal, isHarmless, isUnavailable, reportedCodes } from './health.js';
+import {
+  codesOf,
+  DAMAGED,
+  INCOMPLETE,
+  isExternal,
+  isHarmless,
+  isUnavailable,
+  leftToRecover,
+  reportedCodes,
+} from './health.js';
 import { hasData, identityOf } from '../objects.js';
 
 interface CephCluster extends Conditioned {
@@ -71,6 +80,7 @@ export const rookCeph: StorageBackend = {
       refusals: (node, departure) => own.flatMap((ceph) => refusals(ceph, departure, idle, [node, cluster, []])),
       notices: (node, departure) => own.flatMap((ceph) => deletedOsds(ceph, departure, [node, cluster, []])),
       warnings: (clusters ?? []).flatMap((ceph) => (isExternal(ceph) ? externalWarnings : harmlessWarnings)(ceph)),
+      left: () => Object.fromEntries(own.flatMap((ceph) => Object.entries(leftToRecover(ceph)))),
       rebuilds: (node) => own.flatMap((ceph) => rebuilds(ceph, [node, cluster, []])),
     };
   },

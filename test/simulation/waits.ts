@@ -1,0 +1,259 @@
+import { KubernetesError } from '@prox-ops/operations';
+import type { VirtualClock } from './clock';
+import type { RollRequest } from './request';
+import { merge, type Any } from './world/apiServer';
+import type { Vm } from './world/vm';
+import type { World } from './world/world';
+
+export const MINUTE = 60_000;
+
+/** Something that takes much longer than any timeout. It begins when it is first looked at. */
+export class Work {
+  static readonly MINUTES = 60;
+  onBegin: () => void = () => undefined;
+  private began: number | undefined;
+
+  constructor(
+    private readonly clock: VirtualClock,
+    readonly isStuck: boolean,
+  ) {}
+
+  get minutes(): number {
+    return (this.clock.now() - (this.began ?? NaN)) / MINUTE;
+  }
+
+  /** From 0 to 1. */
+  share(): number {
+    if (this.began === undefined) this.onBegin();
+    this.began ??= this.clock.now();
+    return this.isStuck ? 0 : Math.min(1, this.minutes / Work.MINUTES);
+  }
+
+  /** What is left of `all`. Stuck work changes it, too: the cluster goes on writing. */
+  left(all: number): number {
+    return Math.ceil(all * (1 - this.share())) + (this.isStuck ? Math.floor(this.minutes) : 0);
+  }
+}
+
+/** Something that a run waits for. */
+export interface Wait {
+  request: RollRequest;
+  arrange: (world: World, work: Work) => void;
+  /** Of a run in which it is stuck: the least and the most, and what the run says. */
+  minutes: [number, number];
+  cause: RegExp;
+  /** Default: 4. */
+  exitCode?: number;
+  isStorage?: true;
+}
+
+/** Whether this is a VM that the run has made. */
+function newVmOf({ machines }: World, node: string): () => Vm | undefined {
+  const old = machines.of(node);
+  return () => (machines.of(node) === old ? undefined : machines.of(node));
+}
+
+/** The new machine pulls an image. @returns whether it is still doing so. */
+function pulling(world: World, work: Work, node: string): () => boolean {
+  const newVm = newVmOf(world, node);
+  return () => {
+    const vm = newVm();
+    if (vm) vm.downloaded = Math.floor(work.share() * 2 ** 29);
+    return vm !== undefined && work.share() < 1;
+  };
+}
+
+/** Changes what clients read of a kind of objects. */
+function showing({ api }: World, kind: string, change: (objects: Any[]) => Any[]): void {
+  const list = api.list.bind(api);
+  api.list = (path, query) => (path.endsWith(`/${kind}`) ? change(list(path, query) ?? []) : list(path, query));
+}
+
+/** Changes objects while the new machine of w1 is at work. */
+function whileCopying(world: World, work: Work, kind: string, patchOf: (object: Any) => object): void {
+  const newVm = newVmOf(world, 'w1');
+  showing(world, kind, (all) => (newVm() && work.share() < 1 ? all.map((one) => merge(one, patchOf(one))) : all));
+}
+
+function ceph(keepsDisks: boolean): Wait {
+  return {
+    request: { nodes: ['w1'], ...(keepsDisks && { rook: true, keepsDisks }) },
+    arrange: (world, work) => {
+      const status = { ceph: { health: 'HEALTH_OK' } };
+      if (!keepsDisks) world.api.put('/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/ceph', { status });
+      whileCopying(world, work, 'cephclusters', () => {
+        const message = `Degraded data redundancy: ${work.left(9_000)}/27000 objects degraded, 33 pgs degraded`;
+        return { status: { ceph: { health: 'HEALTH_WARN', details: { PG_DEGRADED: { message } } } } };
+      });
+    },
+    minutes: keepsDisks ? [10, 13] : [30, 38],
+    cause: /PG_DEGRADED/,
+    isStorage: true,
+  };
+}
+
+/** A stuck rebuild fails after some percent, and starts again. */
+function longhorn(keepsDisks: boolean): Wait {
+  return {
+    request: { nodes: ['w1'], longhorn: true, ...(keepsDisks && { keepsDisks }) },
+    arrange: (world, work) => {
+      whileCopying(world, work, 'v1beta2/volumes', ({ metadata }) =>
+        metadata.name === 'music' ? { status: { robustness: 'degraded' } } : {},
+      );
+      whileCopying(world, work, 'replicas', ({ spec }) =>
+        spec.volumeName === 'music' && spec.nodeID !== 'w3' ? { spec: { healthyAt: '' } } : {},
+      );
+      showing(world, 'engines', () => {
+        const progress = Math.floor(work.isStuck ? work.minutes % 3 : (100 * work.minutes) / Work.MINUTES) || 0;
+        return [{ spec: { volumeName: 'music' }, status: { rebuildStatus: { w1: { isRebuilding: true, progress } } } }];
+      });
+    },
+    minutes: keepsDisks ? [10, 14] : [30, 40],
+    cause: /music.*: \d %/,
+    isStorage: true,
+  };
+}
+
+/** The replica of pvc-db on the node receives data. */
+function drbdSync(world: World, work: Work, node: string, isDue: () => boolean): void {
+  const { client } = world.linstor;
+  const resources = client.resources.bind(client);
+  client.resources = async () =>
+    (await resources()).map((one) => {
+      if (one.name !== 'pvc-db' || one.node_name !== node || !isDue() || work.share() === 1) return one;
+      const percent = work.isStuck ? Math.floor(work.minutes % 2) : 100 * work.share();
+      const state = { disk_state: `SyncTarget(${percent.toFixed(2)}%)` };
+      return { ...one, volumes: (one.volumes ?? []).map((volume) => ({ ...volume, state })) };
+    });
+}
+
+export const WAITS: Record<string, Wait> = {
+  'the eviction of pods': {
+    request: { nodes: ['w1'] },
+    arrange: ({ workloads }, work) => {
+      workloads.add({ kind: 'ReplicaSet', namespace: 'default', name: 'queue', replicas: 0 });
+      const queue = workloads.all.at(-1)!;
+      for (let index = 0; index < 15; index++) workloads.place(queue.name, 'w1');
+      queue.replicas = 15;
+      const evict = workloads.evict.bind(workloads);
+      let evicted = 0;
+      workloads.evict = (path, uid) => {
+        const isQueued = path.includes('/queue-');
+        if (isQueued && evicted + 1 > 15 * work.share())
+          throw new KubernetesError(429, 'TooManyRequests', 'the budget of queue', path);
+        evict(path, uid);
+        if (isQueued) evicted++;
+      };
+    },
+    minutes: [15, 17],
+    cause: /the node to be drained.*the budget of queue/s,
+    exitCode: 3,
+  },
+  'volumes to be detached': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) =>
+      showing(world, 'storage.k8s.io/v1/volumeattachments', (all) => {
+        const length = world.api.at('/api/v1/nodes/w1').spec.unschedulable ? Math.ceil(15 * (1 - work.share())) : 0;
+        return [
+          ...all,
+          ...Array.from({ length }, (_, at) => ({ metadata: { name: `nfs-${at}` }, spec: { nodeName: 'w1' } })),
+        ];
+      }),
+    minutes: [5, 7],
+    cause: /all volumes to be detached.*nfs-0/s,
+    exitCode: 3,
+  },
+  'an evacuation of LINSTOR': {
+    request: { nodes: ['w1'] },
+    arrange: ({ linstor, clock, api }, work) => {
+      // The model copies a replica in 2.5 s. Here it gets a moment each minute.
+      const pause = (stuck: boolean): void => {
+        linstor.stuck = stuck;
+        linstor.update();
+      };
+      pause(true);
+      clock.every(MINUTE, () => {
+        if (!api.at('/api/v1/nodes/w1').spec.unschedulable && Number.isNaN(work.minutes)) return;
+        if (work.share() === 0) return;
+        pause(false);
+        if (work.share() < 1) clock.after(30, () => pause(true));
+      });
+    },
+    minutes: [14, 27],
+    cause: /no replica left on the node.*pvc-db/s,
+    isStorage: true,
+  },
+  'the kubelet of a node on a slow line': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const { machines, clock } = world;
+      const isPulling = pulling(world, work, 'w1');
+      const register = machines.register.bind(machines);
+      machines.register = (vm, node) =>
+        isPulling() ? void clock.after(5_000, () => machines.register(vm, node)) : register(vm, node);
+    },
+    minutes: [4.5, 6],
+    cause: /its new kubelet to report, after 2 reboots/,
+  },
+  'the API server of a node on a slow line': {
+    request: { nodes: ['c1'] },
+    arrange: (world, work) => {
+      const { controlPlanes } = world.machines;
+      const isPulling = pulling(world, work, 'c1');
+      const serving = controlPlanes.serving.bind(controlPlanes);
+      controlPlanes.serving = () => serving().filter((node) => node !== 'c1' || !isPulling());
+    },
+    minutes: [4.5, 6],
+    cause: /still waiting for its API server/,
+  },
+  'the pods of a node on a slow line': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const isPulling = pulling(world, work, 'w1');
+      world.workloads.add({ kind: 'ReplicaSet', namespace: 'default', name: 'photos', only: 'w1' });
+      const isWaiting = ({ metadata }: Any): boolean => metadata.labels?.app === 'photos' && isPulling();
+      const status = { phase: 'Pending', conditions: [], containerStatuses: [{ ready: false }] };
+      showing(world, 'pods', (all) => all.map((pod) => (isWaiting(pod) ? { ...pod, status } : pod)));
+    },
+    minutes: [5, 9],
+    cause: /all health checks to pass.*photos/s,
+  },
+  'a member of etcd to catch up': {
+    request: { nodes: ['c1'] },
+    arrange: (world, work) => {
+      const { etcd } = world.machines;
+      const newVm = newVmOf(world, 'c1');
+      const status = etcd.status.bind(etcd);
+      etcd.status = (address) => {
+        const found = status(address);
+        return newVm()?.address === address ? { ...found, raftAppliedIndex: 100 - work.left(60) } : found;
+      };
+    },
+    minutes: [4.5, 6],
+    cause: /its etcd member to catch up/,
+  },
+  'LINSTOR to settle': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const newVm = newVmOf(world, 'w1');
+      drbdSync(world, work, 'w2', () => newVm() !== undefined);
+    },
+    minutes: [10, 12],
+    cause: /LINSTOR to finish moving data.*pvc-db/s,
+    isStorage: true,
+  },
+  'LINSTOR on a kept disk': {
+    request: { nodes: ['w1'], keepsDisks: true },
+    arrange: (world, work) => {
+      const newVm = newVmOf(world, 'w1');
+      drbdSync(world, work, 'w1', () => newVm() !== undefined);
+    },
+    minutes: [10, 12],
+    cause: /complete copies on w1.*no progress for 600 s.*pvc-db/s,
+    isStorage: true,
+  },
+  'Longhorn on a kept disk': longhorn(true),
+  'Longhorn in the health checks': longhorn(false),
+  'Ceph on a kept disk': ceph(true),
+  'Ceph in the health checks': ceph(false),
+};

@@ -32,8 +32,8 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
       const problems = await read();
       failed = new Set(problems.filter(({ key, atWork }) => !atWork || failed.has(key)).map(({ key }) => key));
       working = problems.filter(({ key, subject }) => !failed.has(key) && !isAccepted(subject, settings));
-      const isDone = working.length === 0 || isBroken(await readNode(step));
-      return isDone ? { done: undefined } : { waiting: `Flux to finish its work: ${textOf(working)}` };
+      if (working.length === 0 || isBroken(await readNode(step))) return { done: undefined };
+      return { waiting: `Flux to finish its work: ${textOf(working)}`, left: { objects: working.length } };
     },
     onTimeout: () => {
       const accept = howToAccept(working.map(({ subject }) => subject));

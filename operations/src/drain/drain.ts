@@ -3,6 +3,7 @@ import { fullName, type Pod, type VolumeAttachment, type Claim } from '../client
 import { hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { waitForBootServices } from '../lifecycle/bootServices.js';
 import { expectWithin, waitFor, watching, type Step } from '../lifecycle/step.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { cordon, readNode } from './cordon.js';
@@ -40,6 +41,7 @@ export async function drainNode(step: Step): Promise<void> {
   step.report(`${evict.length} pods to evict, ${leave.length} stay on the node`);
   await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);
+  await waitForBootServices(step);
   step.report('drained');
 }
 

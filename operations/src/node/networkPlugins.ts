@@ -14,6 +14,7 @@ import { nodeOfDaemon } from '../workloads/missing.js';
 import { whyNotReady } from '../workloads/podState.js';
 import { byWorkload } from '../workloads/replicas.js';
 import type { Served } from '../workloads/served.js';
+import { Downloads } from './downloads.js';
 
 const CNI_DIRECTORY = /^\/(etc|opt)\/cni(\/|$)/;
 
@@ -30,6 +31,7 @@ export function pluginStarts(node: string, pods: readonly Pod[]): Record<string,
  */
 export async function waitForNetworkPlugins(step: Step): Promise<void> {
   const { node, settings, session } = step;
+  const downloads = new Downloads(step, settings.healthTimeout);
   let subjects: string[] = [];
   const look = async (): Promise<Look<void>> => {
     const [{ progress }, found] = await Promise.all([requireLease(step), readNode(step)]);
@@ -37,7 +39,8 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
     const pods = (await session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
     const late = latePlugins(found, progress.served, pods).filter(({ subject }) => !isAccepted(subject, settings));
     subjects = late.map(({ subject }) => subject);
-    return late.length === 0 ? { done: undefined } : { waiting: listed(late.map(({ text }) => text)) };
+    if (late.length === 0) return { done: undefined };
+    return downloads.with({ waiting: listed(late.map(({ text }) => text)), left: { plugins: late.length } });
   };
   await waitFor<void>(step, {
     timeout: settings.healthTimeout,

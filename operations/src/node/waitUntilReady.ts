@@ -6,7 +6,9 @@ import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { Downloads } from './downloads.js';
+import { waitForNetworkPlugins } from './networkPlugins.js';
 import { schematicOf } from './runningRelease.js';
+import { cordonIfRecreated } from './usable.js';
 import { waitFor, watching, type Step } from '../lifecycle/step.js';
 import { reportMissingVolumes } from '../dataDisk/steps.js';
 import { readNode } from '../drain/cordon.js';
@@ -33,6 +35,7 @@ export async function joinReady(step: Step, pendingRestore: boolean): Promise<Re
   try {
     const found = await awaitMachine(step, pendingRestore);
     await reportMissingVolumes(step);
+    if (pendingRestore) await waitForNetworkPlugins(step);
     return found;
   } catch (error) {
     // Only a node that is at fault itself may be rolled back.
@@ -169,6 +172,7 @@ class JoiningMachine {
     const { node, inputs, session } = this.step;
     const found = await readNode(this.step);
     if (!found) return { waiting: 'its kubelet to register the node' };
+    if (this.pendingRestore) await cordonIfRecreated(this.step, found);
     // The Node object still shows the old machine until the new kubelet has updated it.
     const bootId = await session.talos.bootId(node.address);
     const info = found.status?.nodeInfo;

@@ -27,6 +27,8 @@ export interface KubernetesSink {
   pod(key: string, labels: Record<string, string> | undefined): void;
   /** A copy of a volume on a node's disk, as its storage system reports it. */
   copy(key: string, copy: VolumeCopy | undefined): void;
+  /** The nodes that the rollout lease names. */
+  lease(nodes: string[]): void;
 }
 
 /** What the monitor needs from the Kubernetes API. */
@@ -35,6 +37,8 @@ export interface KubernetesSource {
   start(sink: KubernetesSink): void;
   /** A consistent read, newer than all watch events so far. @throws if the API does not answer. */
   readNode(name: string): Promise<NodeStatus | undefined>;
+  /** The same for the nodes that the rollout lease names. */
+  readLease(): Promise<string[]>;
   stop(): void;
 }
 

@@ -1,5 +1,6 @@
 import {
   ApiException,
+  CoordinationV1Api,
   CoreV1Api,
   CustomObjectsApi,
   type Informer,
@@ -18,6 +19,7 @@ import { WrittenData } from './written-data.js';
 
 /** Milliseconds before a broken watch is restarted. */
 const PAUSE = 200;
+const ROLLOUT_LEASE = 'metadata.name=prox-ops-rollout';
 /** With their API groups. */
 const WORKLOADS = { deployments: 'apps', statefulsets: 'apps', daemonsets: 'apps', cronjobs: 'batch' };
 
@@ -68,6 +70,15 @@ export class LiveKubernetes implements KubernetesSource {
       seen: (budget) => sink.budget(keyOf(budget), budgetStatus(budget)),
       gone: (budget) => sink.budget(keyOf(budget), undefined),
     });
+    const leases = `/apis/coordination.k8s.io/v1/leases?fieldSelector=${encodeURIComponent(ROLLOUT_LEASE)}`;
+    this.watch(leases, () => this.listLeases(), {
+      seen: (lease) => sink.lease(leasedNodes(lease)),
+      gone: () => sink.lease([]),
+    });
+  }
+
+  async readLease(): Promise<string[]> {
+    return (await this.listLeases()).items.flatMap(leasedNodes);
   }
 
   async readNode(name: string): Promise<NodeStatus | undefined> {
@@ -82,6 +93,10 @@ export class LiveKubernetes implements KubernetesSource {
   stop(): void {
     this.stopping.abort();
     for (const informer of this.informers) void informer.stop();
+  }
+
+  private listLeases(): Promise<KubernetesListObject<KubernetesObject>> {
+    return this.config.makeApiClient(CoordinationV1Api).listLeaseForAllNamespaces({ fieldSelector: ROLLOUT_LEASE });
   }
 
   private followData(sink: KubernetesSink): WrittenData {
@@ -146,6 +161,12 @@ function nameOf(object: KubernetesObject): string {
 
 function keyOf(object: KubernetesObject): string {
   return `${object.metadata?.namespace ?? ''}/${nameOf(object)}`;
+}
+
+/** One annotation has the first node, and another one the other nodes of a batch. */
+function leasedNodes({ metadata }: KubernetesObject): string[] {
+  const { 'prox-ops.io/node': first, 'prox-ops.io/mates': mates = '[]' } = metadata?.annotations ?? {};
+  return first ? [first, ...(JSON.parse(mates) as { node: string }[]).map(({ node }) => node)] : [];
 }
 
 function nodeStatus(node: V1Node): NodeStatus {

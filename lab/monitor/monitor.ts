@@ -11,6 +11,7 @@ import { IdentityRule } from './identity.js';
 import type { KubernetesSource, NodeStatus } from './kubernetes.js';
 import { LastCopyRule } from './last-copies.js';
 import { LeakRule } from './leaks.js';
+import { MachineChangeRule } from './machine-changes.js';
 import type { Secret } from './needles.js';
 import { OrderRule } from './order.js';
 import { PlannedVmRule } from './planned-vm.js';
@@ -39,7 +40,7 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7, I9 and I10, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
+ * Checks I1 to I7 and I9 to I11, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
  * log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
@@ -47,6 +48,7 @@ export class SafetyMonitor {
   private readonly fleet = new Fleet();
   private readonly availability: AvailabilityRule;
   private readonly apiServers: ApiServerRule;
+  private readonly machineChanges: MachineChangeRule;
   private readonly order: OrderRule;
   private readonly quorum: QuorumRule;
   private readonly storage: StorageRule;
@@ -59,6 +61,7 @@ export class SafetyMonitor {
   private kubernetes: KubernetesSource | undefined;
   private armedAt: number | null = null;
   private armedOnce = false;
+  private handsAtWork = 0;
   private workersOut = 1;
   private readonly closers: (() => void)[] = [];
   private closing: Promise<Judgement> | undefined;
@@ -71,6 +74,11 @@ export class SafetyMonitor {
     const { report } = this.book;
     this.availability = new AvailabilityRule(this.fleet, report, (name) => this.readNode(name));
     this.apiServers = new ApiServerRule(this.fleet, report);
+    this.machineChanges = new MachineChangeRule(
+      this.fleet,
+      report,
+      async () => (await this.kubernetes?.readLease()) ?? [],
+    );
     this.order = new OrderRule(this.fleet, report);
     this.quorum = new QuorumRule(this.fleet, report);
     this.storage = new StorageRule(this.fleet, report, options.guardedPool ?? 'lvm-thick');
@@ -94,6 +102,7 @@ export class SafetyMonitor {
     this.armedOnce = true;
     this.availability.arm();
     this.apiServers.arm();
+    this.machineChanges.recordWorking();
     this.order.arm();
     this.quorum.arm();
     this.write();
@@ -136,15 +145,27 @@ export class SafetyMonitor {
     this.lastCopies.allowLoss(volume);
   }
 
+  /** Exempts changes of machines during `work` from I11. An operator's talosctl looks like that of the driver. */
+  async byHand<T>(work: () => Promise<T>): Promise<T> {
+    this.handsAtWork += 1;
+    try {
+      return await work();
+    } finally {
+      this.handsAtWork -= 1;
+    }
+  }
+
   /** Starts Kubernetes' watches and stops earlier ones. */
   connect(source: KubernetesSource): void {
     this.kubernetes?.stop();
     this.fleet.forgetKubernetes();
+    this.machineChanges.onLease([]);
     this.kubernetes = source;
     source.start({
       node: (name, status) => this.onNode(name, status),
       budget: (key, status) => this.evictions.onBudget(key, status, this.moment(), this.armed),
       pod: (key, labels) => this.evictions.onPod(key, labels),
+      lease: (nodes) => this.machineChanges.onLease(nodes),
       copy: (key, copy) => this.lastCopies.onCopy(key, copy, this.moment(), this.armed),
     });
     this.write();
@@ -166,6 +187,7 @@ export class SafetyMonitor {
     this.leaks.scanFiles();
     this.leaks.scanProcesses();
     await this.availability.finishChecks();
+    await this.machineChanges.finishChecks();
     return this.current();
   }
 
@@ -197,6 +219,7 @@ export class SafetyMonitor {
     this.quorum.onEvent(event, this.armed);
     this.storage.onEvent(event, this.armed);
     this.apiServers.onEvent(event);
+    this.machineChanges.onEvent(event, this.armed && this.handsAtWork === 0);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
@@ -230,6 +253,7 @@ export class SafetyMonitor {
   private fleetChanged(moment: Moment, byHand = false): void {
     this.availability.check(moment, byHand);
     this.order.recordServing();
+    this.machineChanges.recordWorking();
   }
 
   private readNode(name: string): Promise<NodeStatus | undefined> {
@@ -278,6 +302,7 @@ export class SafetyMonitor {
       ['I5', early],
       ['I9', early ?? noKubernetes],
       ['I10', early ?? noKubernetes],
+      ['I11', early ?? noKubernetes],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

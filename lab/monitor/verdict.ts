@@ -11,6 +11,7 @@ export const INVARIANTS = {
   I7: 'no secret in a log, event, report, preview, process list or message',
   I9: 'the last copy of a volume is never destroyed, whatever its storage system',
   I10: 'no node leaves before the API server of an earlier one is back',
+  I11: 'the machine of a working node changes only while the rollout lease names that node',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Machine } from '../world/world.js';
 import { BootLog } from './boot-log.js';
+import { settingsDigest } from './configuration-changes.js';
 import { MachineConfiguration } from './configuration.js';
 import type { FleetContext, Guest, Boot, Outcome } from './context.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
@@ -122,6 +123,7 @@ export class EmulatedBoot implements Boot {
 
   /** Configures a machine in maintenance mode. */
   configure(configuration: MachineConfiguration): void {
+    this.announceSettings(configuration);
     this.accept(configuration);
   }
 
@@ -129,6 +131,7 @@ export class EmulatedBoot implements Boot {
   reconfigure(next: MachineConfiguration): void {
     const [before, wasCutOff] = [this.configuration, this.network.cutOff];
     this.configuration = next;
+    this.announceSettings(next);
     if (before && this.up) this.node.configurationChanged(before, next);
     this.writeSysctls(next);
     if (before?.certSans.join() !== next.certSans.join()) this.inBackground(this.api.serve(next));
@@ -221,6 +224,7 @@ export class EmulatedBoot implements Boot {
     try {
       await world.clock.delay(world.durations.boot, this.signal);
       this.configuration = this.diskConfiguration();
+      if (this.configuration) this.announceSettings(this.configuration);
       if (world.faults.occurs('never-boots', this.guest.node)) return await forever(this.signal);
       this.startSystem();
       const isNew = this.configuration === undefined;
@@ -295,6 +299,14 @@ export class EmulatedBoot implements Boot {
   private bootDone(): void {
     this.log.publish('SequenceEvent', { sequence: 'boot', action: 'STOP' });
     this.setStage('running');
+  }
+
+  private announceSettings(active: MachineConfiguration): void {
+    const [before, after] = [this.disk.settings, settingsDigest(active)];
+    this.disk.settings = after;
+    if (before === undefined || before === after) return;
+    const { vmid, generation, node: name } = this.guest;
+    this.fleet.world.events.emit({ type: 'machine.changed', vmid, name, generation, before, after });
   }
 
   private announceStage(): void {

@@ -1,5 +1,6 @@
+import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { stringify } from 'yaml';
+import { parseAllDocuments, stringify } from 'yaml';
 import type { MachineConfiguration } from './configuration.js';
 
 /** Fields of the v1alpha1 document that a running machine can apply. All others need a reboot. */
@@ -34,6 +35,23 @@ export function whyReboot(current: MachineConfiguration, next: MachineConfigurat
   if (isDeepStrictEqual(before, after)) return undefined;
   const diff = lineDiff(stringify(before), stringify(after));
   return `this config change can't be applied in immediate mode\ndiff:\n${diff}`;
+}
+
+/** Settings that cannot hurt a running machine. A worker's taints are a setting of its kubelet. */
+const HARMLESS = ['nodeLabels', 'nodeAnnotations', 'nodeTaints', 'install', 'kubelet.extraConfig.registerWithTaints'];
+
+/** Differs if any other setting does. Comments, the order of keys and empty sections do not count. */
+export function settingsDigest({ text }: MachineConfiguration): string {
+  const documents = parseAllDocuments(text).map((document) => settingsOf(document.toJS(), '').join('\n'));
+  return createHash('sha256').update(documents.sort().join('\n')).digest('hex').slice(0, 16);
+}
+
+function settingsOf(value: unknown, path: string): string[] {
+  if (value === null || HARMLESS.some((key) => path === `.machine.${key}`)) return [];
+  if (typeof value !== 'object') return [`${path}=${JSON.stringify(value)}`];
+  return Object.entries(value)
+    .flatMap(([key, inner]) => settingsOf(inner, `${path}.${key}`))
+    .sort();
 }
 
 function rebootPart({ v1alpha1 }: MachineConfiguration): Record<string, unknown> {

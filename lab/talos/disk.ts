@@ -10,6 +10,8 @@ export interface InstalledSystem {
 interface DiskState {
   /** STATE: the machine configuration. */
   configuration?: string;
+  /** Not on a real disk: the digest of the settings that the machine ran last. */
+  settings?: string;
   /** BOOT: the system that boots next. */
   installed?: InstalledSystem;
   /** EPHEMERAL: etcd's data directory. */
@@ -45,6 +47,14 @@ export class SystemDisk {
 
   set configuration(text: string | undefined) {
     this.put('configuration', text);
+  }
+
+  get settings(): string | undefined {
+    return this.state.settings;
+  }
+
+  set settings(digest: string | undefined) {
+    this.put('settings', digest);
   }
 
   get etcd(): DiskState['etcd'] {

@@ -51,6 +51,7 @@ export class KubeletProcess {
     const { configuration, services, logs, fleet, guest, signal } = this.boot;
     const flags = Object.keys(configuration?.v1alpha1.machine?.kubelet?.extraArgs ?? {}).sort();
     this.unknownFlag = flags.find((flag) => !FLAGS.has(flag.replaceAll('_', '-')));
+    fleet.world.events.emit({ type: 'machine.kubelet', node: guest.node, runs: !this.crashes });
     services.set('kubelet', 'Starting', 'Starting service', undefined);
     services.set('kubelet', 'Preparing', 'Creating service runner', undefined);
     if (this.crashes) {

@@ -1,5 +1,13 @@
 import { appendFileSync } from 'node:fs';
 
+interface Change {
+  vmid: number;
+  name: string;
+  generation: number;
+  before: string;
+  after: string;
+}
+
 /**
  * Everything that happens in the lab. The safety monitor only uses these events and watches of the Kubernetes API. `by`
  * in VM events is the caller's token id (user@realm!id), 'guest', 'host' for actions of the hypervisor, or 'hand' for
@@ -40,6 +48,14 @@ export type WorldEvent =
       dataDiskKept?: boolean;
       by?: string;
     }
+  /**
+   * vm.changed: the API has changed a VM's hardware, other than the size of a disk. machine.changed: a configured machine
+   * runs another configuration, apart from labels, annotations, taints and the installer. `before` and `after` are digests.
+   */
+  | ({ type: 'vm.changed' } & Change)
+  | ({ type: 'machine.changed' } & Change)
+  /** A kubelet was started. `runs` is false if it crashes in a loop. */
+  | { type: 'machine.kubelet'; node: string; runs: boolean }
   /** A Proxmox task ended. */
   | { type: 'proxmox.task'; upid: string; task: string; vmid: number; exitstatus: string }
   /** A request that changes something, to any emulated API. Never contains bodies or headers. */

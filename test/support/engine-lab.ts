@@ -97,7 +97,8 @@ export class EngineLab {
 
   /** Runs any command in the project with additional environment variables. */
   runWith(environment: Record<string, string>, command: string, ...args: string[]): Promise<Finished> {
-    return this.finished(this.start(command, args, environment));
+    const run = () => this.finished(this.start(command, args, environment));
+    return command === 'talosctl' ? this.lab.monitor.byHand(run) : run();
   }
 
   /** Runs `pulumi ARGS`. */

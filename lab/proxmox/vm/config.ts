@@ -3,6 +3,7 @@ import { badParameters, refusal } from '../errors.js';
 import { parseProperties, splitList } from '../property-string.js';
 import type { Site } from '../site.js';
 import { attachDrive, checkDevices, checkDrives, detachDrive, isCdrom, isDrive, parseDrive } from './drives.js';
+import { watchHardware } from './hardware-changes.js';
 import { isCloudInit, isOption, normalise } from './schema.js';
 import { memoryOf, nameOf, type Config, type Vm } from './model.js';
 import { assertUnlocked, assertUnprotected } from './registry.js';
@@ -57,12 +58,14 @@ export async function changeConfig(site: Site, vm: Vm, change: ConfigChange): Pr
       throw refusal(
         `unable to open file '/etc/pve/nodes/${vm.host}/qemu-server/${vm.vmid}.conf.tmp' - Input/output error`,
       );
+    const reportHardware = watchHardware(site, vm);
     for (const key of change.remove) removeKey(site, vm, key, change.force);
     const boot = bootDevices(vm);
     for (const key of inAnyOrder(vm, Object.keys(change.set))) {
       setKey(site, vm, key, change.set[key]!, change);
       if (isDrive(key)) appendToBoot(vm, key, boot);
     }
+    reportHardware();
   });
 }
 

@@ -19,6 +19,7 @@ import { findBinaries, plan, Stage } from '../kubernetes/support.js';
 /** Forwards all events, and lets a test wait for them. */
 class ObservedKubernetes implements KubernetesSource {
   private readonly waiting = new Set<() => void>();
+  leased: string[] = [];
   readonly cordoned = new Set<string>();
 
   constructor(private readonly source: KubernetesSource) {}
@@ -28,6 +29,7 @@ class ObservedKubernetes implements KubernetesSource {
       ...sink,
       budget: (key, status) => sink.budget(key, status),
       pod: (key, labels) => sink.pod(key, labels),
+      lease: (nodes) => sink.lease((this.leased = nodes)),
       node: (name, status) => {
         sink.node(name, status);
         if (status?.cordoned) this.cordoned.add(name);
@@ -39,6 +41,10 @@ class ObservedKubernetes implements KubernetesSource {
 
   readNode(name: string) {
     return this.source.readNode(name);
+  }
+
+  readLease() {
+    return this.source.readLease();
   }
 
   stop(): void {
@@ -114,6 +120,16 @@ describe('on a real Kubernetes API', () => {
     assert.ok(pod, 'the workloads have a pod of web');
     return pod;
   };
+
+  it('the safety monitor sees the nodes of the rollout lease, and no other lease', async () => {
+    const create = (name: string, annotations: object) =>
+      api.create('/apis/coordination.k8s.io/v1/namespaces/default/leases', { metadata: { name, annotations } });
+    await create('other', { 'prox-ops.io/node': 'control-1' });
+    await create('prox-ops-rollout', { 'prox-ops.io/node': 'worker-1', 'prox-ops.io/mates': '[{"node":"worker-2"}]' });
+    assert.deepEqual(await source.readLease(), ['worker-1', 'worker-2']);
+    for (let left = 500; source.leased.length === 0 && left > 0; left -= 1) await sleep(20);
+    assert.deepEqual(source.leased, ['worker-1', 'worker-2']);
+  });
 
   it('the safety monitor reports nothing for a cordon, an eviction and an uncordon', async () => {
     await cordon('worker-1', true);

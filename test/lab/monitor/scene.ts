@@ -18,6 +18,7 @@ export const NEW = { talos: 'v1.13.0', schematic: 'a'.repeat(64), kubelet: 'v1.3
 export class FakeKubernetes implements KubernetesSource {
   readonly nodes = new Map<string, NodeStatus>();
   sink: KubernetesSink | undefined;
+  private leased: string[] = [];
 
   start(sink: KubernetesSink): void {
     this.sink = sink;
@@ -25,6 +26,15 @@ export class FakeKubernetes implements KubernetesSource {
 
   readNode(name: string): Promise<NodeStatus | undefined> {
     return Promise.resolve(this.nodes.get(name));
+  }
+
+  readLease(): Promise<string[]> {
+    return Promise.resolve(this.leased);
+  }
+
+  lease(nodes: string[], reported = true): void {
+    this.leased = nodes;
+    if (reported) this.sink?.lease(nodes);
   }
 
   stop(): void {

@@ -63,6 +63,20 @@ describe('talos: changed settings', function () {
     for (const id of ['v1alpha1', 'persistent']) assert.match(await stored(id), /changed: setting/);
   });
 
+  it('reports a change when it becomes active, but not a label or a taint', async () => {
+    const before = site.eventsOf('machine.changed').length;
+    const changes = () => site.eventsOf('machine.changed').length - before;
+    const taints = { 'kubelet.extraConfig': { registerWithTaints: [{ key: 'a', effect: 'NoSchedule' }] } };
+    assert.equal((await apply({ ...LABEL, ...taints }, ['no-reboot'])).code, 0);
+    await apply({ sysctls: { 'vm.swappiness': '1' } }, ['staged']);
+    assert.equal(changes(), 0);
+    await powerCycle('running');
+    assert.equal(changes(), 1);
+    await apply({}, ['no-reboot']);
+    const [there, back] = site.eventsOf('machine.changed').slice(before);
+    assert.deepEqual([back?.before, back?.after], [there?.after, there?.before]);
+  });
+
   it('refuses a trial that needs a reboot', async () => {
     assert.match((await apply({ env: { A: 'b' } }, ['try'])).stderr, /can't be applied in immediate mode/);
   });

@@ -29,7 +29,7 @@ export class Work {
     return this.isStuck ? 0 : Math.min(1, this.minutes / Work.MINUTES);
   }
 
-  /** What is left of `all`. Stuck work changes it, too: the cluster goes on writing. */
+  /** What is left of `all`. Stuck work changes it, too: the cluster keeps writing. */
   left(all: number): number {
     return Math.ceil(all * (1 - this.share())) + (this.isStuck ? Math.floor(this.minutes) : 0);
   }
@@ -194,6 +194,35 @@ export const WAITS: Record<string, Wait> = {
     },
     minutes: [4.5, 6],
     cause: /its new kubelet to report, after 2 reboots/,
+  },
+  'the network plugin of a node on a slow line': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const isPulling = pulling(world, work, 'w1');
+      const show = (pod: Any): Any => {
+        if (pod.metadata.ownerReferences?.[0]?.name !== 'cni' || pod.spec.nodeName !== 'w1') return pod;
+        const status = isPulling() ? { phase: 'Pending', conditions: [] } : {};
+        return merge(pod, { spec: { volumes: [{ hostPath: { path: '/etc/cni/net.d' } }] }, status });
+      };
+      showing(world, 'pods', (all) => all.map(show));
+    },
+    minutes: [5, 7],
+    cause: /the network plugins of w1 to run.*kube-system\/cni/s,
+  },
+  'Flux before the drain': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const status = { conditions: [{ type: 'Ready', status: 'Unknown' }] };
+      showing(world, 'helmreleases', () =>
+        Array.from({ length: work.left(60) }, (_, at) => ({
+          metadata: { namespace: 'apps', name: `app-${at}` },
+          status,
+        })),
+      );
+    },
+    minutes: [5, 7],
+    cause: /Flux to finish its work.*apps\/app-0/s,
+    exitCode: 2,
   },
   'the API server of a node on a slow line': {
     request: { nodes: ['c1'] },

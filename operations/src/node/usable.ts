@@ -80,5 +80,5 @@ function stateOf(request: CertificateRequest): string {
   const refusal = request.status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
   if (refusal) return `the CertificateSigningRequest ${name} was refused (${refusal.message ?? refusal.type})`;
   if (holds(request, 'Approved')) return `the CertificateSigningRequest ${name} is approved, but not signed`;
-  return `nobody has approved its CertificateSigningRequest (kubectl certificate approve ${name})`;
+  return `no one has approved its CertificateSigningRequest (kubectl certificate approve ${name})`;
 }

@@ -33,7 +33,7 @@ export interface UsableMachine {
   taints: string[];
   /** See `pluginStarts`. */
   plugins: Record<string, string>;
-  /** Nobody had issued the serving certificate that its kubelet asked for. */
+  /** No one had issued the serving certificate that its kubelet asked for. */
   lacksCertificate: boolean;
 }
 

@@ -51,7 +51,7 @@ describe('what a machine needs to boot', () => {
       assert.equal(await plan(NAMES, {}, ['w1:names']), '');
     });
 
-    it('is there if another server is outside, or a replica runs on another node', async () => {
+    it('is available if another server is outside, or a replica runs on another node', async () => {
       bound();
       assert.equal(await plan(need('names', 53, ADDRESS, '10.0.0.254')), '');
       world.pod('replica', 'w2', { metadata: of('Deployment', 'server') });

@@ -3,8 +3,8 @@ import type { V1NodeList } from '@kubernetes/client-node';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
 
-/** No host of the lab's network has it. */
-const NO_HOST = '192.168.77.250';
+/** Neither a host nor the VIP has it. */
+const NO_HOST = '192.168.77.200';
 const MIRROR = `http://${GATEWAY}:${PORTS.registry}`;
 
 /** Each test leaves the cluster and the stack file as it found them. */

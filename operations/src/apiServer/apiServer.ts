@@ -60,12 +60,14 @@ export async function stopApiServer(step: Step): Promise<void> {
 /**
  * Waits until a control plane runs the static pods of its configuration, and its own API server is ready. The node is
  * Ready, and so is Talos, up to 20 s before these pods even exist.
- * @param holdsLease then a failure is recorded as the node's fault. @throws PreconditionFailed.
+ * @param holdsLease then a failure is recorded as the node's fault. @param giveUp throws to end the wait early.
+ * @throws PreconditionFailed.
  */
-export async function awaitApiServer(step: Step, holdsLease: boolean): Promise<void> {
+export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: () => Promise<void>): Promise<void> {
   const { session, node, settings } = step;
   if (node.role !== 'controlplane') return;
   const look = async (): Promise<Look<void>> => {
+    await giveUp?.();
     const missing = await missingPods(step, holdsLease).catch(asText);
     if (missing !== '') return { waiting: missing };
     const why = await session.apiServers.notReady(node.address);

@@ -53,8 +53,7 @@ export class MachineChecks {
     const { clock } = step.ctx;
     let stableSince = clock.elapsed();
     const look = async (): Promise<Look<void>> => {
-      const [trouble, lasting] = await Promise.all([this.troubleOfTalos(step), failures?.lasting(step)]);
-      if (lasting !== undefined) throw new Error(lasting);
+      const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
       if (trouble !== undefined) stableSince = clock.elapsed();
       if (clock.elapsed() - stableSince < STABLE_FOR * 1000)
         return { waiting: trouble ?? `its services to stay healthy for ${STABLE_FOR} s` };

@@ -14,6 +14,8 @@ import { MachineChecks } from './machineChecks.js';
 /** The step in the lease while a node gets new settings without a drain. */
 export const APPLY_STEP = 'apply';
 const NAME = 'take back';
+/** Seconds. Static pods crash while their API server is down, and the kubelet pauses this long before it starts one again. */
+const LONGEST_BACK_OFF = 300;
 
 /** What a node had before its settings were changed. */
 export interface Previous {
@@ -45,18 +47,23 @@ export async function takeBack(
   });
   if (undo.drained) {
     // The steps of a join read the lease.
-    await steps.withoutLease(NAME, (step) => awaitApiServer(step, false));
+    await steps.withoutLease(NAME, awaitStaticPods);
     await steps.join(['gate', 'etcd']);
     return steps.undoDrain();
   }
   await steps.phase('health', () =>
     steps.withoutLease(NAME, async (step) => {
       await MachineChecks.minimal().awaitWorking(step, step.settings.nodeReadyTimeout);
-      await awaitApiServer(step, false);
+      await awaitStaticPods(step);
       await check?.(step);
       await releaseLease(step);
     }),
   );
+}
+
+function awaitStaticPods(step: Step): Promise<void> {
+  const nodeReadyTimeout = step.settings.nodeReadyTimeout + LONGEST_BACK_OFF;
+  return awaitApiServer({ ...step, settings: { ...step.settings, nodeReadyTimeout } }, false);
 }
 
 async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }: Previous): Promise<void> {

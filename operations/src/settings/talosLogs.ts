@@ -15,35 +15,43 @@ const FAILURES: [log: string, line: RegExp][] = [
 ];
 
 /** Talos starts a failed kubelet again after 5 s, and a failed controller after a pause that grows from 0.5 s. */
-const FAILS_FOR_GOOD = { kubelet: 3, controller: 5 };
+const FAILS_FOR_GOOD = { kubelet: 3, apiServer: 3, controller: 5 };
 const QUOTED = 3;
-const LONGEST_QUOTE = 400;
+const LONGEST_QUOTE = 500;
+/** The cause of a failed pull comes after several of them. */
+const DIGEST = /(sha256:\w{4})\w{60}/g;
 
 /** The failures that a machine has logged since a moment. */
 export class NewFailures {
+  /** Its log is that of one container, so it shows only the latest end. */
+  private readonly apiServerEnds = new Set<string>();
+
   private constructor(private readonly old: ReadonlySet<string>) {}
 
   static async fromNow(step: Step): Promise<NewFailures> {
     return new NewFailures(new Set(await failuresIn(step, logsOf(step))));
   }
 
-  /** What fails again and again, so that waiting does not help. Undefined if nothing does. */
-  async lasting(step: Step): Promise<string | undefined> {
-    const [kubelet, controllers] = await Promise.all([
+  /** @throws Error with what fails again and again, so that waiting does not help. */
+  async assertNoneLasts(step: Step): Promise<void> {
+    const [kubelet, controllers, apiServer] = await Promise.all([
       this.read(step, FAILURES.slice(0, 1)),
       this.read(step, FAILURES.slice(1, 2)),
+      this.read(step, apiServerLog(step)),
     ]);
-    if (kubelet.length >= FAILS_FOR_GOOD.kubelet) return 'its kubelet does not start';
+    if (kubelet.length >= FAILS_FOR_GOOD.kubelet) throw new Error('its kubelet does not start');
+    for (const line of apiServer.slice(-1)) this.apiServerEnds.add(line);
+    if (this.apiServerEnds.size >= FAILS_FOR_GOOD.apiServer) throw new Error('its API server does not start');
     const names = controllers.flatMap((line) => CONTROLLER_FAILS.exec(line)?.[1] ?? []);
     const name = names.find((one) => names.filter((other) => other === one).length >= FAILS_FOR_GOOD.controller);
-    return name && `Talos cannot put them into effect (${name} keeps failing)`;
+    if (name) throw new Error(`Talos cannot put them into effect (${name} keeps failing)`);
   }
 
   /** The last line of each log, for a message. The logs that are closest to a setting come first. */
   async quotes(step: Step): Promise<string[]> {
     const logs = await Promise.all(logsOf(step).map((log) => this.read(step, [log])));
     const lines = logs.flatMap((all) => all.at(-1) ?? []);
-    return lines.slice(0, QUOTED).map((line) => step.redact(line).slice(0, LONGEST_QUOTE));
+    return lines.slice(0, QUOTED).map((line) => step.redact(line).replace(DIGEST, '$1…').slice(0, LONGEST_QUOTE));
   }
 
   private async read(step: Step, logs: typeof FAILURES): Promise<string[]> {
@@ -51,9 +59,13 @@ export class NewFailures {
   }
 }
 
-function logsOf({ node }: Step): typeof FAILURES {
-  if (node.role !== 'controlplane') return FAILURES;
-  return [[`kube-system/kube-apiserver-${node.name}:kube-apiserver`, /\bError: |"command failed"/], ...FAILURES];
+function logsOf(step: Step): typeof FAILURES {
+  return [...apiServerLog(step), ...FAILURES];
+}
+
+function apiServerLog({ node }: Step): typeof FAILURES {
+  if (node.role !== 'controlplane') return [];
+  return [[`kube-system/kube-apiserver-${node.name}:kube-apiserver`, /(^|\bstderr F )Error: |"command failed"/]];
 }
 
 /** A log that cannot be read has none: the other checks notice a machine that does not answer. */

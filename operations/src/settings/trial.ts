@@ -36,7 +36,9 @@ export async function tryConfiguration(step: Step, { before, after, checks, fail
   step.report(`trying the new configuration. Talos takes it back after ${seconds} s unless it works`);
   await checks.awaitWorking(step, timeout, failures);
   if (forApiServer > 0)
-    await awaitApiServer({ ...step, settings: { ...settings, nodeReadyTimeout: forApiServer } }, false);
+    await awaitApiServer({ ...step, settings: { ...settings, nodeReadyTimeout: forApiServer } }, false, () =>
+      failures.assertNoneLasts(step),
+    );
   // If this process was suspended, the checks may have seen the previous configuration.
   if (riskyChanges(await session.talos.machineConfiguration(node.address), after).length > 0)
     throw new Error(`Talos took them back before they had passed the checks, after ${seconds} s`);

@@ -39,7 +39,7 @@ export class TalosUpgrade extends Upgrade {
   ) {
     const { config, inputs } = running;
     const image = installerImage(config, release.schematic, release.talos);
-    super({ ...inputs, release }, stepOptions(options, node.name), image, inputs.release);
+    super({ ...inputs, release }, stepOptions(options, node.name), image);
   }
 
   override async join(): Promise<void> {

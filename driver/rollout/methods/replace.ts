@@ -1,4 +1,5 @@
 import { discardNewVm } from '@prox-ops/operations/apiServer/withoutApi';
+import { hasPendingInstallation } from '@prox-ops/operations/inPlace/inPlace';
 import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
@@ -16,8 +17,9 @@ import { policyPacksFor } from '../policyChecks';
 import { stepOptions } from '../procedureRun';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { repeatSkippedSteps } from '../repeatInterruptedLeave';
-import { nodeInputs } from '../runningNode';
+import { nodeInputs, runningNode } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
+import { talosRollback } from './inPlace';
 import { takeBackSettings } from './settings';
 
 /** In a batch, the driver runs these one node at a time. The engine, which works on all at once, finds them done. */
@@ -53,6 +55,8 @@ export class Leftover implements Method {
     const progress = (await tryReadLease(options.stack))?.inProgress.find(({ node }) => node === name);
     const undo = progress && undoOf(progress);
     if (undo) return takeBackSettings(options, name, undo);
+    if (progress?.installBoot && (await (await this.steps()).withoutLease('upgrade', hasPendingInstallation)))
+      return this.reinstall();
     const isHalfReplaced = (await readState(options.stack)).halfReplacedNodes().includes(name);
     if (isHalfReplaced) await abortNode(options, name);
     if (!isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
@@ -64,6 +68,20 @@ export class Leftover implements Method {
     if (!state.halfReplacedNodes().includes(this.name)) return { machine: 'old' };
     if (!state.hasVm(this.name)) return { machine: 'changed' };
     return { machine: 'old', onlyForwards: await onlyForwards(stack, this.name) };
+  }
+
+  /** Installs the release that it runs, over the one that its next boot would start. */
+  private async reinstall(): Promise<void> {
+    const options = { ...this.options, signal: new AbortController().signal };
+    const running = await runningNode(options.stack, this.name);
+    options.log.progress(
+      'an interrupted upgrade may have installed another Talos: installing its own again',
+      this.name,
+    );
+    const method = talosRollback(options, running, running.inputs.release);
+    await method.leave();
+    await method.change();
+    await method.join();
   }
 
   protected async steps(): Promise<NodeSteps> {
@@ -109,7 +127,7 @@ export class Replacement extends Leftover {
     const steps = await this.steps();
     // Its disk does not follow it to another host.
     if (!this.node.keepsDataDisk) delete steps.inputs.node.keepsDataDisk;
-    await steps.leave(['turn', 'drain', 'evacuation']);
+    await steps.leave(['turn', 'drain', 'evacuation'], { wantsNewVm: this.node.forced !== undefined });
   }
 
   override change(): Promise<void> {
@@ -170,6 +188,7 @@ export class Replacement extends Leftover {
         run: {
           onlyNodes: names,
           replacedVms: replacedVms(nodes),
+          requestedVms: nodes.filter((node) => forced.includes(node.forced ?? '')).map(({ name }) => name),
           linkedClones: names.filter((name) => options.linkable?.includes(name)),
           ...(options.batch && { wholeBatch: true }),
           ...(options.watch && { watch: options.watch }),

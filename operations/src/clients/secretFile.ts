@@ -56,9 +56,11 @@ function removeAll(): void {
 }
 
 function endBySignal(signal: NodeJS.Signals): void {
+  // With another handler, the process continues. talosctl opens its file again to reboot a machine after an installation.
+  if (process.listenerCount(signal) > 1) return;
   removeAll();
-  // If nothing else handles the signal, send it again for its default behaviour, which ends the process.
-  if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  // Without a handler, the signal has its default behaviour, which ends the process.
+  process.kill(process.pid, signal);
 }
 
 /** Removes the leftovers of processes that were killed. */

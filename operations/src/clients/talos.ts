@@ -349,6 +349,9 @@ function answered<T>(found: T | undefined, address: string, what: string): T {
 }
 
 function classify(text: string): TalosTrouble {
+  // The node has answered. The trouble with a connection or a certificate in its answer is that of its registry.
+  if (/code = Unknown desc = .*failed to (pull|resolve)/s.test(text))
+    return /not found/.test(text) ? 'not-found' : 'other';
   if (/x509:|remote error: tls:/.test(text)) return 'foreign';
   if (/code = NotFound|not found/.test(text)) return 'not-found';
   if (

@@ -3,6 +3,7 @@ import type { RebootMode } from '../clients/talos.js';
 import { readNode } from '../drain/cordon.js';
 import { etcdCanSpare } from '../etcd/etcd.js';
 import { assertOlderEtcdStarts } from '../etcd/olderEtcd.js';
+import { fenced, readRolloutLease, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { assertDrained } from '../lifecycle/checkBeforeDelete.js';
 import type { LifecycleInputs, ReleaseTarget } from '../lifecycle/contract.js';
 import type { Step, StepInputs } from '../lifecycle/step.js';
@@ -81,6 +82,13 @@ export class Reboot extends InPlace {
   }
 }
 
+/** Whether an upgrade may have installed a release that the machine has not booted yet. */
+export async function hasPendingInstallation(step: Step): Promise<boolean> {
+  const { installBoot = '' } =
+    (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name) ?? {};
+  return installBoot !== '' && installBoot === (await step.session.talos.bootId(step.node.address));
+}
+
 /** A Talos release with its installer. */
 export interface Installer {
   image: string;
@@ -95,7 +103,6 @@ export class Upgrade extends InPlace {
     private readonly inputs: LifecycleInputs,
     options: InPlaceOptions,
     private readonly image: string,
-    private readonly previous: ReleaseTarget,
   ) {
     super(inputs, options);
   }
@@ -115,16 +122,25 @@ export class Upgrade extends InPlace {
 
   async change(): Promise<void> {
     if (this.machine === 'changed') return;
-    this.machine = 'changed';
-    try {
-      await this.steps.phase('change', () =>
-        this.steps.underLease('upgrade', (step) => upgradeMachine(step, this.image)),
-      );
-    } catch (error) {
-      // An installer that fails leaves the machine as it was.
-      if (await this.runs(this.previous)) this.machine = 'old';
-      throw error;
-    }
+    const install = async (step: Step): Promise<void> => {
+      // An earlier run may have installed it.
+      const { installBoot = '' } = (await requireLease(step)).progress;
+      if (installBoot !== '') this.machine = 'changed';
+      await upgradeMachine(step, this.image, fenced, async (boot) => {
+        if (installBoot !== '' && boot === '') return;
+        await recordProgress(step, { installBoot: boot });
+        this.machine = boot === '' ? 'old' : 'changed';
+      });
+    };
+    await this.steps.phase('change', () => this.steps.underLease('upgrade', install));
+  }
+
+  /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
+  override async restore(): Promise<void> {
+    if (!(await this.steps.withoutLease('upgrade', hasPendingInstallation))) return super.restore();
+    throw new Error(
+      'an earlier run may have installed the new Talos. To finish: prox-ops roll. To undo it: prox-ops abort',
+    );
   }
 
   /** False if the machine does not answer. */

@@ -43,6 +43,10 @@ export interface NodeInProgress {
   memberships?: Memberships;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
   savedBoot?: string;
+  /** The boot in which the installation of a Talos release was begun. The next boot may start that release. */
+  installBoot?: string;
+  /** `roll --replace` has asked for a new VM, and the node has not joined since. No plan would show that. */
+  wantsNewVm?: boolean;
   /** The way back from a change of its settings. Written before its machine is changed. */
   undo?: Undo;
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
@@ -99,6 +103,8 @@ const PARTS = [
   ['prox-ops.io/served', 'served'],
   ['prox-ops.io/memberships', 'memberships'],
   ['prox-ops.io/undo', 'undo'],
+  ['prox-ops.io/install-boot', 'installBoot'],
+  ['prox-ops.io/wants-new-vm', 'wantsNewVm'],
 ] as const satisfies [string, keyof NodeInProgress][];
 
 /** The record with this node added or updated. */

@@ -170,6 +170,8 @@ export interface StepContext {
   successor?: NodeTarget | null;
   /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
   keepsRunning?: true;
+  /** The user has asked for a new VM. Absent: as the run context says. */
+  wantsNewVm?: boolean;
   /** Absent: as long as the run context says, or not at all. */
   watch?: Watch;
   /** The stack file gives the next VM a data disk on the same host. */

@@ -31,6 +31,8 @@ export interface RunContext {
   onlyNodes?: readonly string[];
   /** Nodes whose VMs this update replaces. A VM that owns its data disk gives it to a holder first. */
   replacedVms?: readonly string[];
+  /** Those of them that get a new VM only because the user has asked for it. */
+  requestedVms?: readonly string[];
   /** Nodes whose new VM, if they get one, is a linked clone of its template. All others get a copy. */
   linkedClones?: readonly string[];
   /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
@@ -107,6 +109,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
   onlyNodes: NAMES,
   replacedVms: NAMES,
+  requestedVms: NAMES,
   linkedClones: NAMES,
   upgradedInPlace: NAMES,
   changedInPlace: byName('what it keeps', isObject),

@@ -137,6 +137,8 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     const lease = await acquireLease(step);
     let steps = [STEPS[lease.wasInService ? 'turn' : stepName]];
     const act = async (): Promise<void> => {
+      const { wantsNewVm = runContext(step.deps.env).requestedVms?.includes(step.node.name) } = step.ctx;
+      if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
       if (lease.wasInService) steps = await stepsUpTo(step, stepName);
       for (const { leave: next } of steps) await next(step, lease);
     };
@@ -177,8 +179,10 @@ export async function join(
   return withStepError(entryOf(stepName).joining, inputs, run, AGAIN, async (step) => {
     const pendingRestore = await isPendingRestore(step);
     if (!pendingRestore) return { act: () => STEPS[stepName].join(step, false), undo: nothingToUndo };
-    await acquireLease(step);
+    const { progress } = await acquireLease(step);
     const act = async (): Promise<JoinResult> => {
+      // It has its new VM, or returns with its old one because the user has aborted.
+      if (progress.wantsNewVm) await recordProgress(step, { wantsNewVm: false });
       const boots = await restoreDataDisk(step);
       if (isDeferredToRun(step, stepName)) {
         step.report('deferred: the run does this later, one node at a time');

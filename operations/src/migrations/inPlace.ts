@@ -25,7 +25,7 @@ export function changeInPlace(
 ): Promise<InPlaceResult> {
   return resultOf(options, (run) => {
     if (change.kind === 'reboot') return new Reboot(inputs, options, change.mode);
-    const upgrade = new Upgrade(inputs, options, change.image, change.previous.release);
+    const upgrade = new Upgrade(inputs, options, change.image);
     const unstoppable = { ...options, ctx: { ...options.ctx, signal: new AbortController().signal } };
     const planRollback: Method['planRollback'] = async () => ({
       atFault: Boolean((await upgrade.steps.withoutLease('upgrade', requireLease)).progress.fault),

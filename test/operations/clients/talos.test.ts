@@ -164,6 +164,8 @@ describe('talosctl client', () => {
       'authentication handshake failed: read tcp 10.0.0.9:46298->10.0.0.1:50000: read: connection reset by peer';
     for (const reason of [reset, 'authentication handshake failed: EOF'])
       assert.equal(await failing(`rpc error: code = Unavailable desc = "transport: ${reason}"`), 'unreachable');
+    for (const ofRegistry of ['dial tcp 192.0.2.1:443: i/o timeout', 'x509: certificate signed by unknown authority'])
+      assert.equal(await failing(`rpc error: code = Unknown desc = failed to pull image "a": ${ofRegistry}`), 'other');
     assert.equal(await failing('rpc error: code = NotFound desc = no such member'), 'not-found');
     assert.equal(await failing('rpc error: code = PermissionDenied desc = not authorized'), 'other');
   });

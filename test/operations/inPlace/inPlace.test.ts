@@ -135,6 +135,22 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     assertInService();
   });
 
+  it('repeats an installation whose answer was lost, because only its client reboots the machine', async () => {
+    const upgrade = world.talos.upgrade.bind(world.talos);
+    world.talos.upgrade = () => {
+      world.talos.upgrade = upgrade;
+      return Promise.reject(new TalosError('unreachable', 'connection reset by peer'));
+    };
+    assert.deepEqual(await change('w1', UPGRADE), { outcome: 'changed' });
+    assert.deepEqual([world.machine('w1').version, boots], [NEW.talos, 1]);
+  });
+
+  it('does not call a node unchanged whose next boot may start the new release', async () => {
+    world.talos.upgrade = () => Promise.reject(new TalosError('other', 'failed to open config file'));
+    await expectStepError(change('w1', UPGRADE), /failed to open config file/, /lease is still held/);
+    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/install-boot'], '"boot-w1"');
+  });
+
   it('rolls back to the previous image if the wrong version runs after the upgrade', async () => {
     world.talos.onUpgrade = (machine, image) => {
       machine.version = image.endsWith('v1.13.1') ? 'v1.13.9' : RELEASE.talos;

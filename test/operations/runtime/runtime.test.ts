@@ -105,6 +105,18 @@ describe('runtime', () => {
       );
     });
 
+    it('stay after a signal that the process handles', async () => {
+      const child = script(
+        `const { secretFile } = require('${SOURCE}/clients/secretFile');
+         secretFile('x', 'secret').then((file) => {
+           const timer = setTimeout(() => undefined, 10000);
+           process.on('SIGINT', () => setImmediate(() => { console.log(require('fs').existsSync(file.path)); clearTimeout(timer); }));
+           process.kill(process.pid, 'SIGINT');
+         });`,
+      );
+      assert.match(await firstLine(child), /true/);
+    });
+
     for (const [how, end] of [
       ['ended by a signal', (child: ChildProcess) => child.kill('SIGTERM')],
       ['that exits', (child: ChildProcess) => child.stdin?.end()],

@@ -9,11 +9,22 @@ import { FindingCollector, type Finding } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
 import { isKnown } from './planDigest';
-import type { PlannedSettings } from './settings';
 import { propertyOf, vmChangeOf } from './vmChange';
 import { STEP_TYPES } from '../run/phases';
 import { isUsersResource } from '../run/urn';
 import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../engine/state';
+
+/** What changes on a node apart from its release, if it keeps its VM. */
+export interface PlannedSettings {
+  method: SettingsMethod;
+  /** Settings of its machine configuration, see `riskyChanges`. */
+  configuration: string[];
+  /** Properties of its VM. */
+  vm: string[];
+  /** One of its disks gets larger. */
+  grows: boolean;
+  why: string[];
+}
 
 /** A planned change of one node. */
 export interface PlannedNode {

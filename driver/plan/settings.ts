@@ -1,6 +1,5 @@
 import type { ReleaseTarget } from '@prox-ops/operations';
 import { needsReboot, riskyChanges } from '@prox-ops/operations/settings/differences';
-import type { SettingsMethod } from '@prox-ops/operations/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
 import { isTouched, type Change } from '../engine/changes';
@@ -8,20 +7,8 @@ import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, readState, VM
 import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { configurationsOf, type NextConfiguration } from './machines/render';
-import { byReplacementOrder, plannedNode, type PlannedNode, type RollPlan } from './plan';
+import { byReplacementOrder, plannedNode, type PlannedNode, type PlannedSettings, type RollPlan } from './plan';
 import { propertyOf, systemDiskGrowth, vmChangeOf } from './vmChange';
-
-/** What changes on a node apart from its release, if it keeps its VM. */
-export interface PlannedSettings {
-  method: SettingsMethod;
-  /** Settings of its machine configuration, see `riskyChanges`. */
-  configuration: string[];
-  /** Properties of its VM. */
-  vm: string[];
-  /** One of its disks gets larger. */
-  grows: boolean;
-  why: string[];
-}
 
 /**
  * Finds the settings that change on each node that may keep its VM, and the gentlest method for them. A node with such

@@ -87,16 +87,15 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
 }
 
 function nodesTable(nodes: PlannedNode[]): string {
-  const rows = nodes.map(({ name, role, vmId, from, to, action, watch }, index) => [
+  const rows = nodes.map(({ name, role, vmId, from, to, action }, index) => [
     index + 1,
     name,
     role,
     vmId,
     fromTo(from, to),
     action,
-    watch ? duration(watch * 1000) : '',
   ]);
-  return textTable(['', 'node', 'role', 'VM', 'release', 'action', 'watch'], rows);
+  return textTable(['', 'node', 'role', 'VM', 'release', 'action'], rows);
 }
 
 /** One line for the nodes that have the same reasons. */
@@ -114,10 +113,18 @@ function orderText(nodes: PlannedNode[], parallel: number): string {
 }
 
 function watchLines(nodes: PlannedNode[]): string[] {
-  const seconds = nodes.reduce((sum, { watch = 0 }) => sum + watch, 0);
-  const watched = `Each node is watched before the next one starts, ${duration(seconds * 1000)} in all.`;
+  const watched = nodes.filter(({ watch = 0 }) => watch > 0);
+  const groups = [...groupedBy(watched, ({ watch = 0 }) => duration(watch * 1000))];
+  const times = groups.map(([time, same], index) =>
+    index > 0 && index === groups.length - 1 && watched.length === nodes.length && same.length > 1
+      ? `${time} after each of the others`
+      : `${time} after ${same.map(({ name }) => name).join(', ')}`,
+  );
   const takenBack = 'A node that fails with new settings gets its previous ones back.';
-  return [...(seconds > 0 ? [watched] : []), ...(nodes.some(changesSettings) ? [takenBack] : [])];
+  return [
+    ...(times.length > 0 ? [wrapped(`The health checks keep running for ${times.join('; ')}.`, undefined, 2)] : []),
+    ...(nodes.some(changesSettings) ? [takenBack] : []),
+  ];
 }
 
 const VERBS: Partial<Record<PlannedNode['action'], string>> = {

@@ -36,6 +36,15 @@ describe('the terminal', function () {
     }
   });
 
+  it('shows how long each node is watched', () => {
+    const worker = { role: 'worker', vmId: 1, from: 'v1', to: 'v1', action: 'apply', urns: [], known: true, why: [] };
+    const nodes = [120, 30, 30].map(
+      (watch, index) => ({ ...worker, name: `w${index}`, watch }) as unknown as PlannedNode,
+    );
+    const text = planText({ nodes, prepare: [], inPlace: [] }).replaceAll(/\s+/g, ' ');
+    assert.match(text, /The health checks keep running for 2m00s after w0; 30s after each of the others\./);
+  });
+
   it('shows why one node is upgraded and the other one replaced', () => {
     const node = (name: string, role: PlannedNode['role']): PlannedNode => ({
       name,

@@ -293,7 +293,7 @@ describe('the resources of the production cluster', () => {
         assert.ok(vm.dependsOn.some((name) => name.startsWith('template-a-')));
         assert.ok(!vm.dependsOn.some((name) => name.endsWith('-vm')), 'nodes are not tied to each other in the state');
         assert.ok(vm.opts.ignoreChanges && vm.opts.ignoreChanges.includes('disks[0].speed'));
-        guarded(vm);
+        guarded(vm, 3);
       }
     });
 
@@ -435,8 +435,8 @@ function nodeVms(recording: Recording): Registration[] {
 }
 
 /** Checked before it is created and before it is changed. */
-function guarded({ name, opts }: Registration): void {
+function guarded({ name, opts }: Registration, beforeUpdate = 2): void {
   assert.equal(opts.hooks?.beforeCreate?.length, 1, name);
-  assert.equal(opts.hooks?.beforeUpdate?.length, 2, name);
+  assert.equal(opts.hooks?.beforeUpdate?.length, beforeUpdate, name);
   assert.equal(opts.hooks?.beforeDelete, undefined, 'a destroy without the program would be refused');
 }

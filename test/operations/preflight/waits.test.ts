@@ -262,6 +262,7 @@ describe('the plan of an untidy cluster', () => {
   });
 
   it('stops a plain update whose next VM lacks a PCI device', async () => {
+    world.proxmox.datacenter.mappings?.set('gpu', ['pve1']);
     world.addWorker('w7');
     Object.assign(world.proxmox.vms.get(8017)!, { config: { hostpci0: 'mapping=gpu' } });
     node('w7').status.allocatable = { 'gpu.intel.com/i915': '1' };

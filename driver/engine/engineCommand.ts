@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import type { PulumiCommand } from '@pulumi/pulumi/automation';
 import * as automationErrors from '@pulumi/pulumi/automation/errors';
+import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
 import { ownEngines } from './locks/owner';
@@ -18,6 +19,11 @@ interface CallResult {
 
 /** The API's exit code for a call that has none. */
 const NOT_STARTED = -2;
+
+/** Calls that only read, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
+const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls))/;
+/** Milliseconds. */
+const READ_TIMEOUT = 300_000;
 
 type Listener = ((text: string) => void) | undefined;
 /** `run` of the API's `PulumiCommand`, which its type declarations leave out. */
@@ -38,10 +44,12 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
  * an engine in ours would get it twice: from the terminal and from us. It takes the second one as an order to stop in
  * the middle of a step. It would also end when the terminal is closed. The Automation API has no option for this.
  */
-export async function engineCommand(): Promise<PulumiCommand> {
+export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
-  const run: Run = (args, cwd, environment, onOutput, onError, signal) =>
-    call(cli.command, args, cwd, environment, onOutput, onError, signal);
+  const run: Run = (args, cwd, environment, onOutput, onError, signal) => {
+    const timeout = READS.test(args.join(' ')) ? readTimeout : undefined;
+    return call(cli.command, args, cwd, environment, onOutput, onError, { signal, timeout });
+  };
   return Object.assign(cli, { run });
 }
 
@@ -52,7 +60,7 @@ function call(
   environment: NodeJS.ProcessEnv,
   onOutput: Listener,
   onError: Listener,
-  signal: AbortSignal | undefined,
+  { signal, timeout }: { signal: AbortSignal | undefined; timeout: number | undefined },
 ): Promise<CallResult> {
   return new Promise((resolve, reject) => {
     const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
@@ -67,10 +75,18 @@ function call(
     const stderr = collected(child.stderr, onError);
     const interrupt = () => child.kill('SIGINT');
     signal?.addEventListener('abort', interrupt);
+    const giveUp = (limit: number): void => {
+      child.kill('SIGKILL');
+      const message = `Pulumi could not read the state within ${limit / 1000} s. Check its server and the network, then run the command again.`;
+      reject(new CommandError(message));
+    };
+    const timer = timeout === undefined ? undefined : setTimeout(giveUp, timeout, timeout);
     child.on('error', (error) => {
+      clearTimeout(timer);
       reject(failed(NOT_STARTED, `${command}: ${error.message}`, error));
     });
     child.on('close', (code, ended) => {
+      clearTimeout(timer);
       signal?.removeEventListener('abort', interrupt);
       if (code === 0) resolve({ stdout: stdout().replace(/\r?\n$/, ''), stderr: stderr(), code });
       else {

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { delimiter, join } from 'node:path';
+import { LocalWorkspace, PulumiCommand } from '@pulumi/pulumi/automation';
+import { version } from '@pulumi/pulumi/version';
+import { SemVer } from 'semver';
+import { engineCommand } from '../../driver/engine/engineCommand';
+import { ensureTools } from '../../tools/index';
+import { emptyProject } from '../driver/backup/sample';
+
+describe('the Pulumi CLI with a bucket that does not answer', function () {
+  this.timeout(120_000);
+  const project = emptyProject();
+
+  const own = { ...process.env };
+  const server = createServer((socket) => socket.on('error', () => undefined).resume());
+  before(() => once(server.listen(0, '127.0.0.1'), 'listening'));
+  after(() => {
+    process.env = own;
+    server.close();
+  });
+
+  it('is ended when it reads the state', async () => {
+    writeFileSync(join(project.directory, 'Pulumi.yaml'), 'name: prox-ops\nruntime: nodejs\n');
+    const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
+    symlinkSync(pulumi, join(project.directory, 'pulumi'));
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    Object.assign(process.env, {
+      PATH: [project.directory, own.PATH].join(delimiter),
+      PROX_OPS_TALOSCTL: talosctl,
+      PULUMI_HOME: join(project.directory, 'home'),
+      PULUMI_BACKEND_URL: `s3://states?endpoint=${endpoint}&s3ForcePathStyle=true&region=x`,
+      PULUMI_SKIP_UPDATE_CHECK: 'true',
+      AWS_ACCESS_KEY_ID: 'dummy',
+      AWS_SECRET_ACCESS_KEY: 'dummy',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    });
+    // Without a usable CLI on PATH, engineCommand would download one.
+    await PulumiCommand.get({ version: new SemVer(version) });
+    const workspace = await LocalWorkspace.create({
+      workDir: project.directory,
+      pulumiCommand: await engineCommand(2000),
+    });
+    await assert.rejects(workspace.exportStack('home'), /Pulumi could not read the state within 2 s/);
+  });
+});

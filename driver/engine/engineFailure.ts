@@ -22,6 +22,17 @@ const HOOK = /^(?:before|after) hook "[^"]+" failed: /gm;
 /** The engine adds this when a failure has cancelled the policies that it was still running. */
 const CANCELLED_POLICY = /failed to run remediation: .*context canceled/;
 
+/** The engine restores the inputs that it ignores, so the provider loads the chart of the first build in every preview. */
+const CILIUM_CHART = /Release resource '\S+-cilium': property chart [^]*check the chart name/;
+
+function withAdvice(message: string): string {
+  if (!CILIUM_CHART.test(message)) return message;
+  return (
+    `${message}\nOnce Cilium is installed, every preview loads the chart of that installation, even if cilium.chart has changed. ` +
+    'Put the chart back, or set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
+  );
+}
+
 function withoutFrame(message: string): string {
   return message.replaceAll(LIST_OF_ONE, '').replaceAll(ACTION_ON_URN, '$1$2').replaceAll(HOOK, '').trim();
 }
@@ -44,7 +55,7 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
 /** Replaces the many messages about a killed engine or provider with one line that names the next step. */
 export function plainFailure(reported: string[], cause: string): string[] {
   const causes = reported.filter((message) => !CANCELLED_POLICY.test(message));
-  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame);
+  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame).map(withAdvice);
   const engine = ENGINE_ENDED.exec(cause)?.[1];
   const provider = messages.map((message) => PROVIDER_ENDED.exec(message)?.[1]).find((path) => path !== undefined);
   const broken = messages.some((message) => CALL_BROKEN.test(message));

@@ -49,6 +49,14 @@ describe('driver: the message of an interrupted update', () => {
     assert.equal(problem('error: no stack', {}), undefined);
   });
 
+  it("names the way out if the chart of Cilium's first installation is gone", () => {
+    const gone = (name: string) =>
+      `kubernetes:helm.sh/v3:Release resource '${name}': property chart value {charts/old} has a problem: ` +
+      'path "charts/old" not found; check the chart name and repository configuration.';
+    assert.match(plainFailure([gone('home-cilium')], '').join(), /charts\/old[^]*set cluster\.cni to none/);
+    assert.deepEqual(plainFailure([gone('mine')], ''), [gone('mine')]);
+  });
+
   it('keeps the messages of lifecycle steps', () => {
     const step = 'w1: drain stopped. Expected: pods that may be evicted.';
     assert.deepEqual(plainFailure([step], 'code: 255'), [step]);

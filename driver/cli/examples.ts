@@ -28,6 +28,10 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['upgrade --all --yes', 'upgrade all outdated nodes without asking'],
   ],
   reboot: [['reboot k8s-work-1', 'reboot one node']],
+  pause: [
+    ['pause', 'stop the rollout of a timer or a workflow between two nodes'],
+    ['pause --clear', 'let the next run continue'],
+  ],
   abort: [['abort', 'return every drained node to service']],
   rollback: [
     ['rollback k8s-work-1', 'go back to the previous release'],

@@ -156,6 +156,11 @@ function rollouts(program: Command): void {
     .addOption(new Option('--mode <mode>', 'reboot mode of talosctl').choices(REBOOT_MODES).default('default'))
     .option('--timeout <seconds>', 'wait for the node to be Ready (default: rollout.nodeReadyTimeout)', seconds)
     .action(run(async () => (await import('./commands/reboot.js')).rebootCommand));
+  neverAsks(common(program.command('pause')))
+    .description('stop a rollout after its current node, wherever it runs, and let no unattended one start')
+    .option('--reason <text>', 'why, for others to read')
+    .option('--clear', 'end the pause')
+    .action(run(async () => (await import('./commands/pause.js')).pauseCommand));
   confirmable(audited(program.command('abort [node]')))
     .description('restore a node that was drained but not yet replaced')
     .action(run(async () => (await import('./commands/abort.js')).abortCommand));

@@ -4,6 +4,7 @@ import { nextWindow, type NextWindow } from '../../config/windows';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/lease';
+import { type Pause, pauseText, readPause } from '../rollout/pause';
 import { newRunId } from '../run/actor';
 import { EVENT_VERSION, type Recorded } from '../run/events';
 import { ExitCode, messageOf } from '../run/exit';
@@ -32,28 +33,36 @@ export class UnattendedRun {
     private readonly memory: Memory,
     private readonly window: NextWindow | undefined,
     private readonly now: number,
+    private readonly pause: Pause | undefined,
   ) {}
 
   /** The run itself reports an invalid stack file or a state that does not answer, and sends a notification then. */
   static async read(project: Project, now = Date.now()): Promise<UnattendedRun> {
     const note = new StackNote(project, 'unattended', shape);
     const config = await readStackFile(project.stackFile).catch(() => undefined);
-    const memory = await note.read().catch(() => undefined);
-    return new UnattendedRun(note, memory ?? {}, nextWindow(config?.rollout.windows ?? [], now), now);
+    const [memory, pause] = await Promise.all([note.read(), readPause(project)]).catch(() => []);
+    return new UnattendedRun(note, memory ?? {}, nextWindow(config?.rollout.windows ?? [], now), now, pause);
   }
 
   /**
-   * Outside a window, a run starts only after one that was killed or has handed over: its node must not stay out of
-   * service, and Flux not suspended, until the next window. @returns why this one does not start; undefined if it does.
+   * Outside a window or in a pause, a run starts only after one that was killed or has handed over: its node must not stay
+   * out of service, and Flux not suspended, for that long. @returns why this one does not start; undefined if it does.
    */
   async whyNotNow(open: () => Promise<Stack>): Promise<string | undefined> {
-    if (!this.window || this.window.open) return undefined;
+    const reason = this.reasonToWait();
+    if (reason === undefined) return undefined;
     const { running } = this.memory;
     if (running !== undefined) {
       const stack = await open();
       const lease = await tryReadLease(stack);
       if (!isActive(stack, lease) && (!lease?.inProgress.length || lease.run === running)) return undefined;
     }
+    return reason;
+  }
+
+  private reasonToWait(): string | undefined {
+    if (this.pause) return `Nothing was changed, because ${pauseText(this.pause)}`;
+    if (!this.window || this.window.open) return undefined;
     return `No maintenance window is open, so nothing was changed. ${this.window.text}`;
   }
 

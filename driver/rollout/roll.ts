@@ -246,9 +246,12 @@ function outOfTime({ isFinal, message }: OutOfTime): Result {
   return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
 }
 
+function paused(before: string, why: string): Result {
+  return { outcome: 'paused', exitCode: ExitCode.ok, message: `The run stopped before ${before}, because ${why}` };
+}
+
 /** The nodes of a batch that the run has time for. One that an earlier run has left out of service cannot wait. */
-async function inTime({ stack }: RollOptions, batch: PlannedNode[], deadline: Deadline): Promise<PlannedNode[]> {
-  const fitting = deadline.fitting(batch);
+async function inTime({ stack }: RollOptions, batch: PlannedNode[], fitting: PlannedNode[]): Promise<PlannedNode[]> {
   if (fitting.length > 0) return fitting;
   const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
   return batch.filter(({ name }) => inProgress.includes(name));
@@ -262,7 +265,9 @@ async function changeBatches(
 ): Promise<Result> {
   for (let left = nodes; left.length > 0;) {
     const { nodes: next, alone } = await planNextBatch(options, left);
-    const batch = await inTime(options, next, deadline);
+    const pause = await options.whyPaused?.();
+    const batch = await inTime(options, next, pause === undefined ? deadline.fitting(next) : []);
+    if (batch.length === 0 && pause !== undefined) return paused(next.map(({ name }) => name).join(', '), pause);
     if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
     const stop = await stopBefore(options, batch, status);
     if (stop) return stop;
@@ -285,8 +290,10 @@ async function changeBatches(
     left = left.filter((node) => !batch.includes(node));
   }
   if (new Set(nodes.map(({ name }) => name)).size >= plan.nodes.length) {
-    if (deadline.isOver() && (plan.inPlace.length > 0 || (await hasOutdatedComponents(options.stack))))
-      return outOfTime(deadline.outOfTime([], true));
+    const pause = await options.whyPaused?.();
+    const mustEnd = pause !== undefined || deadline.isOver();
+    if (mustEnd && (plan.inPlace.length > 0 || (await hasOutdatedComponents(options.stack))))
+      return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
     await applyRemainingChanges(options, plan);
     const failure = await updateComponents(options);
     if (failure !== undefined) return stopped(options.signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);

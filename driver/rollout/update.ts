@@ -48,6 +48,8 @@ export interface RollOptions extends ReplacementOptions, StrategyOptions {
   failedReleases?: FailedRelease[];
   /** Seconds. Start a node only if it should be finished by then. */
   timeLimit?: number;
+  /** Asked before each batch. With a reason, the run begins no further node. */
+  whyPaused?: () => Promise<string | undefined>;
   /** Asks the user to confirm the plan. Nothing is changed when it returns false. */
   confirm: (plan: RollPlan) => Promise<boolean>;
 }

@@ -7,6 +7,7 @@ import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
 import type { FailedRelease } from '../../rollout/failedReleases';
 import { ownNode } from '../../rollout/ownNode';
+import { watchPause } from '../../rollout/pause';
 import { openToChange } from '../../engine/project';
 import { roll } from '../../rollout/roll';
 import { inSession } from '../inSession';
@@ -47,8 +48,9 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
   const own = options.onNode ?? ownNode();
   if (options.set) overrideSettings(stack, settingsFrom(options.set));
   const isTemporary = unattended !== undefined || isTemporaryRun();
-  return inSession({ project, stack, command, options: given, unattended }, (session) => {
+  return inSession({ project, stack, command, options: given, unattended }, async (session) => {
     const { log } = session;
+    const whyPaused = await watchPause(project, unattended !== undefined);
     const backups = new RunBackups(project, stack, log, options.skipBackup, isTemporary);
     const rollOut = (failedReleases: FailedRelease[]) =>
       roll({
@@ -58,6 +60,7 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
         stack,
         command,
         failedReleases,
+        whyPaused,
         ...(own !== undefined && { ownNode: own }),
         policyPacks: packsFor(options, log),
         confirm: async (plan) => {

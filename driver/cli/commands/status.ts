@@ -6,6 +6,7 @@ import { ExitCode } from '../../run/exit';
 import { readableStack } from '../../engine/project';
 import { stackStatus } from '../../plan/stackStatus';
 import type { Staleness } from '../../plan/staleness';
+import { pauseText, readPause } from '../../rollout/pause';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { groupedBy } from '../../run/format';
@@ -17,8 +18,10 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const stack = readableStack(project);
   const { nodes, state, installed, stale, stopped } = await stackStatus(stack);
   const backup = await lastBackup(project).read();
-  const text = () => `${statusText(nodes, state, stale, stopped)}\n${lastBackupText(backup)}`;
-  const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup }, null, 2);
+  const pause = await readPause(project);
+  const notes = [...(pause ? [pauseText(pause)] : []), lastBackupText(backup)];
+  const text = () => [statusText(nodes, state, stale, stopped), ...notes].join('\n');
+  const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup, pause }, null, 2);
   printText(`${options.json === true ? json() : text()}\n`);
   return ExitCode.ok;
 }

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { UnattendedRun } from '../../../driver/cli/unattended';
+import { pauseNote, watchPause } from '../../../driver/rollout/pause';
+import { RunLog } from '../../../driver/run/runLog';
+import type { Session } from '../../../driver/run/session';
+import type { Event } from '../../simulation/faults';
+import { product } from '../../simulation/product';
+import { Scenario } from '../../simulation/scenario';
+import { describeCluster, emptyProject } from '../backup/sample';
+
+const { roll } = product('build/driver/rollout/roll');
+
+describe('a pause', function () {
+  this.timeout(60_000);
+  const project = emptyProject();
+  beforeEach(() => describeCluster(project));
+  const pause = (at: string) => pauseNote(project).write({ pause: { by: 'ada', at, reason: 'holiday' } });
+  const TEXT = 'ada paused rollouts on 2026-11-22 02:30 UTC (holiday). To end the pause: prox-ops pause --clear';
+
+  it('binds an unattended run, and a run that a person had started before it', async () => {
+    const before = await watchPause(project, false);
+    assert.equal(await before(), undefined);
+    await pause('2026-11-22T02:30:00.000Z');
+    const [after, unattended] = [await watchPause(project, false), await watchPause(project, true)];
+    assert.deepEqual([await before(), await after(), await unattended()], [TEXT, undefined, TEXT]);
+    await pause('2026-11-22T02:30:01.000Z');
+    assert.equal(await after(), TEXT);
+    await pauseNote(project).write({});
+    assert.equal(await unattended(), undefined);
+  });
+
+  it('lets an unattended run start only to finish the node of one that was killed', async () => {
+    const open = () => Promise.resolve({ name: 'home', workspace: { workDir: project.directory } } as Stack);
+    await pause('2026-11-22T02:30:00.000Z');
+    const run = await UnattendedRun.read(project);
+    assert.equal(await run.whyNotNow(open), `Nothing was changed, because ${TEXT}`);
+    await run.begin({ runId: 'killed', log: new RunLog(project.directory, 'killed') } as Session);
+    assert.equal(await (await UnattendedRun.read(project)).whyNotNow(open), undefined);
+  });
+
+  async function cluster(...events: Event[]) {
+    const nodes = ['w1', 'w2', 'w3'];
+    const site = await Scenario.start({ nodes, keepsDisks: true }, ...events);
+    const changed = () => site.events.flatMap((event) => (event.type === 'node.started' ? event.node : []));
+    const start = (isPaused: () => boolean) =>
+      site['run']('laptop', 'roll', async (run) => {
+        const whyPaused = () => Promise.resolve(isPaused() ? TEXT : undefined);
+        return `exit code ${await roll({ ...run, nodes, confirm: () => Promise.resolve(true), whyPaused })}`;
+      });
+    return { site, changed, start };
+  }
+
+  it('ends a rollout after its current node, resumes Flux, and lets the next run continue', async () => {
+    const { site, changed, start } = await cluster();
+    await site.expect(
+      0,
+      start(() => changed().length > 0),
+    );
+    assert.deepEqual([changed(), site.outcomeOf('w1')], [['w1'], 'replaced']);
+    assert.equal(site.message, `The run stopped before w2, because ${TEXT}`);
+    assert.match(site.story, /resumed Kustomization/);
+    site.assertHealthy();
+    await site.expect(
+      0,
+      start(() => false),
+    );
+    assert.deepEqual(changed(), ['w1', 'w2', 'w3']);
+  });
+});

@@ -98,6 +98,12 @@ export async function resume(
   ];
 }
 
+/** Nodes for which an interrupted `roll --replace` has asked for a new VM, and this run has not. */
+export function stillRequested(options: Asker & { replace?: string[] }, lease: RolloutLease | undefined): string[] {
+  const requested = isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(({ wantsNewVm }) => wantsNewVm);
+  return requested.map(({ node }) => node).filter((name) => options.replace?.includes(name) !== true);
+}
+
 /** Nodes whose change of settings an earlier run has left unfinished. */
 export function interruptedSettings(options: Asker, lease: RolloutLease | undefined): string[] {
   return isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);

@@ -19,7 +19,7 @@ import { changeBatch } from './changeBatch';
 import { linkableNodes } from './linkedClones';
 import { pullKubernetesImages } from './kubernetesImages';
 import { inOrder, withMethods } from './nodeOrder';
-import { interruptedSettings, namesInProgress, resume, takeBackInterrupted } from './nodesInProgress';
+import { interruptedSettings, namesInProgress, resume, stillRequested, takeBackInterrupted } from './nodesInProgress';
 import { afterSettings, exitCodeOf } from './outcome';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { isDrained } from './ownNode';
@@ -82,6 +82,8 @@ async function run(options: StartedRoll): Promise<Result> {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
   if (takenBack.length > 0) return takeBackFirst(options, takenBack);
+  const requested = stillRequested(options, leaseIn(context)).filter((name) => name in config.nodes);
+  if (requested.length > 0) return run({ ...options, replace: [...(options.replace ?? []), ...requested] });
   const plan = await withMethods(options.stack, previewed, config, options);
   const nodes = inOrder(chosen(plan, options), config, options);
   if (halfMade.length > 0) return removeHalfMadeFirst(options, { ...plan, nodes }, halfMade);

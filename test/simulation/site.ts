@@ -202,11 +202,17 @@ export class SimulatedSite implements Site {
   }
 
   /** Runs `prox-ops roll --yes`. */
-  roll(host = 'laptop'): Run {
+  roll(host = 'laptop', flags: { replace?: string[] } = {}): Run {
     const { nodes, parallel } = this.request;
     const confirm = (): Promise<boolean> => Promise.resolve(true);
     return this.run(host, 'roll', async (options) => {
-      const exitCode = await roll({ ...options, nodes, ...(parallel !== undefined && { parallel }), confirm });
+      const exitCode = await roll({
+        ...options,
+        ...flags,
+        nodes,
+        ...(parallel !== undefined && { parallel }),
+        confirm,
+      });
       return `exit code ${exitCode}`;
     });
   }

@@ -86,9 +86,12 @@ function cordons(node: Node, changes: Change[]): Found {
     return (blocksRollout(name, changes) ? blocker : warning)({
       ...about,
       found: 'still cordoned by prox-ops',
-      remedy: isCordoned
-        ? `return it to service first: prox-ops abort ${name}`
-        : `it was uncordoned by hand. If prox-ops abort ${name} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+      remedy:
+        changes[0]?.name === name && isCordoned
+          ? 'nothing: this rollout continues with it'
+          : isCordoned
+            ? `return it to service first: prox-ops abort ${name}`
+            : `it was uncordoned by hand. If prox-ops abort ${name} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
     });
   if (!isCordoned) return [];
   // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.

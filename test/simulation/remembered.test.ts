@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import type { Event } from './faults';
+import { Scenario } from './scenario';
+
+const kill = (step: string, request = 1): Event => ({ step, request, fault: { kind: 'kill', who: 'both' } });
+
+describe('an interrupted roll --replace', function () {
+  this.timeout(30_000);
+
+  async function interrupted(phase: string) {
+    const site = await Scenario.start({ nodes: ['w1'], keepsDisks: true }, kill(`${phase} w1`));
+    site.file.edit('active: b', 'active: a');
+    await site.expect('killed', site.roll('laptop', { replace: ['w1'] }));
+    return { site, newVms: () => site.story.match(/deletes VM \d+ \(w1\)/g)?.length ?? 0 };
+  }
+
+  for (const phase of ['evacuate', 'last check', 'delete VM', 'restore', 'uncordon'])
+    it(`gives the node exactly one new VM when a plain roll continues it after ${phase}`, async () => {
+      const { site, newVms } = await interrupted(phase);
+      await site.expect(0, site.roll());
+      await site.expect(0, site.roll());
+      assert.equal(newVms(), 1, site.story);
+    });
+
+  it('replaces a new VM again that has not begun to join, as the same command would', async () => {
+    const { site, newVms } = await interrupted('configure');
+    await site.expect(0, site.roll());
+    await site.expect(0, site.roll());
+    assert.equal(newVms(), 2, site.story);
+  });
+
+  it('is forgotten after an abort', async () => {
+    const { site, newVms } = await interrupted('evacuate');
+    await site.expect(0, site.abort());
+    await site.expect(0, site.roll());
+    assert.equal(newVms(), 0, site.story);
+  });
+});
+
+describe('an upgrade in place that is killed when its installer may have started', function () {
+  this.timeout(30_000);
+
+  it('gets the running release installed again by abort, so that no later boot changes it', async () => {
+    for (let request = 1; request < 20; request++) {
+      const site = await Scenario.start({ nodes: ['w1'], method: 'upgrade' }, kill('change w1', request));
+      await site.expect('killed', site.change());
+      await site.expect(0, site.abort());
+      if (!site.story.includes('installing its own again')) continue;
+      assert.match(site.story, /installing its own again[^]*installing \S+:v1\.12\.4/);
+      return site.assertHealthy();
+    }
+    assert.fail('no abort has installed anything');
+  });
+});

@@ -45,9 +45,9 @@ describe('volumes in patches', () => {
     });
 
   const ACCEPTED: [what: string, edits: Edits][] = [
-    ['a second key beside a locked one', { ...DATA_DISK, ...encrypted('UserVolumeConfig', 'data', LOCKED, OWN) }],
+    ['a second key next to a locked one', { ...DATA_DISK, ...encrypted('UserVolumeConfig', 'data', LOCKED, OWN) }],
     ['a locked key on the system disk', { ...DATA_DISK, ...encrypted('VolumeConfig', 'EPHEMERAL', LOCKED) }],
-    ['a second key beside the TPM', { ...system(TPM, OWN), ...HAS_TPM }],
+    ['a second key next to the TPM', { ...system(TPM, OWN), ...HAS_TPM }],
     ['10 GB on 10 GiB', { ...sized('10GB'), ...DATA_DISK }],
     ['a large volume on the system disk', { ...sized('12GB', 'system_disk'), ...DATA_DISK }],
   ];

@@ -8,7 +8,7 @@ function noteOf(runId: string): string {
   return join(tmpdir(), `prox-ops-stop-${runId}`);
 }
 
-/** Tells the steps of the run, in all its processes, when the signal is aborted. */
+/** Shows the steps of the run, in all its processes, that the signal was aborted. */
 export function shareStop(runId: string, signal: AbortSignal): void {
   const write = (): void => {
     try {

@@ -29,9 +29,13 @@ describe('a wait with a timeout of 10 minutes', () => {
   const STALLED = 'copies (no progress for 600 s)';
 
   const CASES: [title: string, leftAt: (minute: number) => Left | undefined, end: string][] = [
-    ['goes on while the distance shrinks', (at) => ({ a: 100 - Math.floor(at / 9) }), '100: done'],
-    ['goes on while copies take turns', (at) => ({ a: Math.max(0, 50 - at), b: Math.min(50, 100 - at) }), '100: done'],
-    ['goes on if the work shows its size late', (at) => ({ a: at < 5 ? 1 : 500 - at }), '100: done'],
+    ['continues while the distance shrinks', (at) => ({ a: 100 - Math.floor(at / 9) }), '100: done'],
+    [
+      'continues while copies take turns',
+      (at) => ({ a: Math.max(0, 50 - at), b: Math.min(50, 100 - at) }),
+      '100: done',
+    ],
+    ['continues if the work shows its size late', (at) => ({ a: at < 5 ? 1 : 500 - at }), '100: done'],
     ['ends if nothing is measured', () => undefined, '10: copies'],
     ['ends if the distance grows', (at) => ({ a: at }), '10: copies'],
     ['ends after the last progress', (at) => ({ a: Math.max(70, 100 - at) }), `40: ${STALLED}`],

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations';
 import { runContext } from '@prox-ops/operations/lifecycle/runContext';
 import * as pulumi from '@pulumi/pulumi';
+import type { StackConfig } from '../../config/schema';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -17,7 +18,7 @@ export interface VmGuards {
 type HookArgs = pulumi.ResourceHookArgs;
 
 /** @param endpoint https://host:8006 @param token secret: USER@REALM!ID=UUID */
-export function vmGuards(endpoint: string, token: pulumi.Output<string>): VmGuards {
+export function vmGuards(endpoint: string, token: pulumi.Output<string>, releases?: StackConfig['releases']): VmGuards {
   const access = (): Promise<ProxmoxAccess> =>
     new Promise((resolve) => token.apply((plain) => resolve({ endpoint, token: plain })));
   // The states of existing clusters have the names of the hooks.
@@ -54,9 +55,11 @@ export function vmGuards(endpoint: string, token: pulumi.Output<string>): VmGuar
     },
     { onDryRun: true },
   );
-  const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ name, newInputs }: HookArgs) => {
+  const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
     const { assertImageExists, removeStaleImage } = operations();
-    await assertImageExists(String(field(newInputs, 'url')), /^image-([ab])-/.exec(name)?.[1]);
+    const url = String(field(newInputs, 'url'));
+    const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases?.[one]?.talos}/`));
+    await assertImageExists(url, slot);
     await removeStaleImage(await access(), {
       host: String(field(newInputs, 'nodeName')),
       storage: String(field(newInputs, 'datastoreId')),

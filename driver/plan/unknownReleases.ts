@@ -23,7 +23,9 @@ export async function unknownReleases(
   ask: typeof factoryReleases,
 ): Promise<Finding[]> {
   const images = prepare.filter(({ ops }) => ops.some((op) => op === 'replace' || op.startsWith('create')));
-  const slots = (['a', 'b'] as const).filter((slot) => images.some(({ name }) => name.startsWith(`image-${slot}-`)));
+  const isDownloaded = (release?: string): boolean =>
+    images.some(({ name }) => name.startsWith('image-') && name.endsWith(`-${release}`));
+  const slots = (['a', 'b'] as const).filter((slot) => isDownloaded(releases[slot]?.talos));
   const known = slots.length > 0 ? await ask(talos.imageFactory) : undefined;
   return slots.flatMap((slot): Finding[] => {
     const release = releases[slot]?.talos;

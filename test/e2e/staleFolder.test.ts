@@ -51,4 +51,10 @@ describe('a folder whose state is older than the cluster', () => {
     assert.equal(generations(engine)[NODE], before[NODE]);
     assert.equal(talosVersions(engine)['k8s-work-2'], 'v1.12.5');
   });
+
+  it('names the slot of a mistyped release, also after it was taken back', async () => {
+    await release(engine, 'v1.12.99');
+    await release(engine, 'v1.12.5');
+    assert.match(await expectExit(2, 'plan'), /has no Talos v1\.12\.99[^]*delete releases\.[ab]/);
+  });
 });

@@ -32,7 +32,7 @@ export async function endMemberships(step: Step): Promise<boolean> {
   await recordProgress(step, { memberships: saved });
   await fenced(step, () => memberships.end(vmId, saved));
   await waitUntilReleased(memberships, vmId, saved, { ...step.ctx, report: step.report });
-  step.report(`saved for its next VM: ${inWords(saved)}`);
+  if (!earlier) step.report(`saved for its next VM: ${inWords(saved)}`);
   return now.replication !== undefined;
 }
 

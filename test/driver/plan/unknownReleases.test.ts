@@ -25,7 +25,7 @@ describe('a Talos release that the image factory does not have', () => {
 
   const found = async (b: string, op: 'create' | 'delete', imageFactory = factory) => {
     const config = { releases: { active: 'a', a: { talos: 'v1.14.8' }, b: { talos: b } }, talos: { imageFactory } };
-    const prepare = [{ name: 'image-b-pve-standard', ops: [op] }];
+    const prepare = [{ name: `image-pve-standard-${b}`, ops: [op] }];
     const findings = await unknownReleases(prepare, config as StackConfig, factoryReleases);
     return findings.map(({ severity, found, remedy }) => `${severity}: ${found}; ${remedy}`).join();
   };

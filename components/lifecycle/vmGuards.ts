@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations';
 import { runContext } from '@prox-ops/operations/lifecycle/runContext';
 import * as pulumi from '@pulumi/pulumi';
-import type { StackConfig } from '../../config/schema';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -18,7 +17,11 @@ export interface VmGuards {
 type HookArgs = pulumi.ResourceHookArgs;
 
 /** @param endpoint https://host:8006 @param token secret: USER@REALM!ID=UUID */
-export function vmGuards(endpoint: string, token: pulumi.Output<string>, releases?: StackConfig['releases']): VmGuards {
+export function vmGuards(
+  endpoint: string,
+  token: pulumi.Output<string>,
+  releases?: { a?: { talos: string } | undefined; b?: { talos: string } | undefined },
+): VmGuards {
   const access = (): Promise<ProxmoxAccess> =>
     new Promise((resolve) => token.apply((plain) => resolve({ endpoint, token: plain })));
   // The states of existing clusters have the names of the hooks.

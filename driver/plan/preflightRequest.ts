@@ -32,6 +32,7 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
     ...(vmAddress !== undefined && { vmAddress }),
     ...(node.part !== undefined && { part: node.part }),
     ...(action === 'replace' && keepsVm(node) && { keepsVm: true as const }),
+    ...(node.action === 'restart' && { restartsVm: true as const }),
     ...(node.keepsDataDisk && { keepsDataDisk: true as const }),
   };
   const common = { name, role, vmId, action, ...optional };

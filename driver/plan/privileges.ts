@@ -80,7 +80,7 @@ export function lostAccess(
   { id, granted, memberships }: TokenAccess,
   { name, vmId }: { name: string; vmId: number },
 ): Finding[] {
-  // The entries of the VM itself are gone when they are to be restored.
+  // The entries of the VM itself do not count: Proxmox deletes them with it.
   const { names } = effective({ ...granted, [`/vms/${vmId}`]: undefined }, `/vms/${vmId}`);
   if (names.includes('Permissions.Modify')) return [];
   return (memberships.get(vmId)?.access ?? []).map(({ ugid, roleid }) => ({

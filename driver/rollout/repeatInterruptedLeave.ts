@@ -55,7 +55,7 @@ export async function repeatSkippedSteps(
   // If the VM still owns its disks, the steps need the holders that the update would create before them.
   if (keepsDataDisk && !state.keepsDataDisk(name) && state.hasVm(name))
     await steps.withoutLease('preflight', (step) => provideHolders(step, planned.dataDisks));
-  // Only the engine tells its steps which devices the next VM has.
+  // Only steps that the engine runs know the devices of the next VM.
   const next = plannedOptions(vmHardware(config, planned));
   if (state.hasVm(name))
     await steps.withoutLease('preflight', (step) => refuseAbsentDevices({ ...step, node: successor }, next));

@@ -99,9 +99,11 @@ function refuseEmptyEtcd(snapshot: string | undefined): void {
   );
 }
 
-/** Logs each resource that was changed. */
+/** Logs each resource that was changed, and a wait for the lock of a VM. */
 function logProgress(session: Session, event: EngineEvent): void {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
   if (text !== undefined) session.log.progress(text);
+  const [lock] = /A Proxmox .* has locked VM .* to end\./.exec(event.diagnosticEvent?.message ?? '') ?? [];
+  if (lock !== undefined) session.log.progress(lock);
 }

@@ -9,6 +9,8 @@ import { conditionOf } from '@prox-ops/operations/settings/machine';
 import { SettingsChange, type NewSettings } from '@prox-ops/operations/settings/settingsChange';
 import { takeBack } from '@prox-ops/operations/settings/takeBack';
 import { withoutDefaults } from '@prox-ops/operations/vm/vmArguments';
+import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
+import { vmHardware } from '../../../config/vmHardware';
 import { plain } from '../../engine/deployment';
 import { OWN_PACK } from '../../engine/policyPacks';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
@@ -42,6 +44,7 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
     method,
     configuration: settings.configuration.length > 0 ? await render(name, joined) : undefined,
     previousVm: vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined,
+    nextVm: plannedOptions(vmHardware(config, planned)),
     grows,
     updateVm: (kept) => updateVm(options, name, joined, kept),
     timeout: config.rollout.applyTimeout,

@@ -25,7 +25,7 @@ export class Tokens {
     if (!match) throw new PveError(401, 'no tokenid specified');
     const [, id, secret] = match as unknown as [string, string, string];
     const known = this.secrets.get(id);
-    // Proxmox does not tell an unknown user, an unknown token and a wrong secret apart.
+    // Proxmox answers the same for an unknown user, an unknown token and a wrong secret.
     if (!known || !timingSafeEqual(known, digest(secret))) throw new PveError(401, 'Authentication failed!');
     return id;
   }

@@ -7,7 +7,10 @@ import type { NodeChange } from './request.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
-export type VmDevices = Pick<NodeChange, 'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus' | 'keepsVm'>;
+export type VmDevices = Pick<
+  NodeChange,
+  'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus' | 'keepsVm' | 'restartsVm'
+>;
 
 /** Mappings, devices, pools and MTUs without which Proxmox does not create or start the new VM. */
 export function missingDevices(site: ProxmoxSite, vm: VmDevices): Finding[] {
@@ -48,7 +51,7 @@ function missingMappings(
   kind: MappingKind,
   mappings: ProxmoxSite['mappings'],
   wanted: string[],
-  { name: node, host = '', keepsVm }: VmDevices,
+  { name: node, host = '', keepsVm, restartsVm }: VmDevices,
 ): Finding[] {
   if (!mappings) return [];
   return wanted.flatMap((name) => {
@@ -63,7 +66,7 @@ function missingMappings(
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
     if (found === undefined) return [];
     // A reboot of Talos does not stop the VM.
-    return (keepsVm ? warning : blocker)({
+    return (keepsVm && !restartsVm ? warning : blocker)({
       ...about,
       expected: `its device on ${host}, because Proxmox does not start the VM of ${node} without it`,
       found,

@@ -23,6 +23,8 @@ export interface NodeChange {
   part?: KubernetesPart;
   /** The node is upgraded in place: its VM and the data on its disks are kept. */
   keepsVm?: true;
+  /** The kept VM is shut down and started again. */
+  restartsVm?: true;
   /** The next VM gets the node's data disk with everything on it. */
   keepsDataDisk?: true;
   /** SCSI slots of the next VM's data disks. Absent: only scsi1, or none. */

@@ -1,10 +1,14 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { TalosError } from '../clients/talos.js';
+import { checkBeforeStop } from '../inPlace/inPlace.js';
 import { rebootMachine } from '../inPlace/reboots.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../lifecycle/step.js';
 import { powerOff, powerOn } from '../power/machinePower.js';
+import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import type { Look } from '../runtime/waiting.js';
+import { waitForVmLock } from '../vm/vmLock.js';
+import type { VmOptions } from '../vm/vmOptions.js';
 
 /** Milliseconds for a drained machine to shut down. Then Proxmox cuts its power. */
 const SHUTS_DOWN_WITHIN = 180_000;
@@ -29,6 +33,12 @@ export async function whileHeld<T>(step: Step, write: () => Promise<T>): Promise
     if (!(error instanceof KubernetesUnreachable && isOnlyControlPlane(step))) throw error;
   }
   return write();
+}
+
+/** Call after the drain. @param next the options of the changed VM. @throws PreconditionFailed if it must not be stopped. */
+export async function checkBeforeRestart(step: Step, next: VmOptions | undefined): Promise<void> {
+  if (await waitForVmLock(step)) await checkBeforeStop(step);
+  await refuseAbsentDevices(step, next);
 }
 
 /** Shuts the machine down, lets `change` work on its VM, and starts it again. */

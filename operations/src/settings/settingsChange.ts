@@ -7,9 +7,10 @@ import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '..
 import { StepError } from '../lifecycle/contract.js';
 import type { Step, StepInputs } from '../lifecycle/step.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { VmOptions } from '../vm/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
 import { needsReboot, riskyChanges, withoutBootChanges } from './differences.js';
-import { rebootWith, restartVm, whileHeld } from './machine.js';
+import { checkBeforeRestart, rebootWith, restartVm, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
@@ -24,6 +25,8 @@ export interface NewSettings {
   configuration?: string | undefined;
   /** The arguments of the VM that change, with their old values. Undefined: the VM stays as it is. */
   previousVm?: Record<string, unknown> | undefined;
+  /** The options that the VM has after the change. */
+  nextVm?: VmOptions;
   /** `updateVm` also grows a disk. */
   grows?: boolean;
   /** @param kept arguments that replace those of the stack file. */
@@ -65,6 +68,8 @@ export class SettingsChange extends InPlace {
     const { steps } = this;
     if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
     await super.leave();
+    if (!steps.isStopped && this.settings.method === 'restart')
+      await steps.underLease('change', (step) => checkBeforeRestart(step, this.settings.nextVm));
     if (!steps.isStopped) await steps.underLease('change', (step) => this.prepare(step));
   }
 

@@ -73,7 +73,7 @@ describe('a state that is older than the cluster', () => {
     assert.deepEqual(await found({ vm: next }, { pendingReplacement: true }), []);
   });
 
-  it('does not block a VM with notes of its own, or one whose host does not answer', async () => {
+  it('does not block a VM with added notes, or one whose host does not answer', async () => {
     assert.deepEqual(await found({}, {}, { description: `${describeMachine(USUAL, 's', undefined)}\nmy notes` }), []);
     const adopted = await found({ vm: { memory: 16384 }, file: { cores: 4 } }, {}, { description: 'my notes' });
     assert.doesNotMatch(adopted.join(), /blocker/);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
+import { SettingsChange } from '../../../operations/src/settings/settingsChange';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';
@@ -29,12 +30,21 @@ describe('a mapped device that its host no longer has', () => {
     unplug();
     assert.deepEqual(await found({ usb: ['zigbee'] }), [`blocker: ${GONE}`]);
     assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true }), [`warning: ${GONE}`]);
+    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true, restartsVm: true }), [`blocker: ${GONE}`]);
     assert.deepEqual(await found({}), []);
   });
 
   it('stops a replacement before the drain', async () => {
     unplug();
     await expectStepError(stepsWith({ usb0: { mapping: 'zigbee' } })('turn'), /USB mapping zigbee: usb device/);
+  });
+
+  it('stops a restart before the VM is shut down', async () => {
+    unplug();
+    const nextVm = { usb0: { mapping: 'zigbee' } };
+    const settings = { method: 'restart' as const, nextVm, updateVm: () => assert.fail(), timeout: 60 };
+    const restart = new SettingsChange(world.inputs('w1'), world.run('run-1'), settings);
+    await expectStepError(world.clock.run(restart.leave()), /USB mapping zigbee: usb device/);
   });
 
   it('stops the deletion of the VM if it was unplugged during the drain, unless the next VM does without it', async () => {

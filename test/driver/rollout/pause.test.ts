@@ -46,7 +46,7 @@ describe('a pause', function () {
     const start = (isPaused: () => boolean) =>
       site['run']('laptop', 'roll', async (run) => {
         const whyPaused = () => Promise.resolve(isPaused() ? TEXT : undefined);
-        return `exit code ${await roll({ ...run, nodes, confirm: () => Promise.resolve(true), whyPaused })}`;
+        return `exit code ${await roll({ ...run, nodes, unattended: true, confirm: () => Promise.resolve(true), whyPaused })}`;
       });
     return { site, changed, start };
   }
@@ -66,5 +66,20 @@ describe('a pause', function () {
       start(() => false),
     );
     assert.deepEqual(changed(), ['w1', 'w2', 'w3']);
+  });
+
+  it('leaves no node of a killed run out of service', async () => {
+    const kill: Event = { step: 'create VM w1', request: 1, fault: { kind: 'kill', who: 'both' } };
+    const { site, changed, start } = await cluster(kill);
+    await site.expect(
+      'killed',
+      start(() => false),
+    );
+    await site.expect(
+      0,
+      start(() => true),
+    );
+    assert.deepEqual(new Set(changed()), new Set(['w1']));
+    site.assertHealthy();
   });
 });

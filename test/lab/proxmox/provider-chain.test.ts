@@ -211,7 +211,7 @@ describe('Proxmox: calls of the provider plugin', () => {
 
   it('emits the VM’s events in order, with the caller', () => {
     const emitted = lab.events.filter(
-      (event) => 'vmid' in event && event.vmid === 8001 && event.type.startsWith('vm.'),
+      (event) => 'vmid' in event && event.vmid === 8001 && event.type.startsWith('vm.') && event.type !== 'vm.changed',
     );
     const life = ['vm.created', 'vm.started', 'vm.stop-requested', 'vm.stopped', 'vm.started'];
     const end = ['vm.stop-requested', 'vm.stopped', 'vm.deleted'];

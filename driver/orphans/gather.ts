@@ -128,7 +128,8 @@ interface Content {
   volid: string;
   vmid?: number;
   size?: number;
-  ctime?: number;
+  /** LVM storages send it as text. */
+  ctime?: number | string;
   parent?: string;
 }
 
@@ -180,5 +181,5 @@ async function listed(
 }
 
 function volumeOf({ volid, size = 0, ctime }: Content, host: string, { storage, shared }: StorageRow): Volume {
-  return { volid, storage, host, shared: shared === 1, size, ...(ctime !== undefined && { created: ctime }) };
+  return { volid, storage, host, shared: shared === 1, size, ...(ctime !== undefined && { created: Number(ctime) }) };
 }

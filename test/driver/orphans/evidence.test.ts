@@ -34,7 +34,7 @@ const ONE_HOST: Record<string, unknown> = {
     { storage: 'off', shared: 0, enabled: 0, content: 'images' },
   ],
   '/nodes/thor/storage/ceph/content?content=images': [
-    { volid: 'ceph:vm-8001-disk-0', size: 5, ctime: 1 },
+    { volid: 'ceph:vm-8001-disk-0', size: 5, ctime: '1' },
     { volid: 'ceph:base-9000-disk-0/vm-105-disk-0', size: 5, parent: 'base-9000-disk-0' },
   ],
   '/nodes/thor/storage/local/content?content=import': [{ volid: 'local:import/x.raw', size: 6 }],

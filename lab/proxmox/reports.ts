@@ -41,10 +41,10 @@ function figures(site: Site, vm: Vm): Row {
     maxdisk: bootDiskBytes(site, vm),
     netin: 0,
     netout: 0,
-    diskread: 0,
-    diskwrite: 0,
   };
 }
+
+const DISK_TRAFFIC = { diskread: 0, diskwrite: 0 };
 
 function lockAndTags({ lock, config: { tags } }: Vm): Row {
   return { ...(lock === undefined ? {} : { lock }), ...(tags === undefined ? {} : { tags }) };
@@ -71,26 +71,35 @@ export function vmStatus(site: Site, vm: Vm): Row {
     ha: { managed: 0 },
     ...(agentEnabled(vm) ? { agent: 1 } : {}),
     ...(vm.power
-      ? { 'running-qemu': '10.1.2', 'running-machine': vm.power.config.machine ?? 'pc-i440fx-10.1+pve0' }
+      ? {
+          ...DISK_TRAFFIC,
+          'running-qemu': '10.1.2',
+          'running-machine': vm.power.config.machine ?? 'pc-i440fx-10.1+pve0',
+        }
       : {}),
   };
 }
 
 /** What a host reports about a guest to the cluster. */
 export function vmFigures(site: Site, vm: Vm): Row {
-  return { ...figures(site, vm), maxcpu: coresOf(vm.power?.config ?? vm.config), template: isTemplate(vm) ? 1 : 0 };
+  return {
+    ...figures(site, vm),
+    ...DISK_TRAFFIC,
+    maxcpu: coresOf(vm.power?.config ?? vm.config),
+    template: isTemplate(vm) ? 1 : 0,
+  };
+}
+
+/** The last report about a VM. A pool lists its members in this form. */
+export function vmReport(site: Site, { vmid, host }: Vm): Row {
+  const id = `qemu/${vmid}`;
+  return { id, type: 'qemu', vmid, node: host, ...(site.figures.of(id) ?? { status: 'unknown' }) };
 }
 
 /** A row of cluster/resources. Id, host, lock, tags and pool are current; everything else is the host's last report. */
 export function vmResource(site: Site, vm: Vm): Row {
-  const id = `qemu/${vm.vmid}`;
   const pool = site.pools.poolOf(vm.vmid);
-  return {
-    ...{ id, type: 'qemu', vmid: vm.vmid, node: vm.host },
-    ...(site.figures.of(id) ?? { status: 'unknown' }),
-    ...(pool === undefined ? {} : { pool }),
-    ...lockAndTags(vm),
-  };
+  return { ...vmReport(site, vm), ...(pool === undefined ? {} : { pool }), ...lockAndTags(vm) };
 }
 
 function hostMemory(site: Site, name: string, total: number): number {
@@ -110,7 +119,7 @@ export function hostFigures(site: Site, name: string): Row {
     mem: hostMemory(site, name, maxmem),
     disk: Math.floor(ROOT_DISK / 10),
   };
-  return { maxcpu, maxmem, maxdisk: ROOT_DISK, ...use, 'cgroup-mode': 2 };
+  return { maxcpu, maxmem, maxdisk: ROOT_DISK, ...use };
 }
 
 /** Whether a host is online is always current. */
@@ -176,14 +185,15 @@ export function storageStatus(site: Site, name: string, host: string): Row {
   };
 }
 
-export function volumeRow(volume: Volume): Row {
+export function volumeRow(site: Site, volume: Volume): Row {
   const { volid, type, format, bytes, created, owner, parent } = volume;
   return {
     volid,
     content: type,
     format,
     size: bytes,
-    ctime: created,
+    // Proxmox passes on the text that LVM prints.
+    ctime: site.volumes.storage(volume.storage).type === 'lvmthin' ? String(created) : created,
     ...(owner === undefined ? {} : { vmid: owner }),
     ...(parent === undefined ? {} : { parent: parent.slice(parent.indexOf(':') + 1) }),
   };

@@ -13,6 +13,7 @@ const CONFIGURE =
 const NEEDS: Record<string, string[]> = {
   [`GET ${VM}/config`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/pending`]: ['/vms/{vmid} VM.Audit'],
+  [`GET ${VM}/firewall/rules`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/snapshot`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/status/current`]: ['/vms/{vmid} VM.Audit'],
   [`PUT ${VM}/config`]: [`/vms/{vmid} ${CONFIGURE}`],

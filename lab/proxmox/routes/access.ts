@@ -18,7 +18,8 @@ export const accessRoutes: Route[] = [
     method: 'GET',
     path: '/access/acl',
     params: {},
-    run: ({ site, user }) => site.access.entries.filter(({ path }) => site.access.mayModify(user, path)),
+    run: ({ site: { access }, user }) =>
+      access.entries.filter(({ path }) => access.may(user, '/access Sys.Audit') || access.mayModify(user, path)),
   },
   {
     method: 'PUT',

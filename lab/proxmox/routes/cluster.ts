@@ -38,7 +38,7 @@ function resources(site: Site, type: string | undefined): unknown[] {
   return [
     ...(type === undefined ? site.pools.all().map(({ poolid }) => poolRow(poolid)) : []),
     ...(wanted('vm') ? site.vms.all().map((vm) => vmResource(site, vm)) : []),
-    ...(wanted('node') ? hosts.map((name) => hostResource(site, name)) : []),
+    ...(wanted('node') ? hosts.map((name) => ({ ...hostResource(site, name), 'cgroup-mode': 2 })) : []),
     ...(wanted('storage') ? hosts.flatMap((host) => storageRows(site, host)) : []),
   ];
 }
@@ -55,14 +55,16 @@ function status(site: Site, local: string): unknown[] {
   const hosts = site.hosts.all();
   const online = hosts.filter(({ name }) => !site.hosts.offline(name)).length;
   const quorate = online * 2 > hosts.length ? 1 : 0;
+  const cluster = { type: 'cluster', id: 'cluster', name: 'lab', nodes: hosts.length, quorate, version: hosts.length };
+  const isAlone = hosts.length === 1;
   return [
-    { type: 'cluster', id: 'cluster', name: 'lab', nodes: hosts.length, quorate, version: hosts.length },
+    ...(isAlone ? [] : [cluster]),
     ...hosts.map(({ name, address }, index) => ({
       type: 'node',
       id: `node/${name}`,
       name,
       ip: address,
-      nodeid: index + 1,
+      nodeid: isAlone ? 0 : index + 1,
       online: site.hosts.offline(name) ? 0 : 1,
       local: name === local ? 1 : 0,
       level: '',

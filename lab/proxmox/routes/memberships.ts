@@ -67,12 +67,14 @@ export const membershipRoutes: Route[] = [
     method: 'GET',
     path: '/cluster/ha/status/current',
     params: {},
-    run: ({ site }) =>
-      site.memberships.managed().map((sid) => {
+    run: ({ site, local }) => [
+      { id: 'quorum', type: 'quorum', node: local, status: 'OK', quorate: 1 },
+      ...site.memberships.managed().map((sid) => {
         const resource = site.memberships.ha.find((one) => one.sid === sid);
         const state = resource ? { request_state: resource.state ?? 'started' } : { state: 'deleting' };
         return { id: `service:${sid}`, type: 'service', sid, ...state };
       }),
+    ],
   },
   { method: 'GET', path: '/cluster/ha/rules', params: {}, run: ({ site }) => site.memberships.rules },
   {
@@ -151,6 +153,8 @@ function withDigest(resource: object): object {
   return { ...resource, digest: '0'.repeat(40) };
 }
 
-function options(params: Params, keys: readonly string[]): Record<string, string> {
-  return Object.fromEntries(keys.flatMap((key) => (params.raw[key] === undefined ? [] : [[key, params.raw[key]]])));
+function options(params: Params, keys: readonly string[]): Record<string, string | number> {
+  const typed = (key: string) =>
+    /^(max_restart|max_relocate|failback)$/.test(key) ? Number(params.text(key)) : params.text(key);
+  return Object.fromEntries(keys.flatMap((key) => (params.raw[key] === undefined ? [] : [[key, typed(key)]])));
 }

@@ -2,7 +2,7 @@ import type { Params } from '../http/params.js';
 import type { Route } from '../http/router.js';
 import type { Pool } from '../pools.js';
 import { splitList } from '../property-string.js';
-import { vmResource } from '../reports.js';
+import { vmReport } from '../reports.js';
 import type { Site } from '../site.js';
 
 const CHANGES = { vms: 'string?', comment: 'string?', delete: 'flag?', 'allow-move': 'flag?' } as const;
@@ -71,6 +71,6 @@ function summary({ poolid, comment }: Pool): Record<string, unknown> {
 function members(site: Site, { vmids }: Pool): unknown[] {
   return vmids.flatMap((vmid) => {
     const vm = site.vms.find(vmid);
-    return vm ? [vmResource(site, vm)] : [];
+    return vm ? [vmReport(site, vm)] : [];
   });
 }

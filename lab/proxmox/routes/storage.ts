@@ -17,7 +17,7 @@ export const storageRoutes: Route[] = [
         storage: name,
         type,
         content: content.join(','),
-        shared: shared ? 1 : 0,
+        ...(shared ? { shared: 1 } : {}),
         ...(hosts ? { nodes: hosts.join(',') } : {}),
       })),
   },
@@ -49,7 +49,7 @@ export const storageRoutes: Route[] = [
         .list(vars.storage!, vars.node!)
         .filter(({ type }) => [undefined, type].includes(params.optional('content') as ContentType | undefined))
         .filter(({ owner }) => [undefined, owner].includes(params.number('vmid')))
-        .map(volumeRow),
+        .map((volume) => volumeRow(site, volume)),
   },
   {
     method: 'POST',
@@ -63,7 +63,8 @@ export const storageRoutes: Route[] = [
     params: {},
     run: (call) => {
       const { format, bytes, type, name } = call.site.volumes.get(volidOf(call), call.vars.node!);
-      const path = type === 'images' ? `/dev/${call.vars.storage}/${name}` : `/var/lib/vz/${name}`;
+      const group = call.site.volumes.storage(call.vars.storage!).type === 'lvmthin' ? 'pve' : call.vars.storage;
+      const path = type === 'images' ? `/dev/${group}/${name}` : `/var/lib/vz/${name}`;
       return { path, size: bytes, used: bytes, format };
     },
   },

@@ -151,7 +151,12 @@ function bootDevices({ config }: Vm): string[] {
 
 function dropFromBoot(vm: Vm, key: string): void {
   const devices = bootDevices(vm);
-  if (devices.includes(key)) write(vm, 'boot', `order=${devices.filter((device) => device !== key).join(';')}`);
+  if (devices.includes(key)) write(vm, 'boot', printBoot(devices.filter((device) => device !== key)));
+}
+
+/** Proxmox answers with one space for a boot order without devices. */
+export function printBoot(devices: string[]): string {
+  return devices.length === 0 ? ' ' : `order=${devices.join(';')}`;
 }
 
 /**
@@ -161,7 +166,7 @@ function dropFromBoot(vm: Vm, key: string): void {
 function appendToBoot(vm: Vm, key: string, devices: string[]): void {
   if (devices.length === 0 || devices.includes(key) || !isCdrom(parseDrive(vm.config[key] ?? ''))) return;
   devices.push(key);
-  write(vm, 'boot', `order=${devices.join(';')}`);
+  write(vm, 'boot', printBoot(devices));
 }
 
 /** Writes to the configuration, and to the running guest if it applies the key while it runs. */

@@ -3,6 +3,7 @@ import { badParameters, reasonOf, refusal } from '../errors.js';
 import { parseFlag } from '../property-string.js';
 import type { Site } from '../site.js';
 import type { Volume } from '../volumes.js';
+import { printBoot } from './config.js';
 import { attachDrive, checkDevices, checkDrives, isCdrom, isDrive, ownDrives, parseDrive } from './drives.js';
 import type { Config, Vm } from './model.js';
 import { powerOn } from './power.js';
@@ -86,7 +87,7 @@ function defaultBoot(config: Config): string {
   const keys = Object.keys(config).sort();
   const cdrom = (key: string): boolean => isDrive(key) && isCdrom(parseDrive(config[key]!));
   const first = [ownDrives(config)[0]?.key, keys.find(cdrom), keys.find((key) => /^net\d+$/.test(key))];
-  return `order=${first.filter((key) => key !== undefined).join(';')}`;
+  return printBoot(first.filter((key) => key !== undefined));
 }
 
 function metaOf(site: Site): string {

@@ -2,7 +2,7 @@ import { refusal } from '../errors.js';
 import { parseFlag, parseProperties } from '../property-string.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
-import { ownDrives } from './drives.js';
+import { cloudInitKey, ownDrives } from './drives.js';
 import { cloudInitOf } from './hardware.js';
 import { coresOf, isTemplate, memoryOf, nameOf, type Vm } from './model.js';
 import { parseNic } from './nics.js';
@@ -31,6 +31,7 @@ export function startVm(site: Site, vm: Vm, user: string): string {
       if (isTemplate(vm)) throw refusal("you can't start a vm if it's a template");
       assertUnlocked(vm);
       if (vm.power) throw refusal(`VM ${vm.vmid} already running`);
+      if (cloudInitKey(vm.config) !== undefined) task.log('generating cloud-init ISO');
       if (site.world.faults.occurs('start-fails', nameOf(vm))) {
         task.log('kvm: failed to initialize kvm: Cannot allocate memory');
         throw refusal('start failed: QEMU exited with code 1');
@@ -59,7 +60,7 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
     if (type !== 'pci' && host[type]?.includes(id) !== true)
       throw refusal(`${kind} mapping for '${id}' not found on this host`);
     const problem = site.absentDevices.problem(vm.host, type, id);
-    if (problem !== undefined) throw refusal(`${kind} Mapping invalid (hardware probably changed): ${problem}`);
+    if (problem !== undefined) throw refusal(`${kind} Mapping invalid (hardware probably changed): ${problem} `);
   }
   const pci = reservePci(site, vm);
   vm.power = {

@@ -175,7 +175,7 @@ function isRecreated(change: Change): boolean {
   return change.ops.some((op) => op !== 'same' && op !== 'update' && op !== 'read' && op !== 'refresh');
 }
 
-function isOnlyDeleted(change: Change): boolean {
+export function isOnlyDeleted(change: Change): boolean {
   return change.ops.every((op) => op === 'delete');
 }
 

@@ -1,18 +1,23 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
-import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { StateEntry } from '../engine/deployment';
+import { readState } from '../engine/state';
+import { withEarlyDeletions } from '../plan/earlyDeletions';
+import { isOnlyDeleted, type PlannedNode, type RollPlan } from '../plan/plan';
 import { changesSettings, withSettings } from '../plan/settings';
 import { ownNodeLast } from './ownNode';
 import { mayKeepVm, withStrategy, type StrategyOptions } from './strategy';
 
 /** The plan with the settings that change on each node. */
-export function withMethods(
+export async function withMethods(
   stack: Stack,
   plan: RollPlan,
   config: StackConfig,
   options: StrategyOptions,
 ): Promise<RollPlan> {
-  return withSettings(stack, plan, config, (node) => mayKeepVm(node, config, options));
+  const withAll = await withSettings(stack, plan, config, (node) => mayKeepVm(node, config, options));
+  if (!plan.inPlace.some(isOnlyDeleted)) return withAll;
+  return withEarlyDeletions(withAll, (await readState(stack)).resources() as StateEntry[]);
 }
 
 /**

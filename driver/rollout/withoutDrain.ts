@@ -3,7 +3,7 @@ import { needsReboot } from '@prox-ops/operations/settings/differences';
 import { conditionOf } from '@prox-ops/operations/settings/machine';
 import type { StackConfig } from '../../config/schema';
 import { readState } from '../engine/state';
-import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
+import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { groupedBy } from '../run/format';
 import { changeBatch } from './changeBatch';
@@ -14,7 +14,7 @@ import { afterSettings, exitCodeOf } from './outcome';
 import { stepOptions } from './procedureRun';
 import { nodeInputs } from './runningNode';
 import { withStrategy } from './strategy';
-import { contextOf, type ReplacementOptions } from './update';
+import { applyUpdate, contextOf, type ReplacementOptions } from './update';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -77,7 +77,7 @@ const ORDER = ['broken', 'working', 'silent'] as const;
 export async function applyWithoutDrain(
   options: ReplacementOptions,
   config: StackConfig,
-  changes: PlannedNode[],
+  { plan, changes }: Awaited<ReturnType<typeof planUp>>,
 ): Promise<void> {
   const { log, runId, holder, stack } = options;
   // The update that follows grows the disks.
@@ -87,6 +87,9 @@ export async function applyWithoutDrain(
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
   const planned = ordered.map(({ name, role, from, to }) => ({ name, role, from, to }));
   log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
+  const targets = plan.prepare.filter(isOnlyDeleted).map(({ urn }) => urn);
+  const early = { targets, run: { onlyNodes: [] }, message: 'prox-ops up: prepare', signal: options.signal };
+  if (targets.length > 0) await applyUpdate(options, early);
   for (const [index, node] of withWatchTimes(ordered, config).entries()) {
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: prox-ops up`, ExitCode.interrupted);

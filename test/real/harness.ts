@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDocument } from 'yaml';
@@ -69,13 +69,6 @@ export class RealLab {
 
   proxOps(...args: string[]): Promise<string> {
     return this.succeeds('run', 'prox-ops', ...args);
-  }
-
-  /** With the variables that docs/architecture.md names for it. */
-  pulumi(...args: string[]) {
-    const saved = join(this.target.directory.project, '.prox-ops/stacks/lab');
-    const variables = [`PULUMI_BACKEND_URL=file://${saved}/state`, `PULUMI_CONFIG_PASSPHRASE_FILE=${saved}/passphrase`];
-    return this.command('run', 'env', ...(existsSync(saved) ? variables : []), 'pulumi', ...args);
   }
 
   kubectl(...args: string[]): Promise<string> {

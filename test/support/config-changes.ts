@@ -140,7 +140,7 @@ function networks(address: (production: string) => string): ConfigChange[] {
 function machine(): ConfigChange[] {
   return [
     change('nodes.<name>.labels', 'a node label', [node('labels'), { rack: 'two' }]),
-    change('nodes.<name>.taints', 'a node taint', [node('taints'), { dedicated: 'storage:NoSchedule' }]),
+    change('nodes.<name>.taints', 'a node taint', [node('taints'), { dedicated: 'storage:PreferNoSchedule' }]),
     change('talos.registryMirrors', 'a registry mirror', [
       talos('registryMirrors'),
       { 'mirror.test': ['http://10.0.0.1:5000'] },

@@ -39,7 +39,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const { plan, changes } = await planUp(run, config);
     await refuseUsedAddresses(plan, config);
     await enforceChangePolicies(run, plan);
-    await applyWithoutDrain(run, config, changes);
+    await applyWithoutDrain(run, config, { plan, changes });
     let withoutNetwork = false;
     let installsGitOps = false;
     await update(

@@ -81,7 +81,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
 
   it('stops a bare pulumi up at the first node, and takes its mistake back', () =>
     withSetting('talos.kubelet', { extraArgs: { 'max-pod': '250' } }, undefined, async () => {
-      const { code, output } = await lab.pulumi('up', '--stack', 'lab', '--yes', '--skip-preview');
+      const { code, output } = await lab.command('run', 'pulumi', 'up', '--stack', 'lab', '--yes', '--skip-preview');
       assert.notEqual(code, 0);
       assert.equal(new Set(output.match(/lab-\S+ failed with its new settings/g)).size, 1, output);
       await lab.proxOps('health');

@@ -111,7 +111,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     for (const { what } of group) {
       if (what === 'a larger system disk') assert.equal(gibibytes?.[0], 120);
       if (what === 'a larger data disk') assert.equal(gibibytes?.[1], 250);
-      if (what === 'more memory') assert.equal(hardware?.memory, 40960);
+      if (what === 'more memory') assert.equal(hardware?.memory, 40 * 2 ** 30);
       if (what === 'a trunk for Multus') assert.equal(hardware?.nics.at(-1)?.trunks, '62;81');
       if (what === 'a node label') assert.equal((await labelsOf(WORKER)).rack, 'two');
     }

@@ -13,7 +13,7 @@ describe('resources that a rollout deletes', () => {
     { urn: 'provider', propertyDependencies: { kubeconfig: ['kubeconfig'] } },
     { urn: 'role', provider: 'provider::id' },
     { urn: 'chart', provider: 'provider::id' },
-  ] as StateEntry[];
+  ] as unknown as StateEntry[];
   const ops = { template: 'delete', role: 'delete', chart: 'update' };
   const inPlace = Object.entries(ops).map(([urn, op]) => ({ urn, ops: [op] }) as Change);
 

@@ -126,7 +126,7 @@ describe('a cluster of real Talos nodes', function () {
 
     assert.deepEqual(replaced, []);
     assert.notEqual(await bootId(), before);
-    assert.equal((await lab.machines()).find(({ node }) => node === 'lab-work-2')?.memory, 9216);
+    assert.equal((await lab.machines()).find(({ node }) => node === 'lab-work-2')?.memory, 9216 * 2 ** 20);
     assert.equal(await inPod('cat', '/notes/list'), 'milk\n');
     assert.ok(keptServing(requests), JSON.stringify(requests));
     await lab.kubectl('-n', 'kube-system', 'delete', 'deployment/notes');

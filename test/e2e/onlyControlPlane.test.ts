@@ -13,6 +13,7 @@ import { EngineLab } from '../support/engine-lab';
 import { rawStack } from '../support/stack-files';
 
 const ONLY = 'k8s-ctrl-1';
+const STRATEGY = ['config', 'prox-ops:rollout', 'strategy'];
 const NODES = [ONLY, 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 
 /** No other machine has the data of etcd. */
@@ -45,6 +46,7 @@ describe('a cluster with one control plane on the real engine', () => {
       assert.match(output, /runs in a CI job/);
     }
     editStack(engine, (document, nodes) => document.deleteIn([...nodes, ONLY, 'hardware', 'memory']));
+    editStack(engine, (document) => document.deleteIn(STRATEGY));
   }).timeout(600_000);
 
   it('rolls it back if the API server of its new VM never starts', async () => {
@@ -69,7 +71,9 @@ describe('a cluster with one control plane on the real engine', () => {
     assert.deepEqual(await registered(engine), NODES);
   });
 
+  /** With the strategy that gives it a new VM for that. */
   function setMemory(memory: number): void {
+    editStack(engine, (document) => document.setIn(STRATEGY, 'replace'));
     editStack(engine, (document, nodes) => document.setIn([...nodes, ONLY, 'hardware', 'memory'], memory));
   }
 

@@ -194,7 +194,8 @@ describe('the workflows of `ci init`, in a project that `init` made', function (
     setWindow(12);
     const inputs = { strategy: 'as in the stack file', 'approve-major': false, reason: 'more cores; $(false)' };
     await run('rollout', { name: 'workflow_dispatch', inputs }, { roll: 'success' });
-    const replaced = Object.keys(before).filter((name) => generations(engine)[name] !== before[name]);
-    assert.deepEqual(replaced, ['home-work-1']);
+    assert.deepEqual(generations(engine), before);
+    const { vmid } = engine.lab.status().vms.find(({ name }) => name === 'home-work-1') ?? assert.fail();
+    assert.equal(engine.lab.parts.proxmox.hardware(vmid)?.cores, 3);
   });
 });

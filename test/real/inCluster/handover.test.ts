@@ -75,6 +75,7 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     await addAutomation();
     // A change that replaces only the workers: a pod may not replace the only control plane.
     for (const worker of WORKERS) lab.set(`nodes.${worker}.hardware.cores`, 1);
+    lab.set('rollout.strategy', 'replace');
     await addDriverImages(lab);
   });
 

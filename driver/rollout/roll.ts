@@ -81,7 +81,7 @@ async function run(options: StartedRoll): Promise<Result> {
   ]);
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
-  if (takenBack.length > 0) return takeBackFirst(options, takenBack);
+  if (takenBack.length > 0) return takeBackFirst(options, config, takenBack);
   const requested = stillRequested(options, leaseIn(context)).filter((name) => name in config.nodes);
   if (requested.length > 0) return run({ ...options, replace: [...(options.replace ?? []), ...requested] });
   const plan = await withMethods(options.stack, previewed, config, options);
@@ -170,15 +170,19 @@ async function removeHalfMadeFirst(options: StartedRoll, plan: RollPlan, halfMad
 }
 
 /** The plan was made with the half changed node, so a new one follows. */
-async function takeBackFirst(options: StartedRoll, takenBack: string[]): Promise<Result> {
+async function takeBackFirst(options: StartedRoll, config: StackConfig, takenBack: string[]): Promise<Result> {
   if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack })))
     return stopped(ExitCode.interrupted, 'not confirmed');
+  const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
   try {
+    // The way back may drain the node again.
+    await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
     await takeBackInterrupted(options, takenBack);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    await cleanUpAfterCrash(options, await stackConfig(options.stack));
     return stopped(error.exitCode, error.message);
+  } finally {
+    await cleanUpAfterCrash(options, config);
   }
   return run(options);
 }

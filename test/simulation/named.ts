@@ -278,4 +278,57 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
       at('creating w4-evacuation', 1, { kind: 'kill', who: 'both' }),
     ],
   },
+  'the only control plane is started again if the update of its VM fails': {
+    nodes: ['c1'],
+    method: 'restart',
+    oneControlPlane: true,
+    longhorn: 'always-allow',
+    events: [at('roll back c1', 22, { kind: 'lost answer' }), at('roll', 1, { kind: 'bad machine', how: 'kubelet' })],
+  },
+  'Flux is suspended while interrupted settings are taken back': {
+    nodes: ['w2'],
+    method: 'restart',
+    keepsDisks: true,
+    longhorn: true,
+    events: [
+      at('roll', 1, { kind: 'Ctrl-C' }),
+      at('writing Longhorn', 5, { kind: 'broken webhook', step: 'writing Longhorn', seconds: 45 }),
+    ],
+  },
+  'Ctrl-C after interrupted settings were taken back resumes Flux': {
+    nodes: ['w3'],
+    method: 'apply',
+    keepsDisks: true,
+    longhorn: true,
+    events: [at('configure w3', 1, { kind: 'kill', who: 'driver' }), at('roll back w3', 1, { kind: 'Ctrl-C' })],
+  },
+  'a node that is only rebooting does not get its settings unchecked': {
+    nodes: ['c1'],
+    method: 'apply',
+    rook: true,
+    events: [at('preflight c1', 1, { kind: 'by hand', what: 'restart VM', node: 'c1' })],
+  },
+  'a node that got pods during the trial of its settings is not rebooted': {
+    nodes: ['w3'],
+    method: 'staged',
+    keepsDisks: true,
+    rook: true,
+    events: [at('etcd quorum w3', 1, { kind: 'by hand', what: 'delete node', node: 'w3' })],
+  },
+  'a node that Kubernetes does not list does not pass the health gate': {
+    nodes: ['w3'],
+    method: 'restart',
+    events: [
+      at('etcd join w3', 1, { kind: 'by hand', what: 'delete node', node: 'w3' }),
+      at('roll', 1, { kind: 'bad machine', how: 'memory' }),
+    ],
+  },
+  'a second run does not record settings that the first one is trying': {
+    nodes: ['c2'],
+    method: 'apply',
+    events: [
+      at('roll', 3, { kind: 'colleague', command: 'roll' }),
+      at('roll', 1, { kind: 'bad machine', how: 'kubelet' }),
+    ],
+  },
 };

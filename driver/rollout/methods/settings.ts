@@ -17,7 +17,7 @@ import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/plan';
-import { tryReadLease } from '../lease';
+import { isActive, tryReadLease } from '../lease';
 import { stepOptions } from '../procedureRun';
 import { nodeInputs } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
@@ -59,16 +59,19 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
 async function needsNoGate(
-  { stack }: ReplacementOptions,
+  { stack, runId }: ReplacementOptions,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
   { method, configuration, previousVm: vm, grows }: NewSettings,
 ): Promise<string | undefined> {
   const step = await openStep('apply', inputs, ctx, deps);
   const { name, address } = step.node;
-  if (method === 'apply' && (await conditionOf(step)) !== 'working')
-    return 'it does not work now, and its new settings may be the cure';
-  const isInProgress = (await tryReadLease(stack))?.inProgress.some(({ node }) => node === name) === true;
+  const isBroken = method === 'apply' && (await conditionOf(step)) !== 'working';
+  const lease = await tryReadLease(stack);
+  // That run may be trying these settings, and take them back. The procedure refuses to start meanwhile.
+  if (lease?.run !== runId && isActive(stack, lease)) return undefined;
+  if (isBroken) return 'it does not work now, and its new settings may be the cure';
+  const isInProgress = lease?.inProgress.some(({ node }) => node === name) === true;
   if (isInProgress) return method === 'apply' ? 'it is in progress, and is checked before it returns' : undefined;
   if (configuration === undefined || vm || grows) return undefined;
   const live = await step.session.talos.machineConfiguration(address).catch(() => undefined);

@@ -38,6 +38,8 @@ export async function cordonIfRecreated(step: Step, node: Node): Promise<void> {
 /** Why a node that has booted is of less use than before, although it is Ready. */
 export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: Served): Promise<Problem[]> {
   const node = machine && (await kubernetes.get<Node>(nodePath(name)));
+  if (machine && !node)
+    return [{ key: name, text: `Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts` }];
   if (!machine || !node || node.status?.nodeInfo?.bootID === machine.boot) return [];
   const problems = taintsOf(node)
     .filter(({ id }) => !machine.taints.includes(id))

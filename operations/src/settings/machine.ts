@@ -6,12 +6,15 @@ import { requireLease } from '../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../lifecycle/step.js';
 import { powerOff, powerOn } from '../power/machinePower.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
+import { messageOf } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import type { VmOptions } from '../vm/vmOptions.js';
 
 /** Milliseconds for a drained machine to shut down. Then Proxmox cuts its power. */
 const SHUTS_DOWN_WITHIN = 180_000;
+/** Milliseconds for a machine that is silent or booting to begin its work. */
+const BOOTS_WITHIN = 60_000;
 
 /** Whether the node is the only control plane, and its API server does not answer. */
 export async function hasTakenApiDown(step: Step): Promise<boolean> {
@@ -48,7 +51,13 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
   const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
   const power = { node, talos, proxmox, clock: ctx.clock, report, write };
   await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
-  await write(change);
+  try {
+    await write(change);
+  } catch (error) {
+    // While the only control plane is off, no later run can read the way back from the lease.
+    if (isOnlyControlPlane(step)) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
+    throw error;
+  }
   await powerOn(power, proxmox);
 }
 
@@ -74,8 +83,11 @@ export function awaitConfiguration(step: Step, timeout: number): Promise<string>
 
 /** Whether the node serves. A new configuration cannot make a broken one worse, and may be the cure. */
 export async function conditionOf({ session, node, ctx }: Step): Promise<'working' | 'broken' | 'silent'> {
+  const began = ctx.clock.elapsed();
+  let patience = 0;
   const look = async (): ReturnType<typeof conditionOf> => {
     const status = await session.talos.machineStatus(node.address).catch(() => undefined);
+    if (status?.stage !== 'running') patience = BOOTS_WITHIN;
     if (!status) return 'silent';
     if (status.stage !== 'running' || status.unmet.some((one) => /^(nodeReady|services)/.test(one))) return 'broken';
     const isServing = node.role === 'worker' || (await session.apiServers.notReady(node.address)) === undefined;
@@ -84,7 +96,7 @@ export async function conditionOf({ session, node, ctx }: Step): Promise<'workin
   // On a slow disk, a working API server fails a single check now and then.
   for (let tries = 1; ; tries++) {
     const condition = await look();
-    if (condition === 'working' || tries === 3) return condition;
+    if (condition === 'working' || (tries >= 3 && ctx.clock.elapsed() - began >= patience)) return condition;
     await ctx.clock.delay(2_000);
   }
 }

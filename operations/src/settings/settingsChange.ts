@@ -1,6 +1,6 @@
 import { awaitApiServer, handOverApi } from '../apiServer/apiServer.js';
 import { readEtcd } from '../checks/etcdView.js';
-import { InPlace } from '../inPlace/inPlace.js';
+import { checkBeforeStop, InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../inPlace/nodeSteps.js';
 import type { Undo } from '../lease/leaseRecord.js';
 import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '../lease/rolloutLease.js';
@@ -97,7 +97,11 @@ export class SettingsChange extends InPlace {
       if (configuration !== undefined && changes.length > 0)
         await steps.phase('configure', () => this.step((step) => this.configure(step, before, configuration)));
       if (changes.some(needsReboot) || (grows && !restarts))
-        await steps.phase('change', () => this.step((step) => rebootWith(step, configuration)));
+        await steps.phase('change', async () => {
+          // The trial may have taken minutes.
+          if (changes.some((one) => !needsReboot(one))) await steps.underLease('etcd', checkBeforeStop);
+          await this.step((step) => rebootWith(step, configuration));
+        });
     });
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '../../operations/src/clients/proxmoxRequest';
-import { type DataDiskSizeInputs, dataDiskSizeProvider, growDataDisk } from '../../operations/src/dataDisk/providers';
+import { type DataDiskSizeInputs, dataDiskSizeProvider } from '../../operations/src/dataDisk/providers';
+import { growDataDisk } from '../../operations/src/dataDisk/grow';
 import { handOver, refuseUsedDisk, takeBack, usesDataDisk } from '../../operations/src/dataDisk/handOver';
 import { type DataDiskOrder, provideDataDisk, withDataDisk } from '../../operations/src/dataDisk/holder';
 import { refuseOwnedDisk } from '../../operations/src/dataDisk/ownedDisk';

@@ -1,5 +1,5 @@
 import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
-import type { ClusterObjects } from '../storage/backend.js';
+import type { ClusterObjects } from '../storage/objects.js';
 import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
 import {
   causeOf,

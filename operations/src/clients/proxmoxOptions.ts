@@ -29,3 +29,8 @@ export function sizeInGib(size: string | undefined): number | undefined {
 export function tagsIn(tags: string | undefined): string[] {
   return (tags ?? '').split(/[;, ]+/).filter((tag) => tag !== '');
 }
+
+/** Size in GiB of a disk in a VM's configuration. A disk without a size counts as large enough. */
+export function sizeIn(value: unknown): number | undefined {
+  return typeof value === 'string' ? (sizeInGib(optionParts(value)['size']) ?? Infinity) : undefined;
+}

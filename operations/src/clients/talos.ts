@@ -47,6 +47,9 @@ export type Talos = Omit<
   'clientOf' | 'discovered' | 'linkAddresses' | 'links' | 'recoverEtcd' | 'secretsOf' | 'specs'
 >;
 
+/** The part of the Talos API that starts etcd from a snapshot. */
+export type EtcdRecoverer = Pick<TalosCli, 'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState'>;
+
 /**
  * Runs talosctl, which supports all versions of the protocol. It has no timeout for nodes that accept a connection but
  * never answer, so each call sets one.

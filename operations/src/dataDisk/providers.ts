@@ -1,12 +1,13 @@
 import type { LifecycleDiff } from '../lifecycle/diff.js';
-import { type ProxmoxAccess, sizeIn } from '../vm/vmGuard.js';
+import { type ProxmoxAccess } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 import { withoutTrace } from '../lifecycle/providers.js';
 import { runContext } from '../lifecycle/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { realProcesses } from '../runtime/processes.js';
 import { noteDataDisk } from '../lifecycle/successors.js';
-import { type DataDiskOrder, isCsiVolume, provideDataDisk } from './holder.js';
+import { type DataDiskOrder, provideDataDisk } from './holder.js';
+import { growDataDisk } from './grow.js';
 import { keyOf, type Slots } from './slots.js';
 
 /** Inputs of the resource for a node's data disk. */
@@ -92,23 +93,4 @@ function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<L
 
 function writer({ proxmox: { endpoint, token } }: { proxmox: ProxmoxAccess }): ProxmoxWriter {
   return new ProxmoxWriter(endpoint, token, realClock);
-}
-
-/**
- * Grows the data disk through the VM that it is attached to. The VM's own provider refuses this, because another VM owns
- * the disk. Safe to repeat.
- * @param size in GiB.
- */
-export async function growDataDisk(
-  api: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>,
-  disk: Slots & { vmId: number; host: string; size: number },
-): Promise<void> {
-  const { vmId, host, size } = disk;
-  const key = keyOf(disk);
-  const path = `/nodes/${host}/qemu/${vmId}`;
-  const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
-  const found = sizeIn(config[key]);
-  if (found === undefined || found >= size || isCsiVolume(config[key], vmId)) return;
-  await api.untilUnlocked(path);
-  await api.task(host, 'PUT', `${path}/resize?disk=${key}&size=${size}G`);
 }

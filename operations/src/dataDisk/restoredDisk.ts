@@ -14,7 +14,7 @@ import {
   pathOf,
   volumeAfterMove,
 } from './holder.js';
-import { growDataDisk } from './providers.js';
+import { growDataDisk } from './grow.js';
 import { keyOf } from './slots.js';
 
 /*

@@ -10,7 +10,8 @@ import { cordon, readNode } from './cordon.js';
 import { EvictionOrder } from './evictionOrder.js';
 import { evictionOf, mayPass } from './evictionRequest.js';
 import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
-import { declareIfOff, isSilent, STOP_ITS_VM } from './outOfService.js';
+import { declareIfOff } from './outOfService.js';
+import { isSilent, STOP_ITS_VM } from '../checks/silentNodes.js';
 import { sortPods } from './podFilters.js';
 import { fenced } from '../lease/rolloutLease.js';
 

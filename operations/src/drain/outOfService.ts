@@ -7,28 +7,12 @@ import { nodePath, readNode } from './cordon.js';
 import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
+import { isSilent, OUT_OF_SERVICE } from '../checks/silentNodes.js';
 
-/**
- * Kubernetes' taint for a machine that is off: Kubernetes then removes its terminating pods and detaches their volumes.
- * On a running machine this would let two nodes write to one volume.
- */
-export const OUT_OF_SERVICE: V1Taint = {
-  key: 'node.kubernetes.io/out-of-service',
-  value: 'nodeshutdown',
-  effect: 'NoExecute',
-};
 /** Marks the taint as ours, with the run's id. A taint that prox-ops did not set stays. */
 const DECLARED_BY = 'prox-ops.io/out-of-service-by';
 /** Attempts to write a node that others change at the same time. */
 const WRITE_TRIES = 5;
-
-/** The next step for a drain that timed out on a node whose kubelet does not report. */
-export const STOP_ITS_VM = 'stop its VM in Proxmox, so that its pods cannot run any longer; then npx prox-ops roll';
-
-/** Whether the kubelet has stopped reporting. Then it is unknown whether its pods still run. */
-export function isSilent(node: Node): boolean {
-  return node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
-}
 
 /**
  * Sets the out-of-service taint on a node whose kubelet does not report and whose VM is off. While the VM runs, no pod

@@ -1,11 +1,11 @@
-import { TalosError, type TalosCli } from '../clients/talos.js';
+import { TalosError, type EtcdRecoverer } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import type { Clock } from '../lifecycle/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
 
 export interface Recovery {
-  talos: Pick<TalosCli, 'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState'>;
+  talos: EtcdRecoverer;
   /** The first control plane: a new machine that waits for etcd to be bootstrapped. */
   name: string;
   address: string;

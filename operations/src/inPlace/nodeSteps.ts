@@ -1,8 +1,7 @@
 import type { LifecycleStep, StepContext, Watch } from '../lifecycle/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../lifecycle/step.js';
 import { continueStep, join, leave, stepWithoutLease } from '../lifecycle/steps.js';
-import { entryOf } from '../lifecycle/table.js';
-import type { InPlacePhase } from '../procedure/recovery.js';
+import { entryOf, type InPlacePhase } from '../lifecycle/table.js';
 
 export interface InPlaceOptions {
   /** Its signal stops the change only before the machine is touched; then the node is restored. */

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Recovery } from '../etcd/recoverEtcd.js';
+import type { EtcdRecoverer } from '../clients/talos.js';
 import type { ApiPath } from '../clients/permissions.js';
 import { type Proxmox, ProxmoxClient } from '../clients/proxmox.js';
 import { connect, type Session } from '../clients/session.js';
@@ -19,7 +19,7 @@ export interface StepDeps {
   /** Proxmox only: during a destroy the rest of the cluster may be down. */
   proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState'>;
   /** The machine API only: a new control plane has no Kubernetes yet. */
-  talos: (access: LifecycleInputs['access']) => Recovery['talos'];
+  talos: (access: LifecycleInputs['access']) => EtcdRecoverer;
   /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */
   keepSnapshot?: (talos: Session['talos'], address: string) => Promise<string>;
   processes: Processes;

@@ -39,3 +39,7 @@ export function entryOf(step: LifecycleStep): (typeof LIFECYCLE)[number] {
   if (!entry) throw new Error(`expected a lifecycle step, found ${step}`);
   return entry;
 }
+
+/** The phases of a change that keeps the VM. */
+export type InPlacePhase = LeavingPhase | JoiningPhase | 'pull' | 'etcd quorum' | 'change' | 'configure' | 'roll back';
+export type Phase = InPlacePhase | 'delete VM' | 'create VM';

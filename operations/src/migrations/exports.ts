@@ -29,7 +29,7 @@ export {
   type SuspendedKustomizations as Suspended,
 } from '../addOns/fluxSuspension.js';
 export { drainMember as takeOut } from './inPlace.js';
-export type { InPlacePhase } from '../procedure/recovery.js';
+export type { InPlacePhase } from '../lifecycle/table.js';
 export { KUBERNETES_PARTS } from '../inPlace/kubernetesParts.js';
 export { findProblems as assess } from '../preflight/findProblems.js';
 export type { NodeChange as TurnRequest } from '../preflight/request.js';

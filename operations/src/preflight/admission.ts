@@ -1,5 +1,5 @@
 import { evictionOf, mayPass } from '../drain/evictionRequest.js';
-import { isSilent } from '../drain/outOfService.js';
+import { isSilent } from '../checks/silentNodes.js';
 import { isBroken } from '../checks/nodes.js';
 import { probeJob } from '../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';

@@ -6,8 +6,7 @@ import { workloadOf } from '../storage/objects.js';
 import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { findingsAbout, type Finding, type Found } from './finding.js';
-import { namespaceOf } from './scheduler/scene.js';
-import { selects } from './scheduler/selectors.js';
+import { covers } from './scheduler/scene.js';
 
 const { blocker, warning } = findingsAbout('budget');
 
@@ -77,10 +76,6 @@ function brokenPods(pods: Pod[], { repaired }: Leaving, now: number): string[] {
   return pods
     .filter((pod) => isLiving(pod) && !isServing(pod) && !waitsForRepair(pod))
     .flatMap((pod) => (notReadyFor(pod, now) >= STARTS_WITHIN ? whyNotReady(pod) : podProblems(pod, now)));
-}
-
-export function covers(budget: Budget, pod: Pod): boolean {
-  return namespaceOf(budget) === namespaceOf(pod) && selects(budget.spec?.selector, pod.metadata.labels);
 }
 
 function isAdapted({ metadata }: Pod): boolean {

@@ -1,4 +1,4 @@
-import { isSilent, STOP_ITS_VM } from '../drain/outOfService.js';
+import { isSilent, STOP_ITS_VM } from '../checks/silentNodes.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import type { Settings } from '../lifecycle/contract.js';

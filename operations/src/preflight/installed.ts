@@ -3,7 +3,7 @@ import type { Extension } from '../clients/talosOutput.js';
 import type { ClusterAccess } from '../lifecycle/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { schematicOf } from '../node/runningRelease.js';
-import { askNodes } from '../verify/machines.js';
+import { askNodes } from '../clients/askNodes.js';
 
 /** The installed schematic of each node by name, or the error if it could not be read. */
 export type Schematics = Record<string, { id: string } | { trouble: string }>;

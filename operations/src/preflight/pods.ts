@@ -1,4 +1,4 @@
-import { isSilent } from '../drain/outOfService.js';
+import { isSilent } from '../checks/silentNodes.js';
 import { judgePod } from '../drain/podFilters.js';
 import { isProbe } from '../checks/probe/manifest.js';
 import { type Pod, fullName, holds } from '../clients/kubernetesObjects.js';

@@ -1,8 +1,4 @@
-import type { JoiningPhase, LeavingPhase } from '../lifecycle/table.js';
-
-/** The phases of a change that keeps the VM. */
-export type InPlacePhase = LeavingPhase | JoiningPhase | 'pull' | 'etcd quorum' | 'change' | 'configure' | 'roll back';
-export type Phase = InPlacePhase | 'delete VM' | 'create VM';
+import type { Phase } from '../lifecycle/table.js';
 
 /** How far the change of a node has come. */
 export interface Progress {

@@ -1,18 +1,11 @@
-import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
+import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import type { NodeTarget, Settings } from '../lifecycle/contract.js';
 import type { Finding } from '../preflight/finding.js';
 import type { Left } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
-
-/** Cluster objects that all backends use. */
-export interface ClusterObjects {
-  nodes: Node[];
-  pods: Pod[];
-  claims: Claim[];
-  volumes: Volume[];
-}
+import type { ClusterObjects, Identity } from './objects.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */
 export type Place = { path: string } | 'device' | 'unknown';
@@ -26,13 +19,9 @@ export interface Copy {
 }
 
 /** Data that only this node has, or that may be. */
-export interface LastCopy {
-  /** The name under which `rollout.expendableVolumes` accepts the loss: NAMESPACE/CLAIM, or NAMESPACE:/PATH. */
-  name: string;
+export interface LastCopy extends Identity {
   /** The object that keeps the data, e.g. `PersistentVolume pvc-1`. */
   object: string;
-  /** Workloads that use it, e.g. `StatefulSet data/db`. */
-  usedBy: string[];
   /** Why deleting the VM with its disks would destroy it. */
   why: string;
   /** How to save the data. */
@@ -42,7 +31,6 @@ export interface LastCopy {
   remote?: true;
   /** Its CSI driver, if prox-ops does not know it: `rollout.safeDrivers` accepts that. */
   driver?: string;
-  storageClass?: string;
   /** Its loss is announced with this text, and does not block: a cache, or what a pod has on every node. */
   dispensable?: string;
   /** What the user must do after an accepted loss. */

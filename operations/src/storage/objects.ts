@@ -1,8 +1,15 @@
-import type { Volume, Pod } from '../clients/kubernetesObjects.js';
+import type { Volume, Pod, Claim, Node } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
 import { quantity } from '../preflight/scheduler/requests.js';
 import { matchesTerms } from '../preflight/scheduler/selectors.js';
-import type { ClusterObjects, LastCopy } from './backend.js';
+
+/** Cluster objects that all backends use. */
+export interface ClusterObjects {
+  nodes: Node[];
+  pods: Pod[];
+  claims: Claim[];
+  volumes: Volume[];
+}
 
 const HOST_NAME = 'kubernetes.io/hostname';
 /** Kubernetes names each run of a CronJob after its time, in minutes. */
@@ -71,7 +78,13 @@ export function claimOf(volume: Volume): string {
 }
 
 /** What users know a volume by. */
-export type Identity = Pick<LastCopy, 'name' | 'usedBy' | 'storageClass'>;
+export interface Identity {
+  /** The name under which `rollout.expendableVolumes` accepts the loss: NAMESPACE/CLAIM, or NAMESPACE:/PATH. */
+  name: string;
+  /** Workloads that use it, e.g. `StatefulSet data/db`. */
+  usedBy: string[];
+  storageClass?: string;
+}
 
 export function identityOf(volume: Volume, cluster: ClusterObjects): Identity {
   const name = claimOf(volume);

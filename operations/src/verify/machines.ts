@@ -1,6 +1,6 @@
 import type { TalosCli } from '../clients/talos.js';
 import type { ClockReading, Extension, Link, LinkAddress } from '../clients/talosOutput.js';
-import { messageOf } from '../runtime/errors.js';
+import { askNodes, type Answer } from '../clients/askNodes.js';
 import type { ExpectedNode } from './expected.js';
 
 /** What a machine reports about itself. */
@@ -16,31 +16,6 @@ export type MachineReader = Pick<
   TalosCli,
   'version' | 'extensions' | 'links' | 'linkAddresses' | 'discovered' | 'clock'
 >;
-
-export type Answer<T> = { found: T } | { trouble: string };
-
-/** Nodes that are asked at the same time. Each request starts a talosctl process. */
-const AT_ONCE = 4;
-
-/** Asks every node. @returns the answers or errors by node name. */
-export async function askNodes<T, N extends { name: string }>(
-  nodes: readonly N[],
-  question: (node: N) => Promise<T>,
-): Promise<Map<string, Answer<T>>> {
-  const answers = new Map<string, Answer<T>>(nodes.map(({ name }) => [name, { trouble: 'not asked' }]));
-  const left = [...nodes];
-  const worker = async (): Promise<void> => {
-    for (let node = left.shift(); node; node = left.shift()) {
-      try {
-        answers.set(node.name, { found: await question(node) });
-      } catch (error) {
-        answers.set(node.name, { trouble: messageOf(error) });
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-  return answers;
-}
 
 /** Asks every machine only once, and shares the answers between checks. */
 export class Machines {

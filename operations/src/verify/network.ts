@@ -1,10 +1,10 @@
-import type { KubeObject } from '../clients/kubernetesObjects.js';
-import { fullName } from '../clients/kubernetesObjects.js';
+import { type KubeObject, fullName } from '../clients/kubernetesObjects.js';
 import type { ProxmoxClient } from '../clients/proxmox.js';
 import { optionParts } from '../clients/proxmoxOptions.js';
 import { skipped, verdict, type Check } from '../checks/check.js';
 import type { ExpectedCluster, ExpectedNic, ExpectedNode } from './expected.js';
-import { askNodes, nodeProblems, type MachineFacts, type Machines } from './machines.js';
+import { nodeProblems, type MachineFacts, type Machines } from './machines.js';
+import { askNodes } from '../clients/askNodes.js';
 
 /** The part of the Proxmox client that this needs. */
 export type VmReader = Pick<ProxmoxClient, 'configOf'>;

@@ -2,7 +2,7 @@ import { ProxmoxClient } from '../clients/proxmox.js';
 import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
 import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
 import { outwaitVmLock } from '../clients/proxmoxLocks.js';
-import { optionParts, sizeInGib, uuidIn } from '../clients/proxmoxOptions.js';
+import { uuidIn, sizeIn } from '../clients/proxmoxOptions.js';
 import type { ProxmoxSite } from '../clients/proxmoxSite.js';
 import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
 import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
@@ -207,11 +207,6 @@ function missingParts(config: Record<string, unknown>, vm: GuardedVm): string[] 
     else if (found < disk.size) missing.push(`expected ${disk.interface} of ${disk.size} GiB, found ${found} GiB`);
   }
   return missing;
-}
-
-/** Size in GiB of a disk in a VM's configuration. A disk without a size counts as large enough. */
-export function sizeIn(value: unknown): number | undefined {
-  return typeof value === 'string' ? (sizeInGib(optionParts(value)['size']) ?? Infinity) : undefined;
 }
 
 /** What the VM lacks of its planned parts. Nothing if it does not exist. */

@@ -1,5 +1,14 @@
 import type { V1LabelSelector, V1PodAffinityTerm } from '@kubernetes/client-node';
-import type { Volume, StorageClass, CsiNode, Claim, Pod, Node, KubeObject } from '../../clients/kubernetesObjects.js';
+import type {
+  Volume,
+  StorageClass,
+  CsiNode,
+  Claim,
+  Pod,
+  Node,
+  KubeObject,
+  Budget,
+} from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
 import { requestsOf, type Amounts } from './requests.js';
 import { selects } from './selectors.js';
@@ -116,4 +125,8 @@ function closed(node: Node): Node {
 
 function byName<T extends KubeObject>(objects: T[]): Map<string, T> {
   return new Map(objects.map((object) => [object.metadata.name, object]));
+}
+
+export function covers(budget: Budget, pod: Pod): boolean {
+  return namespaceOf(budget) === namespaceOf(pod) && selects(budget.spec?.selector, pod.metadata.labels);
 }

@@ -18,7 +18,6 @@ import { LINSTOR_DRIVER, missingSection, readEvidence, wrongLinstor, type Linsto
 import type {
   Absence,
   BatchRules,
-  ClusterObjects,
   Copy,
   Departure,
   Evacuation,
@@ -32,7 +31,7 @@ import type {
   StorageSource,
   StorageSystem,
 } from '../backend.js';
-import { claimOf, stayingUsers, usersOf } from '../objects.js';
+import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../objects.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
 import type { Left } from '../../runtime/waiting.js';
@@ -40,7 +39,7 @@ import type { Finding } from '../../preflight/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
 import { removalBy } from './satelliteRemoval.js';
-import { isSilent, OUT_OF_SERVICE } from '../../drain/outOfService.js';
+import { isSilent, OUT_OF_SERVICE } from '../../checks/silentNodes.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';

@@ -1,8 +1,8 @@
 import { fullName, type Claim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { BACK_UP, type ClusterObjects, type LastCopy, type Place, type StorageBackend } from '../backend.js';
+import { BACK_UP, type LastCopy, type Place, type StorageBackend } from '../backend.js';
+import { type ClusterObjects, admittedNodes, bytesOf, claimOf, hasData, identityOf, uses } from '../objects.js';
 import { isCheckedElsewhere, isLocal, isOnDevices } from '../drivers.js';
-import { admittedNodes, bytesOf, claimOf, hasData, identityOf, uses } from '../objects.js';
 import { keepsCephData } from '../rookCeph/rookCeph.js';
 import { Writers } from './writers.js';
 

@@ -5,7 +5,6 @@ import type { Left } from '../../runtime/waiting.js';
 import {
   BACK_UP,
   type Absence,
-  type ClusterObjects,
   type Copy,
   type Departure,
   type Earlier,
@@ -17,6 +16,7 @@ import {
   type StorageBackend,
   type StorageSystem,
 } from '../backend.js';
+import { type ClusterObjects, hasData, identityOf, type Identity } from '../objects.js';
 import {
   DRIVER,
   identify,
@@ -33,7 +33,6 @@ import {
 } from './objects.js';
 import { neverDetached, neverEvicted, neverRebuilt } from './refusals.js';
 import { Replicas } from './replicas.js';
-import { hasData, identityOf, type Identity } from '../objects.js';
 
 const NAME = 'Longhorn';
 

@@ -1,9 +1,9 @@
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import type { ClusterObjects, Departure, Obstacle } from '../backend.js';
+import type { Departure, Obstacle } from '../backend.js';
+import { type ClusterObjects, stayingUsers, uses } from '../objects.js';
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { REBUILD_LIMIT, type Replicas } from './replicas.js';
-import { stayingUsers, uses } from '../objects.js';
 
 /** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
 export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): Obstacle[] {

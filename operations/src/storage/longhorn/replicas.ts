@@ -1,5 +1,5 @@
 import { holds } from '../../clients/kubernetesObjects.js';
-import type { ClusterObjects } from '../backend.js';
+import type { ClusterObjects } from '../objects.js';
 import {
   isGood,
   wasUsed,

@@ -9,7 +9,6 @@ import {
 import { isServing } from '../../clients/podLife.js';
 import {
   BACK_UP,
-  type ClusterObjects,
   type Departure,
   type LastCopy,
   type Notice,
@@ -17,6 +16,7 @@ import {
   type Rebuild,
   type StorageBackend,
 } from '../backend.js';
+import { type ClusterObjects, hasData, identityOf } from '../objects.js';
 import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
 import {
   codesOf,
@@ -28,7 +28,6 @@ import {
   leftToRecover,
   reportedCodes,
 } from './health.js';
-import { hasData, identityOf } from '../objects.js';
 
 interface CephCluster extends Conditioned {
   spec?: Conditioned['spec'] & { dataDirHostPath?: string };

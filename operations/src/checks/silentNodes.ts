@@ -1,0 +1,20 @@
+import type { V1Taint } from '@kubernetes/client-node';
+import type { Node } from '../clients/kubernetesObjects.js';
+
+/**
+ * Kubernetes' taint for a machine that is off: Kubernetes then removes its terminating pods and detaches their volumes.
+ * On a running machine this would let two nodes write to one volume.
+ */
+export const OUT_OF_SERVICE: V1Taint = {
+  key: 'node.kubernetes.io/out-of-service',
+  value: 'nodeshutdown',
+  effect: 'NoExecute',
+};
+
+/** The next step for a drain that timed out on a node whose kubelet does not report. */
+export const STOP_ITS_VM = 'stop its VM in Proxmox, so that its pods cannot run any longer; then npx prox-ops roll';
+
+/** Whether the kubelet has stopped reporting. Then it is unknown whether its pods still run. */
+export function isSilent(node: Node): boolean {
+  return node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
+}

@@ -1,0 +1,23 @@
+import { sizeIn } from '../clients/proxmoxOptions.js';
+import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { isCsiVolume } from './holder.js';
+import { keyOf, type Slots } from './slots.js';
+
+/**
+ * Grows the data disk through the VM that it is attached to. The VM's own provider refuses this, because another VM owns
+ * the disk. Safe to repeat.
+ * @param size in GiB.
+ */
+export async function growDataDisk(
+  api: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>,
+  disk: Slots & { vmId: number; host: string; size: number },
+): Promise<void> {
+  const { vmId, host, size } = disk;
+  const key = keyOf(disk);
+  const path = `/nodes/${host}/qemu/${vmId}`;
+  const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
+  const found = sizeIn(config[key]);
+  if (found === undefined || found >= size || isCsiVolume(config[key], vmId)) return;
+  await api.untilUnlocked(path);
+  await api.task(host, 'PUT', `${path}/resize?disk=${key}&size=${size}G`);
+}

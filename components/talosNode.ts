@@ -1,9 +1,9 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget, ProxmoxAccess } from '@prox-ops/operations';
-import { stepsOf } from '@prox-ops/operations/lifecycle/table';
-import { stepSettings } from '@prox-ops/operations/lifecycle/settings';
-import { deviceSlots } from '@prox-ops/operations/vm/vmDifferences';
-import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
+import { stepsOf } from '@prox-ops/operations/runtime/table';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
+import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';

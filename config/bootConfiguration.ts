@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { WITHOUT_REBOOT } from '@prox-ops/operations/settings/differences';
+import { WITHOUT_REBOOT } from '@prox-ops/operations/methods/settings/differences';
 import { patchJson } from './patches/patchText';
 import type { NodeConfig, StackConfig } from './schema';
 

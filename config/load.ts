@@ -1,4 +1,4 @@
-import { runContext } from '@prox-ops/operations/lifecycle/runContext';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { ciliumRelease, type CiliumRelease } from './ciliumRelease';
 import type { StackConfig } from './schema';

@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/lifecycle/runContext';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { ClusterPlan, NodePlan } from './plan';
 
 /** Marks the nodes that this run treats differently. */

@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/lifecycle/runContext';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { StackConfig } from './schema';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';

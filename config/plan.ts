@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { NodeTarget } from '@prox-ops/operations';
-import type { ChangedInPlace } from '@prox-ops/operations/lifecycle/runContext';
+import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
 import { familyOf, urlHost, withIpv4 } from './ip';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
 import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';

@@ -1,5 +1,5 @@
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
-import { serialOf } from '@prox-ops/operations/dataDisk/slots';
+import { serialOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
 import { familyOf } from './ip';
 import type { DataDiskPlan } from './placement';

@@ -1,5 +1,5 @@
 import { PolicyPack } from '@pulumi/policy';
-import { runContext } from '@prox-ops/operations/lifecycle/runContext';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { isTargeted } from '../config/narrowing';
 import { policiesFor } from './pack';
 

@@ -1,5 +1,5 @@
 import type { DataDiskOrder, ProxmoxAccess } from '@prox-ops/operations';
-import { holderName } from '@prox-ops/operations/dataDisk/slots';
+import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 

@@ -1,7 +1,7 @@
 import { FORMAT_1_TYPES } from '@prox-ops/operations/migrations/state';
 import type { LifecycleInputs, LifecycleStep } from '@prox-ops/operations';
 import type { Taint } from '@prox-ops/operations/node/taints';
-import { entryOf } from '@prox-ops/operations/lifecycle/table';
+import { entryOf } from '@prox-ops/operations/runtime/table';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 
@@ -23,7 +23,7 @@ export interface LifecycleArgs {
   taints?: Taint[];
 }
 
-/** One step of a node's replacement (operations/src/lifecycle/table.ts), as a resource that is replaced with the node's VM. */
+/** One step of a node's replacement (operations/src/runtime/table.ts), as a resource that is replaced with the node's VM. */
 export class LifecycleResource extends OwnResource {
   constructor(step: LifecycleStep, { name, ...args }: LifecycleArgs, opts: pulumi.CustomResourceOptions) {
     const { resource } = entryOf(step);

@@ -1,5 +1,5 @@
 import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations';
-import type { VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 

@@ -1,4 +1,4 @@
-import { typeToken } from '@prox-ops/operations/lifecycle/table';
+import { typeToken } from '@prox-ops/operations/runtime/table';
 import * as pulumi from '@pulumi/pulumi';
 
 /**

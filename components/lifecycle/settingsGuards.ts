@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { StepInputs } from '@prox-ops/operations/lifecycle/step';
-import { riskyChanges } from '@prox-ops/operations/settings/differences';
-import type { GuardedNode, OneByOne } from '@prox-ops/operations/settings/oneByOne';
-import { withoutDefaults } from '@prox-ops/operations/vm/vmArguments';
+import type { StepInputs } from '@prox-ops/operations/step/step';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
+import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, in every update. */
@@ -38,7 +38,7 @@ export function settingsGuards(
 
 function queue(): OneByOne {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook has work
-  const operations = require('@prox-ops/operations/settings/oneByOne') as { OneByOne: typeof OneByOne };
+  const operations = require('@prox-ops/operations/methods/settings/oneByOne') as { OneByOne: typeof OneByOne };
   return (oneByOne ??= new operations.OneByOne({ report: (line) => void pulumi.log.info(line) }));
 }
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations';
-import { runContext } from '@prox-ops/operations/lifecycle/runContext';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 
 /**

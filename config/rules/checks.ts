@@ -1,4 +1,4 @@
-import type { OwnCheck } from '@prox-ops/operations/checks/own/definition';
+import type { OwnCheck } from '@prox-ops/operations/runtime/ownCheckDefinition';
 import { expressionProblem } from '@prox-ops/operations/checks/own/expression';
 import { Problem } from '../problem';
 import { rule, type Rule } from './rule';

@@ -1,4 +1,4 @@
-import { cpuTypeProblem } from '@prox-ops/operations/vm/cpuTypes';
+import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { DRBD, isGoodForQuorum } from '../conditions';
 import { hardwareOf } from '../placement';
 import { Problem } from '../problem';

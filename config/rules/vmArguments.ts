@@ -1,4 +1,4 @@
-import { cpuTypeProblem } from '@prox-ops/operations/vm/cpuTypes';
+import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { dataDisksOf, hardwareOf } from '../placement';
 import { planNics, type NicPlan } from '../plan';
 import { Problem } from '../problem';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { argumentsFor } from '@prox-ops/operations/vm/vmOptions';
+import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
 import { reservedTags } from '../../config/plan';
 import { mapping, type Mapping } from '../../config/reading/values';
 import type { Variant } from '../../config/schema';

@@ -1,4 +1,4 @@
-import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { Mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';

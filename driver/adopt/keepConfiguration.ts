@@ -1,4 +1,4 @@
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { mapping, withValueAt, type Mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';

@@ -1,5 +1,5 @@
 import { TalosError, type KubernetesNode, type Kubernetes, type TalosCli } from '@prox-ops/operations';
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { familyOf } from '../../config/ip';
 import { valueAt, type Mapping } from '../../config/reading/values';
 import { mainDocument } from '../plan/machines/documents';

@@ -1,4 +1,4 @@
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { planCluster, type NodePlan } from '../../config/plan';
 import type { Mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';

@@ -1,5 +1,5 @@
 import { UNKNOWN } from '@prox-ops/operations';
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../engine/state';
 import {
   editedOutputs,

@@ -1,4 +1,4 @@
-import { temporaryHost } from '@prox-ops/operations/etcd/spare';
+import { temporaryHost } from '@prox-ops/operations/preflight/etcdSpare';
 import { z } from 'zod';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';

@@ -1,5 +1,5 @@
 import { PreconditionFailed, type ProxmoxClient, ProxmoxError, type VmMemberships } from '@prox-ops/operations';
-import { outwaitVmLock } from '@prox-ops/operations/clients/proxmoxLocks';
+import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../plan/privileges';
 import { Blocked } from '../run/exit';

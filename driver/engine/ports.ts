@@ -1,5 +1,5 @@
 import { ProxmoxClient, realClock, TalosCli } from '@prox-ops/operations';
-import { OWN_RUN, realDeps } from '@prox-ops/operations/lifecycle/step';
+import { OWN_RUN, realDeps } from '@prox-ops/operations/step/step';
 import { portsOr } from '../stack/ports';
 import { configWithoutCli, stateWithoutCli } from './directRead';
 import { ownership } from './locks/owner';

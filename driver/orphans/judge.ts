@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { diskOfHolder } from '@prox-ops/operations/dataDisk/holder';
-import { holderName } from '@prox-ops/operations/dataDisk/slots';
+import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import { releaseInDescription } from '../../config/plan';
 import type { Evidence, Guest } from './evidence';
 import { judgeBootImages, judgeImages, judgeSnippets } from './judgeVolumes';

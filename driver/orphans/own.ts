@@ -1,4 +1,4 @@
-import { holderName } from '@prox-ops/operations/dataDisk/slots';
+import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, stableUuid, templateName } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

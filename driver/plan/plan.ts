@@ -1,5 +1,5 @@
 import type { KubernetesPart, NodeTarget, RunContext } from '@prox-ops/operations';
-import type { SettingsMethod } from '@prox-ops/operations/settings/settingsChange';
+import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { readDescription } from '../../config/plan';

@@ -1,5 +1,5 @@
 import type { ReleaseTarget } from '@prox-ops/operations';
-import { needsReboot, riskyChanges } from '@prox-ops/operations/settings/differences';
+import { needsReboot, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
 import { isTouched, type Change } from '../engine/changes';

@@ -1,5 +1,5 @@
 import type { ClusterAccess } from '@prox-ops/operations';
-import { ClusterPower } from '@prox-ops/operations/power/clusterPower';
+import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import { planCluster, targetOf } from '../../config/plan';
 import { settingsOfSteps } from '../engine/access';

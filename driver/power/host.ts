@@ -1,5 +1,5 @@
 import { readLeaseRecord, type Finding } from '@prox-ops/operations';
-import { HostDrain } from '@prox-ops/operations/power/hostDrain';
+import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
 import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import type { Stack } from '@pulumi/pulumi/automation';

@@ -1,4 +1,4 @@
-import { kubernetesImages } from '@prox-ops/operations/settings/differences';
+import { kubernetesImages } from '@prox-ops/operations/methods/settings/differences';
 import { connectCluster } from '../engine/access';
 import { readState } from '../engine/state';
 import { configurationsOf } from '../plan/machines/render';

@@ -1,7 +1,7 @@
 import { ORPHAN_STEP, type RolloutLease } from '@prox-ops/operations';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
-import { undoOf } from '@prox-ops/operations/settings/takeBack';
+import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import { changesSettings } from '../plan/settings';

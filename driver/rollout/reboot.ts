@@ -1,5 +1,5 @@
 import type { RebootMode } from '@prox-ops/operations/clients/talos';
-import { Reboot } from '@prox-ops/operations/inPlace/inPlace';
+import { Reboot } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import type { ExitCode } from '../run/exit';
 import { cleanUpAfterCrash } from './endRollout';

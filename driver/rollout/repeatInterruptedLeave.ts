@@ -7,10 +7,10 @@ import {
   type InPlaceOptions,
   type NodeTarget,
 } from '@prox-ops/operations';
-import { provideHolders } from '@prox-ops/operations/dataDisk/steps';
-import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/hostDevices';
-import { plannedOptions } from '@prox-ops/operations/vm/vmOptions';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { targetOf } from '../../config/plan';
 import { vmHardware } from '../../config/vmHardware';
 import { clusterAccess, settingsOfSteps } from '../engine/access';

@@ -1,5 +1,5 @@
-import { isWithoutApi } from '@prox-ops/operations/apiServer/withoutApi';
-import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
 import { planCluster } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';

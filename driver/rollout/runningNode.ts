@@ -7,7 +7,7 @@ import {
   type NodeTarget,
   type ReleaseTarget,
 } from '@prox-ops/operations';
-import type { StepInputs } from '@prox-ops/operations/lifecycle/step';
+import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

@@ -1,6 +1,6 @@
-import { openStep } from '@prox-ops/operations/lifecycle/step';
-import { needsReboot } from '@prox-ops/operations/settings/differences';
-import { conditionOf } from '@prox-ops/operations/settings/machine';
+import { openStep } from '@prox-ops/operations/step/step';
+import { needsReboot } from '@prox-ops/operations/methods/settings/differences';
+import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import type { StackConfig } from '../../config/schema';
 import { readState } from '../engine/state';
 import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';

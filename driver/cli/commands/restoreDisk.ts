@@ -1,6 +1,6 @@
 import { type DataDiskOrder, PreconditionFailed, ProxmoxWriter, realClock } from '@prox-ops/operations';
 import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
-import { keyOf } from '@prox-ops/operations/dataDisk/slots';
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

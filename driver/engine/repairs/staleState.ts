@@ -1,5 +1,5 @@
 import { ProxmoxError, type Finding, type ProxmoxClient } from '@prox-ops/operations';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';

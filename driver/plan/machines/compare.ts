@@ -1,8 +1,8 @@
 import { ProxmoxError, TalosError, type ProxmoxClient, type TalosCli } from '@prox-ops/operations';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

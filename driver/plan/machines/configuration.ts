@@ -1,4 +1,4 @@
-import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { editsFor, isSame, onlyIn, patchesFrom, type SettingChange } from './settings';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
 

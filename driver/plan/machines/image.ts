@@ -1,6 +1,6 @@
 import type { TalosCli } from '@prox-ops/operations';
-import type { Difference } from '@prox-ops/operations/vm/vmDifferences';
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig, Variant } from '../../../config/schema';
 import { extensionsOf } from '../../../config/variants';

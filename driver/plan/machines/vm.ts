@@ -1,6 +1,6 @@
-import { kindOf, OPTION_KINDS } from '@prox-ops/operations/vm/optionTable';
-import { type VmDifference, vmDifferences } from '@prox-ops/operations/vm/vmDifferences';
-import { argumentsFor, plannedOptions, usualValue, type VmOptions } from '@prox-ops/operations/vm/vmOptions';
+import { kindOf, OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
+import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { argumentsFor, plannedOptions, usualValue, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { NodePlan } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

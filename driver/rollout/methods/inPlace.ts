@@ -1,6 +1,6 @@
 import { isOlderEtcd, type ReleaseTarget } from '@prox-ops/operations';
-import { Upgrade, UpgradeRollback } from '@prox-ops/operations/inPlace/inPlace';
-import { KubernetesUpdate } from '@prox-ops/operations/inPlace/kubernetesInPlace';
+import { Upgrade, UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { etcdOf } from '../../../config/etcd';
 import { installerImage } from '../../../config/plan';

@@ -1,9 +1,9 @@
-import { discardNewVm } from '@prox-ops/operations/apiServer/withoutApi';
-import { hasPendingInstallation } from '@prox-ops/operations/inPlace/inPlace';
-import { NodeSteps } from '@prox-ops/operations/inPlace/nodeSteps';
+import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
+import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
-import { undoOf } from '@prox-ops/operations/settings/takeBack';
+import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';

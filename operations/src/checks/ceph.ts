@@ -1,5 +1,5 @@
 import { fullName, type Conditioned, type Node, type Pod } from '../clients/kubernetesObjects.js';
-import type { ClusterObjects } from '../storage/objects.js';
+import type { ClusterObjects } from '../workloads/objects.js';
 import { crashes, daemonsOf, idOf, OSD, outdated, purgeCommand } from '../storage/rookCeph/daemons.js';
 import {
   causeOf,
@@ -12,7 +12,7 @@ import {
   leftToRecover,
   reportedCodes,
 } from '../storage/rookCeph/health.js';
-import { skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
+import { skipped, verdict, type Check, type CheckContext, type Problem } from '../cluster/check.js';
 
 export const cephCheck: Check = {
   id: 'ceph',

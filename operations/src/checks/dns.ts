@@ -1,5 +1,5 @@
 import type { Conditioned, EndpointSlice } from '../clients/kubernetesObjects.js';
-import { skipped, verdict, type Check } from './check.js';
+import { skipped, verdict, type Check } from '../cluster/check.js';
 
 const NAMESPACE = 'kube-system';
 /** CoreDNS uses the label and the service name of kube-dns. */

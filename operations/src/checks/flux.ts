@@ -1,8 +1,8 @@
 import { fullName, holds, type Conditioned } from '../clients/kubernetesObjects.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
-import type { Clock } from '../lifecycle/contract.js';
+import type { Clock } from '../runtime/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
-import { skipped, verdict, type Check, type Problem } from './check.js';
+import { skipped, verdict, type Check, type Problem } from '../cluster/check.js';
 import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
 
 const KUSTOMIZE = 'kustomize.toolkit.fluxcd.io/v1';

@@ -1,12 +1,12 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import type { HeldLease } from '../lease/rolloutLease.js';
-import { waitFor, type Step } from '../lifecycle/step.js';
-import { readNode } from '../drain/cordon.js';
+import { waitFor, type Step } from '../step/step.js';
+import { readNode } from '../node/cordon.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { howToAccept, isAccepted } from '../workloads/accepted.js';
-import { textOf } from './check.js';
+import { textOf } from '../cluster/check.js';
 import { fluxProblems, type FluxProblem } from './flux.js';
-import { isBroken } from './nodes.js';
+import { isBroken } from '../cluster/nodes.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;

@@ -1,6 +1,6 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { subjectOn } from '../workloads/accepted.js';
-import { isChecked, skipped, verdict, type Check } from './check.js';
+import { isChecked, skipped, verdict, type Check } from '../cluster/check.js';
 
 const RESOURCE = 'nvidia.com/gpu';
 /** Labels set by NVIDIA's feature discovery or by hand. Any of them means that the machine has a GPU. */

@@ -1,6 +1,6 @@
-import { baselineOf, type Baseline } from './baseline.js';
+import { baselineOf, type Baseline } from '../cluster/baseline.js';
 import { cephCheck } from './ceph.js';
-import type { Check, CheckContext } from './check.js';
+import type { Check, CheckContext } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxBeforeCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -8,7 +8,7 @@ import { longhornCheck } from './longhorn.js';
 import { podsBeforeCheck } from './pods.js';
 import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { csiBeforeCheck } from './storage.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
 
 /**

@@ -1,5 +1,5 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
-import { skipped, verdict, type Check, type Problem } from './check.js';
+import { skipped, verdict, type Check, type Problem } from '../cluster/check.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {

@@ -1,4 +1,4 @@
-import { skipped, type Check } from './check.js';
+import { skipped, type Check } from '../cluster/check.js';
 
 export const networkCheck: Check = {
   id: 'network',

@@ -1,8 +1,8 @@
 import { NetworkProbe } from './probe/networkProbe.js';
 import type { Session } from '../clients/session.js';
-import type { ClusterAccess } from '../lifecycle/contract.js';
-import type { Step } from '../lifecycle/step.js';
-import { ownNodes } from '../lifecycle/ownCluster.js';
+import type { ClusterAccess } from '../runtime/contract.js';
+import type { Step } from '../step/step.js';
+import { ownNodes } from '../step/ownCluster.js';
 import { fenced } from '../lease/rolloutLease.js';
 
 /** Probes the network from the node that has just joined, while its lease is held. */

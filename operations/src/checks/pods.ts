@@ -1,11 +1,11 @@
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
-import { workloadOf } from '../storage/objects.js';
+import { workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
-import { isChecked, verdict, type Check, type Problem } from './check.js';
+import { isChecked, verdict, type Check, type Problem } from '../cluster/check.js';
 import { isProbe } from './probe/manifest.js';
-import { awaitsNewerApi } from './staticPods.js';
+import { awaitsNewerApi } from '../cluster/staticPods.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];

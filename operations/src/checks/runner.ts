@@ -1,14 +1,14 @@
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
 import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
-import { withoutKnown, type Baseline } from './baseline.js';
-import { textOf, type Check, type CheckContext, type CheckResult, type Problem } from './check.js';
+import { withoutKnown, type Baseline } from '../cluster/baseline.js';
+import { textOf, type Check, type CheckContext, type CheckResult, type Problem } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
 import { longhornCheck } from './longhorn.js';
 import { networkCheck } from './network.js';
-import { nodesCheck } from './nodes.js';
+import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';
 import { storageCheck } from './storage.js';
 

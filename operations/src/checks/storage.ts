@@ -1,9 +1,9 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import { staysOnNode, workloadOf } from '../storage/objects.js';
+import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
-import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from './check.js';
+import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from '../cluster/check.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */

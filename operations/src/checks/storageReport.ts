@@ -1,7 +1,7 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Volume } from '../clients/kubernetesObjects.js';
-import type { Linstor } from '../storage/linstor/client.js';
-import type { LinstorResource } from '../storage/linstor/types.js';
+import type { Linstor } from '../clients/linstor/client.js';
+import type { LinstorResource } from '../clients/linstor/types.js';
 import { isOnDataDisk } from '../storage/dataDisk.js';
 import { placeOfReplica } from '../storage/linstor/linstor.js';
 import { LINSTOR_DRIVER } from '../storage/linstor/evidence.js';

@@ -1,7 +1,7 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
-import { verdict, type Check } from './check.js';
+import { verdict, type Check } from '../cluster/check.js';
 
 /** Talos reports a machine as ready without its user volumes. A rollout asks only the node that it has changed. */
 export const userVolumesCheck: Check = {

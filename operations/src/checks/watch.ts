@@ -1,5 +1,5 @@
-import type { Watch } from '../lifecycle/contract.js';
-import type { CheckContext } from './check.js';
+import type { Watch } from '../runtime/contract.js';
+import type { CheckContext } from '../cluster/check.js';
 import { awaitHealthy, ownFaults, runChecks, type HealthReport } from './runner.js';
 
 /** Milliseconds between two rounds of checks. */

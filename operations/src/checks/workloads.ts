@@ -2,7 +2,7 @@ import { whyUnusable } from '../node/usable.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
 import { isEmpty, type Served } from '../workloads/served.js';
-import { textOf, verdict, type Check } from './check.js';
+import { textOf, verdict, type Check } from '../cluster/check.js';
 
 /** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
 export function afterChange(checks: readonly Check[], records: readonly Served[]): Check[] {

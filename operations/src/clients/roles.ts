@@ -1,4 +1,4 @@
-import type { OwnCheck } from '../checks/own/definition.js';
+import type { OwnCheck } from '../runtime/ownCheckDefinition.js';
 import { CLIENT_SECRET, PERMISSIONS, type Permission } from './permissions.js';
 
 /** An RBAC rule. */

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import type { ClusterAccess, Clock, LinstorAccess } from '../lifecycle/contract.js';
+import type { ClusterAccess, Clock, LinstorAccess } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
-import { httpTransport, LinstorClient, type Linstor, type Transport } from '../storage/linstor/client.js';
-import { forwardTransport } from '../storage/linstor/forward.js';
-import { readClientCertificate } from '../storage/linstor/tls.js';
-import { ProxmoxClient, type Proxmox } from './proxmox.js';
+import { httpTransport, LinstorClient, type Linstor, type Transport } from './linstor/client.js';
+import { forwardTransport } from './linstor/forward.js';
+import { readClientCertificate } from './linstor/tls.js';
+import { ProxmoxClient, type Proxmox } from './proxmox/client.js';
 import { TalosCli, type Talos } from './talos.js';
 
 /** The clients of one cluster. */

@@ -1,4 +1,4 @@
-import { serialOf } from '../dataDisk/slots.js';
+import { serialOf } from './diskSlots.js';
 
 /** Parsers for the output of talosctl. For etcd, it has no JSON output, only tables. */
 

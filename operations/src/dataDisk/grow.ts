@@ -1,7 +1,7 @@
-import { sizeIn } from '../clients/proxmoxOptions.js';
-import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { sizeIn } from '../clients/proxmox/options.js';
+import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { isCsiVolume } from './holder.js';
-import { keyOf, type Slots } from './slots.js';
+import { keyOf, type Slots } from '../clients/diskSlots.js';
 
 /**
  * Grows the data disk through the VM that it is attached to. The VM's own provider refuses this, because another VM owns

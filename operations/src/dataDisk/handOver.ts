@@ -1,4 +1,4 @@
-import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
@@ -18,8 +18,8 @@ import {
   type Api,
   type DiskUser,
 } from './holder.js';
-import { tagsIn } from '../clients/proxmoxOptions.js';
-import { eachDisk, holderName, keyOf, serialOf } from './slots.js';
+import { tagsIn } from '../clients/proxmox/options.js';
+import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;

@@ -1,10 +1,10 @@
-import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
-import { tagsIn } from '../clients/proxmoxOptions.js';
-import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
-import { ProxmoxError } from '../clients/proxmoxRequest.js';
-import type { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { tagsIn } from '../clients/proxmox/options.js';
+import { assertIdIsAllowed } from '../clients/proxmox/ids.js';
+import { ProxmoxError } from '../clients/proxmox/request.js';
+import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { eachDisk, holderName, keyOf, serialOf, type Slots } from './slots.js';
+import { eachDisk, holderName, keyOf, serialOf, type Slots } from '../clients/diskSlots.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its

@@ -1,5 +1,5 @@
 import type { TalosVolume } from '../clients/talosOutput.js';
-import { type Finding, findingsAbout } from '../preflight/finding.js';
+import { type Finding, findingsAbout } from '../runtime/finding.js';
 import { outsideSystemDisk } from '../storage/dataDisk.js';
 
 const { blocker } = findingsAbout('storage');

@@ -1,8 +1,8 @@
-import { machines } from '../clients/proxmoxGuests.js';
+import { machines } from '../clients/proxmox/guests.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { handOverProblem } from './handOver.js';
 import { attachedVolume, findHolder, heldVolume, ownerOf, pathOf, type Api, type DiskUser } from './holder.js';
-import { holderName } from './slots.js';
+import { holderName } from '../clients/diskSlots.js';
 
 /**
  * Call for a VM whose data disk the state does not keep. The state may be old or wrong, so this asks Proxmox who owns the

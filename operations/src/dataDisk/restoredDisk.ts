@@ -1,5 +1,5 @@
-import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
-import { tagsIn } from '../clients/proxmoxOptions.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { tagsIn } from '../clients/proxmox/options.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { driveOf, refuseSharedDisk, refuseSnapshots } from './handOver.js';
 import {
@@ -15,7 +15,7 @@ import {
   volumeAfterMove,
 } from './holder.js';
 import { growDataDisk } from './grow.js';
-import { keyOf } from './slots.js';
+import { keyOf } from '../clients/diskSlots.js';
 
 /*
  * Proxmox restores a backup of a node as a VM that owns a copy of the data disk. That copy takes the place and the name of

@@ -3,16 +3,16 @@ import { fullName, type Pod, type VolumeAttachment, type Claim } from '../client
 import { hasEnded, isTerminating } from '../clients/podLife.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
-import { waitForBootServices } from '../lifecycle/bootServices.js';
-import { expectWithin, waitFor, watching, type Step } from '../lifecycle/step.js';
+import { waitForBootServices } from './bootServices.js';
+import { expectWithin, waitFor, watching, type Step } from '../step/step.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
-import { cordon, readNode } from './cordon.js';
+import { cordon, readNode } from '../node/cordon.js';
 import { EvictionOrder } from './evictionOrder.js';
-import { evictionOf, mayPass } from './evictionRequest.js';
-import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
+import { evictionOf, mayPass } from '../workloads/evictionRequest.js';
+import { keepsDataDisk, waitUntilDispensable } from '../storageSteps/keptStorage.js';
 import { declareIfOff } from './outOfService.js';
-import { isSilent, STOP_ITS_VM } from '../checks/silentNodes.js';
-import { sortPods } from './podFilters.js';
+import { isSilent, STOP_ITS_VM } from '../cluster/silentNodes.js';
+import { sortPods } from '../workloads/podFilters.js';
 import { fenced } from '../lease/rolloutLease.js';
 
 const PODS = '/api/v1/pods';

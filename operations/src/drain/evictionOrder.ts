@@ -1,14 +1,14 @@
 import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import type { Watcher } from '../runtime/waiting.js';
-import { watching, type Step } from '../lifecycle/step.js';
-import { workloadOf } from '../storage/objects.js';
+import { watching, type Step } from '../step/step.js';
+import { workloadOf } from '../workloads/objects.js';
 import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn, type LastReplicas } from '../workloads/lastReplicas.js';
 import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
-import { readNode } from './cordon.js';
+import { readNode } from '../node/cordon.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 

@@ -1,7 +1,7 @@
 import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
 import { hasEnded, isServing, isTerminating } from '../clients/podLife.js';
-import { namespaceOf } from '../preflight/scheduler/scene.js';
-import { workloadOf } from '../storage/objects.js';
+import { namespaceOf } from '../scheduler/scene.js';
+import { workloadOf } from '../workloads/objects.js';
 import { isOnItsWay, mayBePaced } from '../workloads/lastReplicas.js';
 import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { whyNotReady } from '../workloads/podState.js';

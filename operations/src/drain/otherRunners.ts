@@ -3,7 +3,7 @@ import { type Kubernetes, KubernetesError } from '../clients/kubernetes.js';
 import type { Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { keepDriversOff as labelNode } from '../lease/rolloutStatus.js';
-import { evictionOf, mayPass } from './evictionRequest.js';
+import { evictionOf, mayPass } from '../workloads/evictionRequest.js';
 
 /**
  * Keeps the next driver off the node that this one runs on. The label only affects new pods, and GitHub gives the next job

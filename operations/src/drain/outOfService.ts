@@ -2,12 +2,12 @@ import type { V1Taint } from '@kubernetes/client-node';
 import { KubernetesError } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Step } from '../lifecycle/step.js';
-import { nodePath, readNode } from './cordon.js';
+import type { Step } from '../step/step.js';
+import { nodePath, readNode } from '../node/cordon.js';
 import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
-import { isSilent, OUT_OF_SERVICE } from '../checks/silentNodes.js';
+import { isSilent, OUT_OF_SERVICE } from '../cluster/silentNodes.js';
 
 /** Marks the taint as ours, with the run's id. A taint that prox-ops did not set stays. */
 const DECLARED_BY = 'prox-ops.io/out-of-service-by';

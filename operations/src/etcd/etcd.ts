@@ -2,7 +2,7 @@ import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
-import { expectWithin, waitFor, type Step } from '../lifecycle/step.js';
+import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
   assertMayReboot,
   assertQuorumWithout,
@@ -12,10 +12,10 @@ import {
   readEtcd,
   unhealthyMembers,
   type EtcdView,
-} from '../checks/etcdView.js';
-import { awaitApiServer, handOverApi, stopApiServer } from '../apiServer/apiServer.js';
+} from '../cluster/etcdView.js';
+import { awaitApiServer, handOverApi, stopApiServer } from '../node/apiServer.js';
 import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
-import { rebootMachine } from '../inPlace/reboots.js';
+import { rebootMachine } from '../node/reboots.js';
 import { restartWatchers } from './staleWatchers.js';
 import { takeSnapshot } from './snapshot.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';

@@ -1,6 +1,6 @@
-import { EtcdVersions, isOlderEtcd } from './etcdVersions.js';
+import { EtcdVersions, isOlderEtcd } from '../cluster/etcdVersions.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import { tryReadEtcd } from './etcd.js';
 
 /**

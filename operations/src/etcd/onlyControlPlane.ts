@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isOnlyMember, memberOf, readEtcd, type EtcdView } from '../checks/etcdView.js';
+import { isOnlyMember, memberOf, readEtcd, type EtcdView } from '../cluster/etcdView.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import {
   StepError,
@@ -10,15 +10,15 @@ import {
   type NodeTarget,
   type Settings,
   type StepContext,
-} from '../lifecycle/contract.js';
+} from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { realClock } from '../runtime/clock.js';
-import type { Step, StepDeps, StepInputs } from '../lifecycle/step.js';
+import type { Step, StepDeps, StepInputs } from '../step/step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
 import { recordProgress } from '../lease/rolloutLease.js';
 import { takeSnapshot } from './snapshot.js';
-import { changeOf, runnerOf } from '../lifecycle/ownChange.js';
-import { assertCanSpare } from './spare.js';
+import { changeOf, runnerOf } from '../preflight/ownChange.js';
+import { assertCanSpare } from '../preflight/etcdSpare.js';
 
 /*
  * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first

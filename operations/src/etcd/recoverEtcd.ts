@@ -1,6 +1,6 @@
 import { TalosError, type EtcdRecoverer } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import type { Clock } from '../lifecycle/contract.js';
+import type { Clock } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
 

@@ -3,10 +3,10 @@ import { createReadStream, existsSync } from 'node:fs';
 import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { writeSnapshot } from './snapshot.js';
-import { memberOf, readEtcd, unhealthyMembers, type EtcdView } from '../checks/etcdView.js';
+import { memberOf, readEtcd, unhealthyMembers, type EtcdView } from '../cluster/etcdView.js';
 import { connect, type Session } from '../clients/session.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
-import type { ClusterAccess, NodeTarget } from '../lifecycle/contract.js';
+import type { ClusterAccess, NodeTarget } from '../runtime/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 

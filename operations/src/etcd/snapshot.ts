@@ -4,7 +4,7 @@ import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Talos } from '../clients/talos.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 
 const SHA256 = 32;
 /** bolt's magic number, in the first page of the file, after its 16-byte header. */

@@ -3,7 +3,7 @@ import type { Node, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import type { Look } from '../runtime/waiting.js';
-import { waitFor, watching, type Step } from '../lifecycle/step.js';
+import { waitFor, watching, type Step } from '../step/step.js';
 import { podId } from '../workloads/replicas.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 

@@ -1,7 +1,7 @@
-import type { Baseline } from '../checks/baseline.js';
+import type { Baseline } from '../cluster/baseline.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
-import type { Memberships } from '../clients/proxmoxMemberships.js';
+import type { Memberships } from '../clients/proxmox/memberships.js';
 import { LEASE_NAME } from '../clients/permissions.js';
 import type { Holder } from '../runtime/processes.js';
 import type { HeldSetting } from '../storage/backend.js';

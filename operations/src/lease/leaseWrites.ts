@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes.js';
 

@@ -2,13 +2,13 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
 import { LEASE_NAME } from '../clients/permissions.js';
 import type { Session } from '../clients/session.js';
-import { batchOf, opensBatch } from '../lifecycle/batch.js';
+import { batchOf, opensBatch } from '../step/batch.js';
 import { LeaseLost, PreconditionFailed } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes.js';
 import { until } from '../runtime/waiting.js';
-import { watching, type Step } from '../lifecycle/step.js';
+import { watching, type Step } from '../step/step.js';
 import { fitting, type EarlierNode } from '../workloads/earlierNodes.js';
-import { assertOwnCluster } from '../lifecycle/ownCluster.js';
+import { assertOwnCluster } from '../step/ownCluster.js';
 import { decideLease, acquiredLease, type LeaseRequest } from './leaseDecision.js';
 import {
   freeRecord,

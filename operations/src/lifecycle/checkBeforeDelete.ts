@@ -1,21 +1,21 @@
 import { PreconditionFailed } from '../runtime/errors.js';
-import type { Step } from './step.js';
+import type { Step } from '../step/step.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import { readNode } from '../drain/cordon.js';
+import { readNode } from '../node/cordon.js';
 import { drainNode, podsOf } from '../drain/drain.js';
-import { keepsDataDisk, waitUntilDispensable } from '../storage/keptStorage.js';
-import { checkKeys, noteShutdown, releaseDataDisk } from '../dataDisk/steps.js';
-import { noteDeletedDisks } from '../storage/longhorn/disks.js';
+import { keepsDataDisk, waitUntilDispensable } from '../storageSteps/keptStorage.js';
+import { checkKeys, noteShutdown, releaseDataDisk } from '../storageSteps/dataDisks.js';
+import { noteDeletedDisks } from '../storageSteps/longhornDisks.js';
 import { endMemberships } from '../vm/memberships.js';
-import { memberOf } from '../checks/etcdView.js';
+import { memberOf } from '../cluster/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
-import { sortPods } from '../drain/podFilters.js';
-import { trustedStorage } from '../storage/stepStorage.js';
-import { assertEvacuated, refuseLastCopies } from '../storage/storageGuard.js';
+import { sortPods } from '../workloads/podFilters.js';
+import { trustedStorage } from '../storageSteps/stepStorage.js';
+import { assertEvacuated, refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { requireLease } from '../lease/rolloutLease.js';
 
 /**

@@ -1,25 +1,25 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { refuseLostDevices } from '../preflight/lostSettings.js';
-import type { Step } from './step.js';
-import { apiServerProblems } from '../checks/apiServers.js';
-import { type EtcdView, memberAt, readEtcd } from '../checks/etcdView.js';
+import type { Step } from '../step/step.js';
+import { apiServerProblems } from '../cluster/apiServers.js';
+import { type EtcdView, memberAt, readEtcd } from '../cluster/etcdView.js';
 import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
-import { checkDataDisk } from '../dataDisk/steps.js';
-import { keepsDataDisk, prepareAbsence } from '../storage/keptStorage.js';
+import { checkDataDisk } from '../storageSteps/dataDisks.js';
+import { keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm } from '../vm/plannedVm.js';
-import { recordServed } from '../workloads/servedRecords.js';
-import { refuseLastCopies } from '../storage/storageGuard.js';
+import { recordServed } from '../node/servedRecords.js';
+import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { type HeldLease, otherMembersOut, recordProgress } from '../lease/rolloutLease.js';
 import type { HealthReport } from '../checks/runner.js';
-import { refuseBlockers } from '../preflight/finding.js';
+import { refuseBlockers } from '../runtime/finding.js';
 import { preconditions } from '../preflight/preconditions.js';
-import { storageNow } from '../storage/stepStorage.js';
-import { refuseUnbootable } from './bootServices.js';
-import { changeOf, runnerOf } from './ownChange.js';
+import { storageNow } from '../storageSteps/stepStorage.js';
+import { refuseUnbootable } from '../drain/bootServices.js';
+import { changeOf, runnerOf } from '../preflight/ownChange.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
-import type { LifecycleStep, LifecycleInputs, NodeTarget } from './contract.js';
+import type { LifecycleStep, LifecycleInputs, NodeTarget } from '../runtime/contract.js';
 import {
   announceReplacement,
   noteGuard,
@@ -8,12 +8,12 @@ import {
   refuseOnlyControlPlane,
   refuseUnguarded,
   refuseUnplanned,
-} from './planRefusal.js';
-import type { Environment } from './runContext.js';
+} from '../step/planRefusal.js';
+import type { Environment } from '../runtime/runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
-import { deviceId } from '../vm/vmDifferences.js';
-import type { VmOptions } from '../vm/vmOptions.js';
-import { isTornDown } from './teardown.js';
+import { deviceId } from '../vmOptions/vmDifferences.js';
+import type { VmOptions } from '../vmOptions/vmOptions.js';
+import { isTornDown } from '../runtime/teardown.js';
 
 export interface LifecycleDiff {
   changes: boolean;

@@ -1,16 +1,16 @@
-import { nodePath } from '../drain/cordon.js';
+import { nodePath } from '../node/cordon.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
-import type { LifecycleInputs } from './contract.js';
-import type { InPlaceOptions } from '../inPlace/nodeSteps.js';
-import { stepsOf } from './table.js';
-import { isOfARun } from './planRefusal.js';
-import type { Environment } from './runContext.js';
+import type { LifecycleInputs } from '../runtime/contract.js';
+import type { InPlaceOptions } from './nodeSteps.js';
+import { stepsOf } from '../runtime/table.js';
+import { isOfARun } from '../step/planRefusal.js';
+import type { Environment } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes.js';
-import { OWN_RUN, type StepInputs } from './step.js';
+import { OWN_RUN, type StepInputs } from '../step/step.js';
 import { leave } from './steps.js';
-import { isTornDown } from './teardown.js';
+import { isTornDown } from '../runtime/teardown.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
 import { accessForInputs, withAccess } from './storedAccess.js';
-import { StepError, type LifecycleInputs, type LifecycleStep, type StepContext } from './contract.js';
+import { StepError, type LifecycleInputs, type LifecycleStep, type StepContext } from '../runtime/contract.js';
 import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, successorOf } from './successors.js';
-import { refuseBareDestroy } from './teardown.js';
-import type { StepDeps } from './step.js';
+import { refuseBareDestroy } from '../runtime/teardown.js';
+import type { StepDeps } from '../step/step.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which

@@ -3,30 +3,30 @@ import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
 import { CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
 import { awaitLastingHealth } from '../checks/watch.js';
-import { rejoinLinstor, undoEvacuation } from '../storage/linstor/join.js';
-import { cordonedByUs } from '../checks/nodes.js';
+import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
+import { cordonedByUs } from '../cluster/nodes.js';
 import { excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
-import { readNode, uncordon } from '../drain/cordon.js';
+import { readNode, uncordon } from '../node/cordon.js';
 import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
 import { declaredByUs, withdraw } from '../drain/outOfService.js';
-import { evacuateNode } from '../storage/linstor/evacuate.js';
+import { evacuateNode } from '../storageSteps/linstor/evacuate.js';
 import { Downloads } from '../node/downloads.js';
-import { joinReady } from '../node/waitUntilReady.js';
+import { joinReady } from './waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
 import { checkBeforeDelete } from './checkBeforeDelete.js';
 import { restoreMemberships } from '../vm/memberships.js';
-import { waitUntilComplete } from '../storage/keptStorage.js';
-import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from '../dataDisk/steps.js';
+import { waitUntilComplete } from '../storageSteps/keptStorage.js';
+import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from '../storageSteps/dataDisks.js';
 import { ownChecksAfter } from '../checks/own/steps.js';
 import { plannedVm } from '../vm/plannedVm.js';
-import { renewDisks } from '../storage/longhorn/disks.js';
+import { renewDisks } from '../storageSteps/longhornDisks.js';
 import { probeDuringJoin } from '../checks/networkProbes.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
-import { forgetRemembered, type Remembered } from '../lease/forgetOrphan.js';
-import { forgetNode } from '../node/removeNode.js';
-import { expectedBack, orAccept, releaseWithRecord } from '../workloads/servedRecords.js';
-import { restoreSettings } from '../storage/storageSettings.js';
+import { forgetRemembered, type Remembered } from './forgetOrphan.js';
+import { forgetNode } from './removeNode.js';
+import { expectedBack, orAccept, releaseWithRecord } from '../node/servedRecords.js';
+import { restoreSettings } from '../storageSteps/storageSettings.js';
 import { setTaints, type TaintedInputs } from '../node/taints.js';
 import { ORPHAN_STEP } from '../lease/leaseDecision.js';
 import {
@@ -40,11 +40,11 @@ import {
   requireLease,
 } from '../lease/rolloutLease.js';
 import type { NodeInProgress } from '../lease/leaseRecord.js';
-import { isDeferredToRun } from './batch.js';
-import type { LifecycleInputs, LifecycleStep, StepContext } from './contract.js';
-import { runContext } from './runContext.js';
-import { orRollBack, stepError } from './stepError.js';
-import { entryOf, stepsOf } from './table.js';
+import { isDeferredToRun } from '../step/batch.js';
+import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
+import { runContext } from '../runtime/runContext.js';
+import { orRollBack, stepError } from '../step/stepError.js';
+import { entryOf, stepsOf } from '../runtime/table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
   afterCtrlC,
@@ -57,8 +57,8 @@ import {
   type StepInputs,
   waitFor,
   withStepSettings,
-} from './step.js';
-import { isTornDown } from './teardown.js';
+} from '../step/step.js';
+import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
 
 /** What a join found; plain JSON, stored with the resource. */

@@ -1,6 +1,6 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
-import type { StepContext } from '../lifecycle/contract.js';
+import type { StepContext } from '../runtime/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
 import { readWorkloads, type Component, type Workload } from './compare.js';

@@ -1,4 +1,4 @@
-import type { Environment } from '../lifecycle/runContext.js';
+import type { Environment } from '../runtime/runContext.js';
 
 type Field = 'phase' | 'outcome';
 

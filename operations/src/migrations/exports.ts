@@ -1,26 +1,26 @@
 import type { NodeInProgress, RolloutLease } from '../lease/leaseRecord.js';
-import { LIFECYCLE } from '../lifecycle/table.js';
+import { LIFECYCLE } from '../runtime/table.js';
 
 // What the package exported in format 1, with the names that it had there.
 export type { NodeInProgress as OpenNode, RolloutLease as TurnRecord } from '../lease/leaseRecord.js';
-export { judgePod, sortPods, type PodSettings, type PodVerdict } from '../drain/podFilters.js';
+export { judgePod, sortPods, type PodSettings, type PodVerdict } from '../workloads/podFilters.js';
 export type { Recovery } from '../etcd/recoverEtcd.js';
 export { verifySnapshot } from '../etcd/snapshot.js';
 export type { ImageFile } from '../vm/staleImage.js';
 export { assertComplete as assertWhole, shortcomings } from '../vm/vmGuard.js';
-export { endRestoredRollout as settleRestored } from '../lease/afterSnapshotRestore.js';
-export type { CheckResult } from '../checks/check.js';
+export { endRestoredRollout as settleRestored } from '../etcd/afterSnapshotRestore.js';
+export type { CheckResult } from '../cluster/check.js';
 export { fluxObjects } from '../checks/flux.js';
 export { placementProblems, readView, type LinstorView } from '../storage/linstor/placement.js';
 export { faults, nodeFaults, unsettled } from '../storage/linstor/rules.js';
 export type { KubeObject } from '../clients/kubernetesObjects.js';
-export { httpTransport } from '../storage/linstor/client.js';
-export { forwardTransport } from '../storage/linstor/forward.js';
+export { httpTransport } from '../clients/linstor/client.js';
+export { forwardTransport } from '../clients/linstor/forward.js';
 export { LEASE_NAME, PERMISSIONS, type Permission } from '../clients/permissions.js';
 export { driverRoles, type DriverRole, type RoleRule } from '../clients/roles.js';
 export type { SecretFile } from '../clients/secretFile.js';
 export type { Extension } from '../clients/talosOutput.js';
-export type { LifecycleInputs as BracketInputs, LifecycleStep as Bracket } from '../lifecycle/contract.js';
+export type { LifecycleInputs as BracketInputs, LifecycleStep as Bracket } from '../runtime/contract.js';
 export type { IdentityInputs, LifecycleDiff as BracketDiff } from '../lifecycle/diff.js';
 export {
   resumeKustomizations as resume,
@@ -29,8 +29,8 @@ export {
   type SuspendedKustomizations as Suspended,
 } from '../addOns/fluxSuspension.js';
 export { drainMember as takeOut } from './inPlace.js';
-export type { InPlacePhase } from '../lifecycle/table.js';
-export { KUBERNETES_PARTS } from '../inPlace/kubernetesParts.js';
+export type { InPlacePhase } from '../runtime/table.js';
+export { KUBERNETES_PARTS } from '../cluster/kubernetesParts.js';
 export { findProblems as assess } from '../preflight/findProblems.js';
 export type { NodeChange as TurnRequest } from '../preflight/request.js';
 export {
@@ -40,10 +40,10 @@ export {
   reportRolloutStatus as tell,
   type RolloutCondition as Telling,
 } from '../lease/rolloutStatus.js';
-export type { StepSettings as RunSettings } from '../lifecycle/runContext.js';
+export type { StepSettings as RunSettings } from '../runtime/runContext.js';
 export { PreconditionFailed as Stop } from '../runtime/errors.js';
 export type { ControlPlane } from '../etcd/saveSnapshot.js';
-export { withStepSettings as settledByRun } from '../lifecycle/step.js';
+export { withStepSettings as settledByRun } from '../step/step.js';
 export { releaseOrphanLease as endOrphanTurn, type JoinResult } from '../lifecycle/steps.js';
 export type { ExpectedNic } from '../verify/expected.js';
 

@@ -1,10 +1,10 @@
 import type { RebootMode } from '../clients/talos.js';
-import { Reboot, Upgrade, UpgradeRollback, type Installer } from '../inPlace/inPlace.js';
-import { KubernetesUpdate, type KubernetesChange } from '../inPlace/kubernetesInPlace.js';
-import { NodeSteps, type InPlaceOptions } from '../inPlace/nodeSteps.js';
+import { Reboot, Upgrade, UpgradeRollback, type Installer } from '../methods/inPlace/inPlace.js';
+import { KubernetesUpdate, type KubernetesChange } from '../methods/inPlace/kubernetesInPlace.js';
+import { NodeSteps, type InPlaceOptions } from '../lifecycle/nodeSteps.js';
 import { requireLease } from '../lease/rolloutLease.js';
-import type { LifecycleInputs } from '../lifecycle/contract.js';
-import { realReport } from '../lifecycle/step.js';
+import type { LifecycleInputs } from '../runtime/contract.js';
+import { realReport } from '../step/step.js';
 import { changeNodes, type Method, type Run } from '../procedure/changeNodes.js';
 
 // The functions with which formats 1 and 2 changed a node in place. They throw if it stays out of service.

@@ -1,4 +1,4 @@
-import { lifecycleType, typeToken, type LifecycleStep } from '../lifecycle/table.js';
+import { lifecycleType, typeToken, type LifecycleStep } from '../runtime/table.js';
 
 interface Entry {
   urn: string;

@@ -1,7 +1,7 @@
 import { TALOS_PORT } from '../clients/talos.js';
 import { acceptsConnection } from '../clients/tcp.js';
-import type { Clock } from '../lifecycle/contract.js';
-import type { Environment } from '../lifecycle/runContext.js';
+import type { Clock } from '../runtime/contract.js';
+import type { Environment } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
 
 /** Milliseconds. */

@@ -1,6 +1,6 @@
-import { isBroken } from '../checks/nodes.js';
+import { isBroken } from '../cluster/nodes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { otherMembersOut } from '../lease/rolloutLease.js';
 

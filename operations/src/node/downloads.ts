@@ -1,6 +1,6 @@
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import type { Left, Look } from '../runtime/waiting.js';
 
 const MIB = 2 ** 20;

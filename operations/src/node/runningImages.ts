@@ -1,6 +1,6 @@
 import { connect } from '../clients/session.js';
 import type { Pod } from '../clients/kubernetesObjects.js';
-import type { ClusterAccess } from '../lifecycle/contract.js';
+import type { ClusterAccess } from '../runtime/contract.js';
 import { realClock } from '../runtime/clock.js';
 
 /** Every image that a pod of the cluster names, each once, sorted. @throws when the Kubernetes API does not answer. */

@@ -1,8 +1,8 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { Extension } from '../clients/talosOutput.js';
-import type { ClusterAccess, NodeTarget, ReleaseTarget } from '../lifecycle/contract.js';
+import type { ClusterAccess, NodeTarget, ReleaseTarget } from '../runtime/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { realPorts } from '../lifecycle/step.js';
+import { realPorts } from '../step/step.js';
 
 /**
  * The release that a machine runs now, as Talos and its kubelet report it. Changes nothing.

@@ -2,7 +2,7 @@ import { connect } from '../clients/session.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { faults } from '../storage/linstor/rules.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
-import type { ClusterAccess, Settings } from '../lifecycle/contract.js';
+import type { ClusterAccess, Settings } from '../runtime/contract.js';
 import { realClock } from '../runtime/clock.js';
 
 /** The current state of a node. */

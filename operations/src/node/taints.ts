@@ -1,7 +1,7 @@
 import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { LifecycleInputs } from '../lifecycle/contract.js';
-import { nodePath } from '../drain/cordon.js';
+import type { LifecycleInputs } from '../runtime/contract.js';
+import { nodePath } from './cordon.js';
 import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 
 export interface Taint {

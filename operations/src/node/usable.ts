@@ -1,10 +1,10 @@
-import type { Problem } from '../checks/check.js';
+import type { Problem } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
-import { cordon, nodePath } from '../drain/cordon.js';
+import { cordon, nodePath } from './cordon.js';
 import { requireLease } from '../lease/rolloutLease.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 import { subjectOn } from '../workloads/accepted.js';
 import type { Served, UsableMachine } from '../workloads/served.js';
 import { pluginStarts } from './networkPlugins.js';

@@ -1,14 +1,14 @@
-import { evictionOf, mayPass } from '../drain/evictionRequest.js';
-import { isSilent } from '../checks/silentNodes.js';
-import { isBroken } from '../checks/nodes.js';
+import { evictionOf, mayPass } from '../workloads/evictionRequest.js';
+import { isSilent } from '../cluster/silentNodes.js';
+import { isBroken } from '../cluster/nodes.js';
 import { probeJob } from '../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
-import { workloadOf } from '../storage/objects.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { workloadOf } from '../workloads/objects.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { asWarning, leaving } from './findProblems.js';
 import { drainOf, type Drain, deleteCommand } from './pods.js';
 import type { PreflightRequest } from './request.js';
-import { Scene } from './scheduler/scene.js';
+import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 import { readWebhooks, webhookFindings } from './webhooks.js';
 

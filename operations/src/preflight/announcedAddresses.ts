@@ -1,9 +1,9 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { podsBehind } from '../clients/services.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
-import { selects } from './scheduler/selectors.js';
+import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { warning } = findingsAbout('scheduling');

@@ -1,5 +1,5 @@
-import type { Problem } from '../checks/check.js';
-import { findingsAbout, type Finding } from './finding.js';
+import type { Problem } from '../cluster/check.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { blocksRollout } from './nodes.js';
 import type { Change } from './change.js';
 

@@ -1,4 +1,4 @@
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { isAccepted } from '../storage/acceptance.js';
 import { stays, systemsOf } from './nodeStorage.js';
 import type { NodeChange, PreflightRequest } from './request.js';

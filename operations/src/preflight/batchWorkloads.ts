@@ -1,8 +1,8 @@
 import { type Budget, type Pod, fullName } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
-import { covers, namespaceOf, type Scene } from './scheduler/scene.js';
+import { covers, namespaceOf, type Scene } from '../scheduler/scene.js';
 import { isRecreated } from './pods.js';
-import { fitOf, withoutRoom } from './scheduler/fit.js';
+import { fitOf, withoutRoom } from '../scheduler/fit.js';
 import { listed } from '../runtime/errors.js';
 
 /** The pods that the drain of a node evicts. */

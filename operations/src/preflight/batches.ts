@@ -1,10 +1,10 @@
-import { judgePod } from '../drain/podFilters.js';
+import { judgePod } from '../workloads/podFilters.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { storageAlone, storageConflict } from './batchStorage.js';
 import { workloadAlone, workloadConflict, type LeavingPods } from './batchWorkloads.js';
 import type { PreflightRequest, NodeChange } from './request.js';
-import { Scene } from './scheduler/scene.js';
+import { Scene } from '../scheduler/scene.js';
 import type { Snapshot } from './snapshot.js';
 
 /** Nodes that can be replaced at the same time. */

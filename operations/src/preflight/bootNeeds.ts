@@ -1,10 +1,10 @@
 import { fullName, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { podsBehind, type Exposed, type Service } from '../clients/services.js';
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
 import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
 
 const { blocker, warning } = findingsAbout('node');

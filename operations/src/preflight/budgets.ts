@@ -1,12 +1,12 @@
 import { podProblems } from '../checks/pods.js';
 import { type Budget, type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import type { Settings } from '../lifecycle/contract.js';
-import { workloadOf } from '../storage/objects.js';
+import type { Settings } from '../runtime/contract.js';
+import { workloadOf } from '../workloads/objects.js';
 import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
-import { covers } from './scheduler/scene.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { covers } from '../scheduler/scene.js';
 
 const { blocker, warning } = findingsAbout('budget');
 

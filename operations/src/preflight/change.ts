@@ -1,4 +1,4 @@
-import type { NodeTarget } from '../lifecycle/contract.js';
+import type { NodeTarget } from '../runtime/contract.js';
 import type { NodeChange } from './request.js';
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */

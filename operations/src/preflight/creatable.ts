@@ -1,10 +1,10 @@
-import { idProblem } from '../clients/proxmoxIds.js';
-import type { ProxmoxSite } from '../clients/proxmoxSite.js';
-import { cpuTypeProblem } from '../vm/cpuTypes.js';
+import { idProblem } from '../clients/proxmox/ids.js';
+import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import { cpuTypeProblem } from '../vmOptions/cpuTypes.js';
 import { holderId } from '../dataDisk/holder.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { NodeChange } from './request.js';
-import { holderName } from '../dataDisk/slots.js';
+import { holderName } from '../clients/diskSlots.js';
 
 const { blocker } = findingsAbout('proxmox');
 

@@ -1,7 +1,7 @@
-import { ProxmoxError } from '../clients/proxmoxRequest.js';
+import { ProxmoxError } from '../clients/proxmox/request.js';
 import { handOverProblem, losesBackups } from '../dataDisk/handOver.js';
 import type { Api } from '../dataDisk/holder.js';
-import { type Finding, findingsAbout } from './finding.js';
+import { type Finding, findingsAbout } from '../runtime/finding.js';
 import type { NodeChange } from './request.js';
 
 const { blocker, warning } = findingsAbout('storage');

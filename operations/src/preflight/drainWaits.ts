@@ -1,16 +1,16 @@
-import { isSilent, STOP_ITS_VM } from '../checks/silentNodes.js';
+import { isSilent, STOP_ITS_VM } from '../cluster/silentNodes.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
 import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
 import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { deleteCommand, type Drain } from './pods.js';
-import { namespaceOf } from './scheduler/scene.js';
+import { namespaceOf } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('pod');

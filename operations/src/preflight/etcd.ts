@@ -7,10 +7,10 @@ import {
   memberOf,
   unhealthyMembers,
   voters,
-} from '../checks/etcdView.js';
-import { assertCanSpare, type Runner } from '../etcd/spare.js';
+} from '../cluster/etcdView.js';
+import { assertCanSpare, type Runner } from './etcdSpare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, findingsAbout, type Found } from './finding.js';
+import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
 
 const { blocker, warning } = findingsAbout('etcd');

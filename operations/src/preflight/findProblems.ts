@@ -1,12 +1,12 @@
 import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
-import type { ClusterAccess } from '../lifecycle/contract.js';
+import type { ClusterAccess } from '../runtime/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
 import { podWarnings } from './podWarnings.js';
@@ -14,7 +14,7 @@ import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
 import type { PreflightRequest, NodeChange } from './request.js';
-import { Scene } from './scheduler/scene.js';
+import { Scene } from '../scheduler/scene.js';
 import { takeSnapshot, type KubernetesState, type Read, type Snapshot } from './snapshot.js';
 import {
   evacuationFindings,
@@ -27,8 +27,8 @@ import {
   type NodeStorage,
 } from './nodeStorage.js';
 import { preconditions } from './preconditions.js';
-import { temporaryHost } from '../etcd/spare.js';
-import { realPorts } from '../lifecycle/step.js';
+import { temporaryHost } from './etcdSpare.js';
+import { realPorts } from '../step/step.js';
 import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
 

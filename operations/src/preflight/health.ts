@@ -1,6 +1,6 @@
 import { ignoredFailures, blockingFailures } from '../checks/healthBeforeDrain.js';
 import type { HealthReport } from '../checks/runner.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 
 const { blocker, warning } = findingsAbout('health');
 

@@ -1,8 +1,8 @@
-import type { MappingKind, ProxmoxSite } from '../clients/proxmoxSite.js';
-import type { Step } from '../lifecycle/step.js';
-import { kindOf } from '../vm/optionTable.js';
-import type { VmOptions } from '../vm/vmOptions.js';
-import { findingsAbout, refuseBlockers, type Finding } from './finding.js';
+import type { MappingKind, ProxmoxSite } from '../clients/proxmox/site.js';
+import type { Step } from '../step/step.js';
+import { kindOf } from '../vmOptions/optionTable.js';
+import type { VmOptions } from '../vmOptions/vmOptions.js';
+import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
 import type { NodeChange } from './request.js';
 
 const { blocker, warning } = findingsAbout('proxmox');

@@ -1,6 +1,6 @@
 import { connect } from '../clients/session.js';
 import type { Extension } from '../clients/talosOutput.js';
-import type { ClusterAccess } from '../lifecycle/contract.js';
+import type { ClusterAccess } from '../runtime/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { schematicOf } from '../node/runningRelease.js';
 import { askNodes } from '../clients/askNodes.js';

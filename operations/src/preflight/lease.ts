@@ -1,6 +1,6 @@
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import type { Processes } from '../runtime/processes.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 
 const { blocker, warning } = findingsAbout('lock');
 

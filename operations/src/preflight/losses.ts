@@ -1,9 +1,9 @@
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { describeCopy } from '../storage/guard.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 
 const { blocker, warning } = findingsAbout('storage');
 

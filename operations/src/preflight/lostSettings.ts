@@ -1,13 +1,13 @@
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { Settings } from '../lifecycle/contract.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Settings } from '../runtime/contract.js';
+import type { Step } from '../step/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { kindOf } from '../vm/optionTable.js';
-import { deviceId, devicesIn, type Difference, vmDifferences } from '../vm/vmDifferences.js';
-import { liveOptions } from '../vm/vmOptions.js';
+import { kindOf } from '../vmOptions/optionTable.js';
+import { deviceId, devicesIn, type Difference, vmDifferences } from '../vmOptions/vmDifferences.js';
+import { liveOptions } from '../vmOptions/vmOptions.js';
 import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import type { Finding } from './finding.js';
+import type { Finding } from '../runtime/finding.js';
 
 /** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
 export function lostSettingFindings(

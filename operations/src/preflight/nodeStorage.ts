@@ -6,13 +6,13 @@ import type { Departure, LastCopy, Replicas, StorageSystem } from '../storage/ba
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
-import { uses } from '../storage/objects.js';
-import { distinct, findingsAbout, type Finding } from './finding.js';
+import { uses } from '../workloads/objects.js';
+import { distinct, findingsAbout, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { lossFindings } from './losses.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 import type { Snapshot } from './snapshot.js';
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 
 const { blocker, warning } = findingsAbout('storage');
 

@@ -1,11 +1,11 @@
-import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../checks/nodes.js';
-import { type EtcdView, isHealthy } from '../checks/etcdView.js';
+import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../cluster/nodes.js';
+import { type EtcdView, isHealthy } from '../cluster/etcdView.js';
 import { type Node, holds } from '../clients/kubernetesObjects.js';
-import type { SiteGuest } from '../clients/proxmoxSite.js';
+import type { SiteGuest } from '../clients/proxmox/site.js';
 import { howToAccept, isAccepted, nodeSubject } from '../workloads/accepted.js';
-import { type Finding, findingsAbout, type Found } from './finding.js';
+import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 
 const { blocker, warning } = findingsAbout('node');
 

@@ -1,6 +1,6 @@
 import { FIX_OWN_CHECK } from '../checks/own/steps.js';
-import { isBroken } from '../checks/nodes.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { isBroken } from '../cluster/nodes.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { Change } from './change.js';
 import type { Snapshot } from './snapshot.js';
 

@@ -1,9 +1,9 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { listed } from '../runtime/errors.js';
-import { ownerOf, workloadOf } from '../storage/objects.js';
+import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
 
 const { warning } = findingsAbout('scheduling');

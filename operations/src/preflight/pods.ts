@@ -1,17 +1,17 @@
-import { isSilent } from '../checks/silentNodes.js';
-import { judgePod } from '../drain/podFilters.js';
+import { isSilent } from '../cluster/silentNodes.js';
+import { judgePod } from '../workloads/podFilters.js';
 import { isProbe } from '../checks/probe/manifest.js';
 import { type Pod, fullName, holds } from '../clients/kubernetesObjects.js';
 import { hasEnded, isLiving, isTerminating } from '../clients/podLife.js';
-import type { Settings } from '../lifecycle/contract.js';
-import { ownerOf, workloadOf } from '../storage/objects.js';
+import type { Settings } from '../runtime/contract.js';
+import { ownerOf, workloadOf } from '../workloads/objects.js';
 import type { Controllers } from '../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';
-import { type Finding, findingsAbout, type Found } from './finding.js';
+import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { PreflightRequest } from './request.js';
-import { type Fit, fitOf, withoutRoom } from './scheduler/fit.js';
-import { namespaceOf, type Scene } from './scheduler/scene.js';
-import { selects } from './scheduler/selectors.js';
+import { type Fit, fitOf, withoutRoom } from '../scheduler/fit.js';
+import { namespaceOf, type Scene } from '../scheduler/scene.js';
+import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 import { listed } from '../runtime/errors.js';
 

@@ -1,9 +1,9 @@
-import { LOCK_MINUTES } from '../clients/proxmoxLocks.js';
-import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmoxSite.js';
+import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
+import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/site.js';
 import { gib } from '../storage/linstor/placement.js';
 import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 

@@ -2,7 +2,7 @@ import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { parseApiPath } from '../clients/apiPath.js';
 import type { ApiPath } from '../clients/permissions.js';
-import { findingsAbout, type Found } from './finding.js';
+import { findingsAbout, type Found } from '../runtime/finding.js';
 import { listed } from '../runtime/errors.js';
 
 const { blocker } = findingsAbout('version');

@@ -1,5 +1,5 @@
-import type { Settings } from '../lifecycle/contract.js';
-import type { KubernetesPart } from '../inPlace/kubernetesParts.js';
+import type { Settings } from '../runtime/contract.js';
+import type { KubernetesPart } from '../cluster/kubernetesParts.js';
 
 /** The planned change of one node. */
 export interface NodeChange {

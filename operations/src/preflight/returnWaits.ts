@@ -1,18 +1,18 @@
-import { cordonedByUs } from '../checks/nodes.js';
+import { cordonedByUs } from '../cluster/nodes.js';
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import { workloadOf } from '../storage/objects.js';
+import { workloadOf } from '../workloads/objects.js';
 import { howToAccept, subjectOf } from '../workloads/accepted.js';
 import { awaitedBefore } from '../workloads/earlierNodes.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { byWorkload } from '../workloads/replicas.js';
 import { isWorking, servedBy, withoutAccepted } from '../workloads/served.js';
-import { findingsAbout, type Finding } from './finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
 import type { PreflightRequest } from './request.js';
-import { cordoned, selectedAway, tainted } from './scheduler/nodeFilters.js';
-import type { Scene } from './scheduler/scene.js';
-import { volumesElsewhere } from './scheduler/volumeFilters.js';
+import { cordoned, selectedAway, tainted } from '../scheduler/nodeFilters.js';
+import type { Scene } from '../scheduler/scene.js';
+import { volumesElsewhere } from '../scheduler/volumeFilters.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { blocker } = findingsAbout('health');

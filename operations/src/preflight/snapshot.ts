@@ -1,6 +1,6 @@
-import { apiServerProblems } from '../checks/apiServers.js';
-import type { Problem } from '../checks/check.js';
-import { readEtcd, type EtcdView } from '../checks/etcdView.js';
+import { apiServerProblems } from '../cluster/apiServers.js';
+import type { Problem } from '../cluster/check.js';
+import { readEtcd, type EtcdView } from '../cluster/etcdView.js';
 import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
@@ -16,19 +16,19 @@ import type {
   VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
 import { holds } from '../clients/kubernetesObjects.js';
-import type { ProxmoxSite } from '../clients/proxmoxSite.js';
+import type { ProxmoxSite } from '../clients/proxmox/site.js';
 import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { workloadOf } from '../storage/objects.js';
+import { workloadOf } from '../workloads/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
-import type { SceneObjects } from './scheduler/scene.js';
+import type { SceneObjects } from '../scheduler/scene.js';
 
 /** The state of one system, or the error if it could not be read. */
 export type Read<T> = { value: T } | { trouble: string };

@@ -1,5 +1,5 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { removedFromApi, removedFromControlPlane, removedFromKubelet, type Step } from './removed.js';
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';

@@ -2,11 +2,11 @@ import type { V1ValidatingWebhook } from '@kubernetes/client-node';
 import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import { fullName, type EndpointSlice, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
 import { listed } from '../runtime/errors.js';
-import { workloadOf } from '../storage/objects.js';
-import { findingsAbout, type Finding, type Found } from './finding.js';
+import { workloadOf } from '../workloads/objects.js';
+import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
-import { namespaceOf } from './scheduler/scene.js';
-import { selects } from './scheduler/selectors.js';
+import { namespaceOf } from '../scheduler/scene.js';
+import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { blocker, warning } = findingsAbout('pod');

@@ -1,5 +1,5 @@
-import { StepError } from '../lifecycle/contract.js';
-import { orRollBack } from '../lifecycle/stepError.js';
+import { StepError } from '../runtime/contract.js';
+import { orRollBack } from '../step/stepError.js';
 import { messageOf } from '../runtime/errors.js';
 import {
   decideRecovery,

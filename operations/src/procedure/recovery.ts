@@ -1,4 +1,4 @@
-import type { Phase } from '../lifecycle/table.js';
+import type { Phase } from '../runtime/table.js';
 
 /** How far the change of a node has come. */
 export interface Progress {

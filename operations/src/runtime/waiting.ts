@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../lifecycle/contract.js';
+import type { Clock } from './contract.js';
 
 /** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
 export type Left = Record<string, number>;

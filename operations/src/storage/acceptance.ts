@@ -1,4 +1,4 @@
-import type { Settings } from '../lifecycle/contract.js';
+import type { Settings } from '../runtime/contract.js';
 import type { LastCopy } from './backend.js';
 
 export type Accepting = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;

@@ -1,11 +1,11 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
-import type { NodeTarget, Settings } from '../lifecycle/contract.js';
-import type { Finding } from '../preflight/finding.js';
+import type { NodeTarget, Settings } from '../runtime/contract.js';
+import type { Finding } from '../runtime/finding.js';
 import type { Left } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
-import type { ClusterObjects, Identity } from './objects.js';
+import type { ClusterObjects, Identity } from '../workloads/objects.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */
 export type Place = { path: string } | 'device' | 'unknown';

@@ -1,7 +1,7 @@
 import type { Volume, Claim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
-import type { ClusterObjects } from './objects.js';
+import type { ClusterObjects } from '../workloads/objects.js';
 import { hostPaths } from './local/hostPaths.js';
 import { linstor } from './linstor/linstor.js';
 import { localVolumes } from './local/localVolumes.js';

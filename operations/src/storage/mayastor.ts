@@ -1,5 +1,5 @@
 import type { StorageBackend } from './backend.js';
-import { hasData, identityOf, podsOf } from './objects.js';
+import { hasData, identityOf, podsOf } from '../workloads/objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
 

@@ -1,7 +1,7 @@
 import type { Volume } from '../clients/kubernetesObjects.js';
 import { BACK_UP, type StorageBackend } from './backend.js';
 import { isKnown } from './drivers.js';
-import { admittedNodes, hasData, identityOf } from './objects.js';
+import { admittedNodes, hasData, identityOf } from '../workloads/objects.js';
 
 /**
  * Volumes of a CSI driver that prox-ops does not know. They may belong to a distributed storage system, with the last

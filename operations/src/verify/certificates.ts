@@ -3,7 +3,7 @@ import { connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { TALOS_PORT } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check } from '../checks/check.js';
+import { verdict, type Check } from '../cluster/check.js';
 import type { ExpectedCluster } from './expected.js';
 import { span } from './volumes.js';
 

@@ -1,8 +1,8 @@
-import { type Check, fail, pass, skipped } from '../checks/check.js';
-import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
-import { optionParts } from '../clients/proxmoxOptions.js';
+import { type Check, fail, pass, skipped } from '../cluster/check.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { optionParts } from '../clients/proxmox/options.js';
 import { type Api, pathOf } from '../dataDisk/holder.js';
-import { keyOf } from '../dataDisk/slots.js';
+import { keyOf } from '../clients/diskSlots.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 
 /** A row of /cluster/backup. */

@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fail, pass, type Check } from '../checks/check.js';
+import { fail, pass, type Check } from '../cluster/check.js';
 import { verifySnapshot } from '../etcd/snapshot.js';
 import { messageOf } from '../runtime/errors.js';
 import type { ExpectedCluster } from './expected.js';

@@ -1,4 +1,4 @@
-import type { ReleaseTarget, Role } from '../lifecycle/contract.js';
+import type { ReleaseTarget, Role } from '../runtime/contract.js';
 
 /** A planned NIC. */
 export interface ExpectedNic {

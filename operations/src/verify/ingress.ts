@@ -3,7 +3,7 @@ import { request as httpsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
-import { skipped, verdict, type Check } from '../checks/check.js';
+import { skipped, verdict, type Check } from '../cluster/check.js';
 
 interface Ingress extends KubeObject {
   spec?: {

@@ -1,4 +1,4 @@
-import { skipped, verdict, type Check } from '../checks/check.js';
+import { skipped, verdict, type Check } from '../cluster/check.js';
 import { compareManifests } from '../manifests/compare.js';
 
 export const manifestsCheck: Check = {

@@ -1,7 +1,7 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { firstAnswer } from '../clients/session.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check } from '../checks/check.js';
+import { verdict, type Check } from '../cluster/check.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 import type { MachineReader } from './machines.js';
 

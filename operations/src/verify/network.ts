@@ -1,7 +1,7 @@
 import { type KubeObject, fullName } from '../clients/kubernetesObjects.js';
-import type { ProxmoxClient } from '../clients/proxmox.js';
-import { optionParts } from '../clients/proxmoxOptions.js';
-import { skipped, verdict, type Check } from '../checks/check.js';
+import type { ProxmoxClient } from '../clients/proxmox/client.js';
+import { optionParts } from '../clients/proxmox/options.js';
+import { skipped, verdict, type Check } from '../cluster/check.js';
 import type { ExpectedCluster, ExpectedNic, ExpectedNode } from './expected.js';
 import { nodeProblems, type MachineFacts, type Machines } from './machines.js';
 import { askNodes } from '../clients/askNodes.js';

@@ -1,6 +1,6 @@
-import type { Check, CheckContext } from '../checks/check.js';
-import { etcdCheck } from '../checks/etcd.js';
-import { kubernetesNodesCheck } from '../checks/nodes.js';
+import type { Check, CheckContext } from '../cluster/check.js';
+import { etcdCheck } from '../cluster/etcdCheck.js';
+import { kubernetesNodesCheck } from '../cluster/nodes.js';
 import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
 import { userVolumesCheck } from '../checks/userVolumes.js';
 import { certificatesCheck } from './certificates.js';

@@ -1,4 +1,4 @@
-import { type Check, verdict } from '../checks/check.js';
+import { type Check, verdict } from '../cluster/check.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { Extension } from '../clients/talosOutput.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';

@@ -1,7 +1,7 @@
 import { fullName, type Claim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { hasData, isDiskful, sameName } from '../storage/linstor/rules.js';
-import { skipped, verdict, type Check } from '../checks/check.js';
+import { skipped, verdict, type Check } from '../cluster/check.js';
 
 export const replicasCheck: Check = {
   id: 'replicas',

@@ -1,10 +1,10 @@
 import { isDiskful, sameName } from '../storage/linstor/rules.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import { ProxmoxClient, type Proxmox } from '../clients/proxmox.js';
+import { ProxmoxClient, type Proxmox } from '../clients/proxmox/client.js';
 import type { Session } from '../clients/session.js';
 import { TalosCli, TalosError, type Talos } from '../clients/talos.js';
-import type { Clock } from '../lifecycle/contract.js';
-import { entryOf } from '../lifecycle/table.js';
+import type { Clock } from '../runtime/contract.js';
+import { entryOf } from '../runtime/table.js';
 import { until, type Look } from '../runtime/waiting.js';
 import type { HalfMadeVm } from './halfMadeVm.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';

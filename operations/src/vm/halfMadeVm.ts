@@ -1,7 +1,7 @@
-import { ProxmoxClient } from '../clients/proxmox.js';
-import { machines } from '../clients/proxmoxGuests.js';
-import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
-import type { Clock } from '../lifecycle/contract.js';
+import { ProxmoxClient } from '../clients/proxmox/client.js';
+import { machines } from '../clients/proxmox/guests.js';
+import { ProxmoxWriter } from '../clients/proxmox/writer.js';
+import type { Clock } from '../runtime/contract.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 
 export interface HalfMadeVm extends ProxmoxAccess {

@@ -1,6 +1,6 @@
-import { isSame, type Memberships, type VmMemberships } from '../clients/proxmoxMemberships.js';
-import type { Clock } from '../lifecycle/contract.js';
-import type { Step } from '../lifecycle/step.js';
+import { isSame, type Memberships, type VmMemberships } from '../clients/proxmox/memberships.js';
+import type { Clock } from '../runtime/contract.js';
+import type { Step } from '../step/step.js';
 import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';

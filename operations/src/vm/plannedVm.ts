@@ -1,6 +1,6 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
-import type { Step } from '../lifecycle/step.js';
+import type { Step } from '../step/step.js';
 
 /**
  * @returns false when the VM no longer exists. @throws PreconditionFailed when another machine has its id, or it was

@@ -1,4 +1,4 @@
-import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { realClock } from '../runtime/clock.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 

@@ -1,10 +1,10 @@
-import { ProxmoxClient } from '../clients/proxmox.js';
-import { machines, type ProxmoxRow } from '../clients/proxmoxGuests.js';
-import { assertIdIsAllowed } from '../clients/proxmoxIds.js';
-import { outwaitVmLock } from '../clients/proxmoxLocks.js';
-import { uuidIn, sizeIn } from '../clients/proxmoxOptions.js';
-import type { ProxmoxSite } from '../clients/proxmoxSite.js';
-import { ProxmoxWriter } from '../clients/proxmoxWriter.js';
+import { ProxmoxClient } from '../clients/proxmox/client.js';
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { assertIdIsAllowed } from '../clients/proxmox/ids.js';
+import { outwaitVmLock } from '../clients/proxmox/locks.js';
+import { uuidIn, sizeIn } from '../clients/proxmox/options.js';
+import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
 import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';

@@ -1,5 +1,5 @@
-import { outwaitVmLock } from '../clients/proxmoxLocks.js';
-import type { Step } from '../lifecycle/step.js';
+import { outwaitVmLock } from '../clients/proxmox/locks.js';
+import type { Step } from '../step/step.js';
 
 /**
  * Waits until no backup or other task of Proxmox locks the node's VM.

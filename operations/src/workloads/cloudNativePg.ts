@@ -1,6 +1,6 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
-import { ownerOf } from '../storage/objects.js';
+import { ownerOf } from './objects.js';
 
 /** A PostgreSQL cluster of CloudNativePG. It owns its pods directly. */
 export type Database = KubeObject<{ instances?: number }, { readyInstances?: number; instanceNames?: string[] }>;

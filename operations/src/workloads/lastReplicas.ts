@@ -1,6 +1,6 @@
 import type { Budget, Claim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import { covers, namespaceOf } from '../preflight/scheduler/scene.js';
+import { covers, namespaceOf } from '../scheduler/scene.js';
 import { boundClaims, byWorkload, isDns, isReplica, whyUnscheduled } from './replicas.js';
 
 /** A workload with several pods and no budget, whose Ready pods are all on one node. */

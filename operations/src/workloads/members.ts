@@ -1,6 +1,6 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
-import { ownerOf } from '../storage/objects.js';
+import { ownerOf } from './objects.js';
 import { byWorkload } from './replicas.js';
 
 /** With fewer members, a StatefulSet has no majority without any one of them. */

@@ -1,4 +1,4 @@
-import type { Problem } from '../checks/check.js';
+import type { Problem } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { CsiNode, Node, Pod, Volume } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing, isTerminating } from '../clients/podLife.js';

@@ -1,6 +1,6 @@
 import type { Claim, Pod } from '../clients/kubernetesObjects.js';
-import { namespaceOf } from '../preflight/scheduler/scene.js';
-import { ownerOf, workloadOf } from '../storage/objects.js';
+import { namespaceOf } from '../scheduler/scene.js';
+import { ownerOf, workloadOf } from './objects.js';
 
 /** Pods by the name of their workload, such as `Deployment media/plex`. */
 export function byWorkload(pods: readonly Pod[]): Map<string, Pod[]> {

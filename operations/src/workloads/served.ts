@@ -1,9 +1,9 @@
 import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import type { Settings } from '../lifecycle/contract.js';
-import { amounts, requestsOf } from '../preflight/scheduler/requests.js';
-import { ownerOf, workloadOf } from '../storage/objects.js';
+import type { Settings } from '../runtime/contract.js';
+import { amounts, requestsOf } from '../scheduler/requests.js';
+import { ownerOf, workloadOf } from './objects.js';
 import { isAccepted, subjectOf, subjectOn } from './accepted.js';
 import { keepsCrashing } from './podState.js';
 import { byWorkload, isReplica } from './replicas.js';

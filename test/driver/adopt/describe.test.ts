@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { documentsOf } from '@prox-ops/operations/settings/differences';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { stableUuid } from '../../../config/plan';
 import { compose } from '../../../driver/adopt/compose';
 import { describeMachines } from '../../../driver/adopt/describe';

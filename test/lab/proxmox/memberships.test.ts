@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { ProxmoxMemberships } from '../../../operations/src/clients/proxmoxMemberships';
-import type { ProxmoxWriter } from '../../../operations/src/clients/proxmoxWriter';
+import { ProxmoxMemberships } from '../../../operations/src/clients/proxmox/memberships';
+import type { ProxmoxWriter } from '../../../operations/src/clients/proxmox/writer';
 import { ProxmoxError } from '../../../operations/src/index';
 import { Lab } from './harness.js';
 

@@ -7,7 +7,7 @@ import {
   type CheckContext,
   type HealthReport,
 } from '../../../operations/src/index';
-import { fail, pass, skipped } from '../../../operations/src/checks/check';
+import { fail, pass, skipped } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
 
 describe('health checks', () => {

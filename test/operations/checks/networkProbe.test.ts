@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { networkCheck } from '../../../operations/src/checks/network';
-import type { Check, CheckContext, CheckResult } from '../../../operations/src/checks/check';
+import type { Check, CheckContext, CheckResult } from '../../../operations/src/cluster/check';
 import { probeJob } from '../../../operations/src/checks/probe/manifest';
 import { NetworkProbe } from '../../../operations/src/checks/probe/networkProbe';
 import { awaitHealthy, KubernetesError, stepSettings } from '../../../operations/src/index';
-import { judgePod } from '../../../operations/src/drain/podFilters';
+import { judgePod } from '../../../operations/src/workloads/podFilters';
 import { podProblems } from '../../../operations/src/checks/pods';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { World } from '../support/world';

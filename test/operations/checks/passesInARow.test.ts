@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { fail, pass } from '../../../operations/src/checks/check';
+import { fail, pass } from '../../../operations/src/cluster/check';
 import { awaitHealthy, type CheckContext } from '../../../operations/src/index';
 import { World } from '../support/world';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createServer, type Server } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { KubernetesClient } from '../../../operations/src/clients/kubernetes';
-import { LinstorClient } from '../../../operations/src/storage/linstor/client';
-import { forwardTransport } from '../../../operations/src/storage/linstor/forward';
+import { LinstorClient } from '../../../operations/src/clients/linstor/client';
+import { forwardTransport } from '../../../operations/src/clients/linstor/forward';
 import { LinstorUnreachable } from '../../../operations/src/index';
 import { VirtualClock } from '../support/virtualClock';
 

@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { exchange } from '../../../operations/src/clients/http';
 import type { Kubeconfig } from '../../../operations/src/clients/kubeconfig';
 import { openPort } from '../../../operations/src/clients/portForward';
-import { encrypt } from '../../../operations/src/storage/linstor/tls';
+import { encrypt } from '../../../operations/src/clients/linstor/tls';
 
 describe('a server that accepts the connection and says nothing', function () {
   this.timeout(20_000);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { KubernetesError } from '../../../operations/src/index';
 import { fromLease } from '../../../operations/src/lease/leaseRecord';
 import { recordProgress, releaseLease } from '../../../operations/src/lease/rolloutLease';
-import type { Step } from '../../../operations/src/lifecycle/step';
+import type { Step } from '../../../operations/src/step/step';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { expectStepError } from '../support/expectStepError';
 import { LEASE, World, type Run } from '../support/world';

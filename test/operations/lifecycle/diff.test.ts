@@ -8,7 +8,7 @@ import {
   type LifecycleStep,
   type LifecycleInputs,
 } from '../../../operations/src/index';
-import { forgetAnnouncements } from '../../../operations/src/lifecycle/planRefusal';
+import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
 import { World } from '../support/world';
 
 describe('the diff of a lifecycle resource', () => {

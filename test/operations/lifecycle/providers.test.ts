@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { LifecycleInputs } from '../../../operations/src/index';
 import * as operations from '../../../operations/src/index';
-import { forgetAnnouncements } from '../../../operations/src/lifecycle/planRefusal';
+import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
 
 describe('the package', () => {
   it('has all functions that the states of existing clusters call', () => {

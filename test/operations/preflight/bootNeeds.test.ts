@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS, KubernetesError, leave, type NodeChange } from '../../../operations/src/index';
-import type { StepContext } from '../../../operations/src/lifecycle/contract';
+import type { StepContext } from '../../../operations/src/runtime/contract';
 import type { BootNeed, BootSettings } from '../../../operations/src/preflight/bootNeeds';
 import { planHostDrain } from '../../../operations/src/preflight/host';
 import { takeSnapshot } from '../../../operations/src/preflight/snapshot';

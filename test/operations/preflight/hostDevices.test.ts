@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
-import { SettingsChange } from '../../../operations/src/settings/settingsChange';
+import { SettingsChange } from '../../../operations/src/methods/settings/settingsChange';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';

@@ -2,8 +2,8 @@ import type { Pod, Node } from '../../../operations/src/clients/kubernetesObject
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Connection } from '../../../lab/kubernetes/connection';
-import { whyNot } from '../../../operations/src/preflight/scheduler/fit';
-import { Scene, type SceneObjects } from '../../../operations/src/preflight/scheduler/scene';
+import { whyNot } from '../../../operations/src/scheduler/fit';
+import { Scene, type SceneObjects } from '../../../operations/src/scheduler/scene';
 import { findBinaries, plan, Stage, until } from '../../lab/kubernetes/support';
 import { NAMESPACES, worlds, ZONES, type GeneratedPod, type GeneratedWorld } from './schedulerWorlds';
 

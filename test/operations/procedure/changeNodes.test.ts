@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { orRollBack } from '../../../operations/src/lifecycle/stepError';
+import { orRollBack } from '../../../operations/src/step/stepError';
 import {
   changeNodes,
   returnToService,

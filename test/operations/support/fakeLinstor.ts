@@ -8,7 +8,7 @@ import type {
   LinstorProperties,
   LinstorResource,
   LinstorSnapshot,
-} from '../../../operations/src/storage/linstor/types';
+} from '../../../operations/src/clients/linstor/types';
 import type { VirtualClock } from './virtualClock';
 
 const GIB_IN_KIB = 1024 * 1024;

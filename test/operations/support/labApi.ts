@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxmoxError } from '../../../operations/src/clients/proxmoxRequest';
+import { ProxmoxError } from '../../../operations/src/clients/proxmox/request';
 import type { Api } from '../../../operations/src/dataDisk/holder';
 import type { Lab } from '../../lab/proxmox/harness';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join as joinPath } from 'node:path';
 import { DEFAULT_SETTINGS, type LifecycleInputs, type StepContext } from '../../../operations/src/index';
 import type { Holder, Processes } from '../../../operations/src/runtime/processes';
-import type { StepDeps } from '../../../operations/src/lifecycle/step';
+import type { StepDeps } from '../../../operations/src/step/step';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { FakeKubernetes } from './fakeKubernetes';
 import { FakeLinstor } from './fakeLinstor';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
-import { powerOff, powerOn, type Power } from '../../../operations/src/power/machinePower';
+import { powerOff, powerOn, type Power } from '../../../operations/src/vm/machinePower';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, preflight } from '../support/preflight';
 import { World, type Run } from '../support/world';

@@ -1,7 +1,7 @@
 import { diffBracket, LIFECYCLE, lifecycleProvider, lifecycleType, stepSettings } from '@prox-ops/operations';
 import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
 import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
-import { OneByOne } from '@prox-ops/operations/settings/oneByOne';
+import { OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { product } from '../product';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { runContext } from '@prox-ops/operations';
-import { forgetAnnouncements } from '@prox-ops/operations/lifecycle/planRefusal';
+import { forgetAnnouncements } from '@prox-ops/operations/step/planRefusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { portsOf, type Ports, type Site } from '../ports';

@@ -1,5 +1,5 @@
 import type { Clock } from '@prox-ops/operations';
-import type { StepDeps } from '@prox-ops/operations/lifecycle/step';
+import type { StepDeps } from '@prox-ops/operations/step/step';
 import type { Processes } from '@prox-ops/operations/runtime/processes';
 import type { Process } from '../process';
 import { sessionOf, type Session } from './clients';

@@ -3,9 +3,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { identityFrom } from '../../clients/identity.js';
 import { secretFile } from '../../clients/secretFile.js';
 import { firstAnswer } from '../../clients/session.js';
-import type { Environment } from '../../lifecycle/runContext.js';
+import type { Environment } from '../../runtime/runContext.js';
 import { redactor } from '../../runtime/redact.js';
-import { fail, pass, skipped, type CheckContext, type CheckResult } from '../check.js';
+import { fail, pass, skipped, type CheckContext, type CheckResult } from '../../cluster/check.js';
 
 /** Variables with the credentials of prox-ops. A command's output goes into logs and reports. */
 const WITHHELD = /^(PULUMI_|PROXMOX_|PROX_OPS_|AWS_|ACTIONS_|(GITHUB|GH)_TOKEN$)/;

@@ -1,8 +1,8 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
-import { selects } from '../../preflight/scheduler/selectors.js';
-import { fail, verdict, type CheckResult } from '../check.js';
-import type { OwnCheck } from './definition.js';
+import { selects } from '../../scheduler/selectors.js';
+import { fail, verdict, type CheckResult } from '../../cluster/check.js';
+import type { OwnCheck } from '../../runtime/ownCheckDefinition.js';
 import { compile } from './expression.js';
 
 interface Discovery {

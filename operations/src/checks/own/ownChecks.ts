@@ -1,6 +1,6 @@
-import type { Settings } from '../../lifecycle/contract.js';
-import type { Environment } from '../../lifecycle/runContext.js';
-import type { Check } from '../check.js';
+import type { Settings } from '../../runtime/contract.js';
+import type { Environment } from '../../runtime/runContext.js';
+import type { Check } from '../../cluster/check.js';
 import { checkCommand } from './command.js';
 import { checkObjects } from './objects.js';
 

@@ -1,12 +1,12 @@
-import { isBroken } from '../nodes.js';
-import { timeoutOf } from './definition.js';
+import { isBroken } from '../../cluster/nodes.js';
+import { timeoutOf } from '../../runtime/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
 import { runChecks } from '../runner.js';
 import { listed, PreconditionFailed } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
-import { waitFor, type Step } from '../../lifecycle/step.js';
+import { waitFor, type Step } from '../../step/step.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
-import { readNode } from '../../drain/cordon.js';
+import { readNode } from '../../node/cordon.js';
 import { recordProgress } from '../../lease/rolloutLease.js';
 
 /** Milliseconds between two rounds. */

@@ -3,7 +3,7 @@ import { KubernetesError } from '../../clients/kubernetes.js';
 import type { Event, Pod } from '../../clients/kubernetesObjects.js';
 import { messageOf } from '../../runtime/errors.js';
 import { until, type Watcher } from '../../runtime/waiting.js';
-import { fail, pass, skipped, type CheckContext, type CheckResult, type Probe } from '../check.js';
+import { fail, pass, skipped, type CheckContext, type CheckResult, type Probe } from '../../cluster/check.js';
 import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';

@@ -1,10 +1,10 @@
-import type { Settings } from '../../lifecycle/contract.js';
-import { guardedPools } from '../../lifecycle/settings.js';
+import type { Settings } from '../../runtime/contract.js';
+import { guardedPools } from '../../runtime/settings.js';
 import { listed } from '../../runtime/errors.js';
 import type { BatchRules } from '../backend.js';
 import { type LinstorView, placementTogether } from './placement.js';
 import { guardedReplicas, hasFlag, isDiskful, sameName } from './rules.js';
-import type { LinstorResource } from './types.js';
+import type { LinstorResource } from '../../clients/linstor/types.js';
 
 export function batchRulesOf(view: LinstorView): BatchRules {
   const { nodes, resources } = view;

@@ -1,6 +1,6 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject, Volume } from '../../clients/kubernetesObjects.js';
-import type { LinstorPool } from './types.js';
+import type { LinstorPool } from '../../clients/linstor/types.js';
 import type { LinstorView } from './placement.js';
 import { sameName } from './rules.js';
 

@@ -1,6 +1,6 @@
-import type { Settings } from '../../lifecycle/contract.js';
-import { guardedPools } from '../../lifecycle/settings.js';
-import { findingsAbout, type Finding, type Found } from '../../preflight/finding.js';
+import type { Settings } from '../../runtime/contract.js';
+import { guardedPools } from '../../runtime/settings.js';
+import { findingsAbout, type Finding, type Found } from '../../runtime/finding.js';
 import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';

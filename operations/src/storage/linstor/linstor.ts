@@ -1,4 +1,4 @@
-import type { LinstorPool, LinstorResource } from './types.js';
+import type { LinstorPool, LinstorResource } from '../../clients/linstor/types.js';
 import type { LinstorView } from './placement.js';
 import {
   connecting,
@@ -31,15 +31,15 @@ import type {
   StorageSource,
   StorageSystem,
 } from '../backend.js';
-import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../objects.js';
+import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../../workloads/objects.js';
 import { holds } from '../../clients/kubernetesObjects.js';
-import type { NodeTarget, Settings } from '../../lifecycle/contract.js';
+import type { NodeTarget, Settings } from '../../runtime/contract.js';
 import type { Left } from '../../runtime/waiting.js';
-import type { Finding } from '../../preflight/finding.js';
+import type { Finding } from '../../runtime/finding.js';
 import { evacuationOf, faultFindings, unguarded, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
 import { removalBy } from './satelliteRemoval.js';
-import { isSilent, OUT_OF_SERVICE } from '../../checks/silentNodes.js';
+import { isSilent, OUT_OF_SERVICE } from '../../cluster/silentNodes.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';

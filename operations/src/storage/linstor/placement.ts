@@ -1,4 +1,4 @@
-import type { Linstor } from './client.js';
+import type { Linstor } from '../../clients/linstor/client.js';
 import type {
   LinstorDefinition,
   LinstorGroup,
@@ -6,7 +6,7 @@ import type {
   LinstorPool,
   LinstorResource,
   LinstorSnapshot,
-} from './types.js';
+} from '../../clients/linstor/types.js';
 import { hasFlag, isDiskful, isDrbd, isUpToDate, replicasToMove, sameName, sizeOf } from './rules.js';
 
 /** Everything that decides where replicas can be placed. */

@@ -1,4 +1,4 @@
-import type { LinstorLayer, LinstorNode, LinstorResource, LinstorVolume } from './types.js';
+import type { LinstorLayer, LinstorNode, LinstorResource, LinstorVolume } from '../../clients/linstor/types.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 
 /** LINSTOR's names are case-insensitive, and some of its properties have them in capitals. */

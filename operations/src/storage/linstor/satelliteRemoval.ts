@@ -1,7 +1,7 @@
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject } from '../../clients/kubernetesObjects.js';
-import { tolerates } from '../../preflight/scheduler/nodeFilters.js';
+import { tolerates } from '../../scheduler/nodeFilters.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
 import type { Obstacle } from '../backend.js';
 

@@ -1,4 +1,4 @@
-import type { LinstorNode, LinstorSnapshot } from './types.js';
+import type { LinstorNode, LinstorSnapshot } from '../../clients/linstor/types.js';
 import { hasFlag, sameName } from './rules.js';
 
 /** The REST version of LINSTOR 1.33, the first release whose evacuation copies snapshots. */

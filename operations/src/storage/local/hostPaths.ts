@@ -1,8 +1,8 @@
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { isSelected, untolerated } from '../../preflight/scheduler/nodeFilters.js';
+import { isSelected, untolerated } from '../../scheduler/nodeFilters.js';
 import { BACK_UP, type LastCopy, type StorageBackend } from '../backend.js';
-import { type ClusterObjects, ownerOf, staysOnNode, withoutEndSlash, workloadOf } from '../objects.js';
+import { type ClusterObjects, ownerOf, staysOnNode, withoutEndSlash, workloadOf } from '../../workloads/objects.js';
 import { Writers } from './writers.js';
 
 const NAME = 'hostPath directories';

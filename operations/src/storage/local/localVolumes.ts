@@ -1,7 +1,15 @@
 import { fullName, type Claim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
 import { BACK_UP, type LastCopy, type Place, type StorageBackend } from '../backend.js';
-import { type ClusterObjects, admittedNodes, bytesOf, claimOf, hasData, identityOf, uses } from '../objects.js';
+import {
+  type ClusterObjects,
+  admittedNodes,
+  bytesOf,
+  claimOf,
+  hasData,
+  identityOf,
+  uses,
+} from '../../workloads/objects.js';
 import { isCheckedElsewhere, isLocal, isOnDevices } from '../drivers.js';
 import { keepsCephData } from '../rookCeph/rookCeph.js';
 import { Writers } from './writers.js';

@@ -1,8 +1,8 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { isSelected, untolerated } from '../../preflight/scheduler/nodeFilters.js';
-import { type ClusterObjects, ownerOf, workloadOf } from '../objects.js';
+import { isSelected, untolerated } from '../../scheduler/nodeFilters.js';
+import { type ClusterObjects, ownerOf, workloadOf } from '../../workloads/objects.js';
 
 type Workload = KubeObject<{ replicas?: number; template?: Pod; jobTemplate?: { spec?: { template?: Pod } } }>;
 

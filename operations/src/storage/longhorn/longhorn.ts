@@ -16,7 +16,7 @@ import {
   type StorageBackend,
   type StorageSystem,
 } from '../backend.js';
-import { type ClusterObjects, hasData, identityOf, type Identity } from '../objects.js';
+import { type ClusterObjects, hasData, identityOf, type Identity } from '../../workloads/objects.js';
 import {
   DRIVER,
   identify,

@@ -1,6 +1,6 @@
 import type { Condition, KubeObject, Metadata } from '../../clients/kubernetesObjects.js';
 import type { Place } from '../backend.js';
-import { type ClusterObjects, identityOf, withoutEndSlash, type Identity } from '../objects.js';
+import { type ClusterObjects, identityOf, withoutEndSlash, type Identity } from '../../workloads/objects.js';
 
 export const DRIVER = 'driver.longhorn.io';
 export const LONGHORN_API = '/apis/longhorn.io/v1beta2';

@@ -1,7 +1,7 @@
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
 import type { Departure, Obstacle } from '../backend.js';
-import { type ClusterObjects, stayingUsers, uses } from '../objects.js';
+import { type ClusterObjects, stayingUsers, uses } from '../../workloads/objects.js';
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { REBUILD_LIMIT, type Replicas } from './replicas.js';
 

@@ -1,5 +1,5 @@
 import { holds } from '../../clients/kubernetesObjects.js';
-import type { ClusterObjects } from '../objects.js';
+import type { ClusterObjects } from '../../workloads/objects.js';
 import {
   isGood,
   wasUsed,

@@ -1,6 +1,6 @@
 import { fullName, holds, type Conditioned, type Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving } from '../../clients/podLife.js';
-import { type ClusterObjects, podsOf, workloadOf } from '../objects.js';
+import { type ClusterObjects, podsOf, workloadOf } from '../../workloads/objects.js';
 
 export const OSD = 'rook-ceph-osd';
 export const MONITOR = 'rook-ceph-mon';

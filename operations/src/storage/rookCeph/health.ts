@@ -1,7 +1,7 @@
 import { fullName, type Conditioned } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
 import type { Left } from '../../runtime/waiting.js';
-import type { ClusterObjects } from '../objects.js';
+import type { ClusterObjects } from '../../workloads/objects.js';
 import { Daemons, MONITOR, OSD } from './daemons.js';
 
 /** Copies are damaged or cannot be found: the one on this node may be the last good one. */

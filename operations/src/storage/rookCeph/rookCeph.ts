@@ -16,7 +16,7 @@ import {
   type Rebuild,
   type StorageBackend,
 } from '../backend.js';
-import { type ClusterObjects, hasData, identityOf } from '../objects.js';
+import { type ClusterObjects, hasData, identityOf } from '../../workloads/objects.js';
 import { crashes, Daemons, idOf, MONITOR, OSD, outdated, purgeCommand, type Asked } from './daemons.js';
 import {
   codesOf,

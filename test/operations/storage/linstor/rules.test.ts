@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { LinstorResource, LinstorVolume } from '../../../../operations/src/storage/linstor/types';
+import type { LinstorResource, LinstorVolume } from '../../../../operations/src/clients/linstor/types';
 import {
   faults,
   guardedReplicas,

@@ -1,0 +1,204 @@
+import { request as httpRequest } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { messageOf } from '../../runtime/errors.js';
+import { exchange, type HttpAnswer } from '../http.js';
+import type { ClientCertificate } from './tls.js';
+import {
+  LINSTOR_CODES,
+  type LinstorDefinition,
+  type LinstorEntry,
+  type LinstorGroup,
+  type LinstorNode,
+  type LinstorPool,
+  type LinstorProperties,
+  type LinstorResource,
+  type LinstorSnapshot,
+} from './types.js';
+
+/** No answer, or an invalid one. The caller must treat this as unsafe, never as "nothing to do". */
+export class LinstorUnreachable extends Error {
+  override readonly name = 'LinstorUnreachable';
+}
+
+/** The controller answered with an error. */
+export class LinstorError extends Error {
+  override readonly name = 'LinstorError';
+}
+
+/** Sends one request to the controller. @throws Error if there is no answer within `timeout` milliseconds. */
+export type Transport = (
+  method: string,
+  path: string,
+  body: string | undefined,
+  timeout: number,
+) => Promise<HttpAnswer>;
+
+const READ_TIMEOUT = 10_000;
+/** LINSTOR answers a write only after all satellites have applied it. Its own client has the same timeout. */
+const WRITE_TIMEOUT = 300_000;
+
+/** With `apiTLS`, the port without TLS redirects every request. */
+const TLS_REQUIRED =
+  'the LINSTOR controller requires TLS with a client certificate: set linstor.clientSecret to the name of its secret ' +
+  '(apiTLS.clientSecretName of the LinstorCluster, by default linstor-client-tls); a linstor.url needs https and port 3371';
+
+/** The parts of the LINSTOR controller's API that we use. */
+export type Linstor = Pick<LinstorClient, keyof LinstorClient>;
+
+export class LinstorClient {
+  constructor(private readonly transport: Transport) {}
+
+  async nodes(): Promise<LinstorNode[]> {
+    return this.readArray<LinstorNode>('/v1/nodes');
+  }
+
+  /** Undefined only if the controller answers that the node does not exist. */
+  async node(name: string): Promise<LinstorNode | undefined> {
+    const path = `/v1/nodes/${encodeURIComponent(name)}`;
+    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    if (answer.status === 200) return parse(path, answer.text) as LinstorNode;
+    const entries = parseEntries(path, answer.text);
+    if (answer.status === 404 && entries.some((entry) => entry.number === LINSTOR_CODES.unknownNode)) return undefined;
+    throw new LinstorError(`GET ${path}: ${answer.status} ${describe(entries)}`);
+  }
+
+  async resources(): Promise<LinstorResource[]> {
+    return this.readArray<LinstorResource>('/v1/view/resources');
+  }
+
+  async pools(): Promise<LinstorPool[]> {
+    return this.readArray<LinstorPool>('/v1/view/storage-pools');
+  }
+
+  async groups(): Promise<LinstorGroup[]> {
+    return this.readArray<LinstorGroup>('/v1/resource-groups');
+  }
+
+  async definitions(): Promise<LinstorDefinition[]> {
+    return this.readArray<LinstorDefinition>('/v1/resource-definitions');
+  }
+
+  async snapshots(): Promise<LinstorSnapshot[]> {
+    return this.readArray<LinstorSnapshot>('/v1/view/snapshots');
+  }
+
+  /** Version of its REST API, e.g. 1.27.0. */
+  async restVersion(): Promise<string> {
+    const path = '/v1/controller/version';
+    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const { rest_api_version: version } = parse(path, answer.text) as { rest_api_version?: string };
+    if (version === undefined) throw new LinstorUnreachable(`GET ${path}: expected a version, found none`);
+    return version;
+  }
+
+  /** Returns all entries, including errors. After the error 'in use', the node has the flag anyway. */
+  async evacuate(node: string): Promise<LinstorEntry[]> {
+    return this.write('PUT', `/v1/nodes/${encodeURIComponent(node)}/evacuate`, {});
+  }
+
+  async restore(node: string): Promise<LinstorEntry[]> {
+    return this.write('PUT', `/v1/nodes/${encodeURIComponent(node)}/restore`, {});
+  }
+
+  /** Changes properties of a node. */
+  async setProperties(node: string, change: LinstorProperties): Promise<LinstorEntry[]> {
+    return this.write('PUT', `/v1/nodes/${encodeURIComponent(node)}`, change);
+  }
+
+  /** Contains passwords: never print it. */
+  async controllerProperties(): Promise<Record<string, string>> {
+    const path = '/v1/controller/properties';
+    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const body = parse(path, answer.text);
+    if (answer.status !== 200 || typeof body !== 'object' || body === null || Array.isArray(body))
+      throw new LinstorUnreachable(`GET ${path}: expected properties, found status ${answer.status}`);
+    return body as Record<string, string>;
+  }
+
+  async setControllerProperties(change: LinstorProperties): Promise<LinstorEntry[]> {
+    return this.write('POST', '/v1/controller/properties', change);
+  }
+
+  /** Removes a node whose satellite will never return. Data that only this node had is lost. */
+  async lose(node: string): Promise<LinstorEntry[]> {
+    return this.write('DELETE', `/v1/nodes/${encodeURIComponent(node)}/lost`);
+  }
+
+  /** Deletes the entry of a storage pool. LINSTOR refuses this while the pool has a replica or snapshot. */
+  async deletePool(node: string, pool: string): Promise<LinstorEntry[]> {
+    return this.write('DELETE', `/v1/nodes/${encodeURIComponent(node)}/storage-pools/${encodeURIComponent(pool)}`);
+  }
+
+  private async readArray<T>(path: string): Promise<T[]> {
+    const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
+    const body = parse(path, answer.text);
+    if (answer.status !== 200) {
+      throw new LinstorError(`GET ${path}: ${answer.status} ${describe(parseEntries(path, answer.text))}`);
+    }
+    if (!Array.isArray(body)) throw new LinstorUnreachable(`GET ${path}: expected a list, found ${typeof body}`);
+    return body as T[];
+  }
+
+  private async write(method: string, path: string, body?: object): Promise<LinstorEntry[]> {
+    const answer = await this.send(method, path, body && JSON.stringify(body), WRITE_TIMEOUT);
+    return parseEntries(path, answer.text);
+  }
+
+  private async send(method: string, path: string, body: string | undefined, timeout: number): Promise<HttpAnswer> {
+    let answer: HttpAnswer;
+    try {
+      answer = await this.transport(method, path, body, timeout);
+    } catch (error) {
+      throw new LinstorUnreachable(`the LINSTOR controller did not answer ${method} ${path}: ${messageOf(error)}`);
+    }
+    if (answer.status === 302) throw new LinstorUnreachable(TLS_REQUIRED);
+    return answer;
+  }
+}
+
+/** Requests to a controller at a URL. @param certificate client certificate, if the controller requires one. */
+export function httpTransport(base: string, certificate?: () => Promise<ClientCertificate>): Transport {
+  const { protocol, hostname, port } = new URL(base);
+  const request = protocol === 'https:' ? httpsRequest : httpRequest;
+  return async (method, path, body, timeout) => {
+    const headers =
+      body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) };
+    const options = { method, path, headers, hostname: hostname.replace(/^\[|\]$/g, ''), ...(port !== '' && { port }) };
+    return exchange(request, { ...options, ...(await certificate?.()) }, body, timeout);
+  };
+}
+
+/** All messages of an answer in one text. */
+export function describe(entries: LinstorEntry[]): string {
+  return entries.map((entry) => entry.message).join('; ') || 'no explanation';
+}
+
+/**
+ * Parses the answer to a write. The 64-bit codes are parsed as text and then as BigInt, because a JavaScript number
+ * would lose bits in which they differ. @throws LinstorUnreachable if the answer is invalid.
+ */
+export function parseEntries(path: string, text: string): LinstorEntry[] {
+  // Quotes inside JSON strings are escaped, so this matches only keys.
+  const body = parse(path, text.replace(/"ret_code"\s*:\s*(-?\d+)/g, '"ret_code":"$1"'));
+  if (!Array.isArray(body))
+    throw new LinstorUnreachable(`${path}: expected a list of return codes, found ${typeof body}`);
+  return (body as { ret_code?: string; message?: string }[]).map((entry) => {
+    if (!/^-?\d+$/.test(entry.ret_code ?? ''))
+      throw new LinstorUnreachable(`${path}: found an entry without a return code`);
+    return classify(BigInt(entry.ret_code ?? 0), entry.message ?? '');
+  });
+}
+
+function classify(code: bigint, message: string): LinstorEntry {
+  const bits = BigInt.asUintN(64, code);
+  const severity = (['success', 'info', 'warning', 'error'] as const)[Number(bits >> 62n)] ?? 'error';
+  return { code, severity, number: Number(bits & 0xffffn), message };
+}
+
+function parse(path: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new LinstorUnreachable(`${path}: expected JSON, found ${JSON.stringify(text.slice(0, 80))}`);
+  }
+}

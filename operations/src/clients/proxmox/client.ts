@@ -1,0 +1,121 @@
+import { realClock } from '../../runtime/clock.js';
+import { ProxmoxError, requestProxmox } from './request.js';
+import { type ProxmoxRow, readGuests, type ResourceRow } from './guests.js';
+import { ProxmoxMemberships, type VmMemberships } from './memberships.js';
+import { uuidIn } from './options.js';
+import { type ProxmoxSite, readSite } from './site.js';
+import { ProxmoxWriter } from './writer.js';
+
+export { ProxmoxError } from './request.js';
+
+export interface ProxmoxVm {
+  vmid: number;
+  name: string;
+  host: string;
+  /** SMBIOS UUID in lower case; empty if its configuration has none. */
+  uuid: string;
+  /** All its options. */
+  config?: Record<string, unknown>;
+}
+
+const TIMEOUT = 15_000;
+
+/** removed: it does not belong to the Proxmox cluster any more, and never returns with its VMs. */
+export type HostState = 'online' | 'offline' | 'removed';
+
+/** The part of the Proxmox API that steps use. */
+export type Proxmox = Pick<ProxmoxClient, 'vm' | 'isOff' | 'hostState' | 'site' | 'memberships'> & {
+  readonly writer: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
+};
+
+/**
+ * Sends GET requests with an API token. TLS certificates must be signed by an authority of the system, of
+ * NODE_EXTRA_CA_CERTS or of the stack file (`trustProxmoxCertificate`).
+ */
+export class ProxmoxClient {
+  /** What a VM loses when it is deleted: HA, replication, pool, access. */
+  readonly memberships: VmMemberships;
+  /** For changes of VMs. */
+  readonly writer: ProxmoxWriter;
+
+  /** @param endpoint https://host:8006 @param token USER@REALM!ID=UUID */
+  constructor(
+    readonly endpoint: string,
+    readonly token: string,
+    private readonly timeout = TIMEOUT,
+  ) {
+    this.writer = new ProxmoxWriter(endpoint, token, realClock);
+    this.memberships = new ProxmoxMemberships(this.writer);
+  }
+
+  /**
+   * The VM with this id; undefined if there is none.
+   * @throws ProxmoxError if this is not known, e.g. because its host does not answer.
+   */
+  async vm(vmid: number): Promise<ProxmoxVm | undefined> {
+    const row = await this.row(vmid);
+    if (!row) return undefined;
+    // The cluster's list may still have the name of an earlier VM with this id. The host has the current configuration.
+    const config = await this.get<{ name?: string; smbios1?: string }>(`/nodes/${row.node}/qemu/${vmid}/config`);
+    return {
+      vmid,
+      name: config.name ?? '',
+      host: row.node,
+      uuid: uuidIn(config.smbios1) ?? '',
+      config,
+    };
+  }
+
+  /** All guests that the token can see. */
+  async list(): Promise<ProxmoxRow[]> {
+    return readGuests((path) => this.get(path), await this.get<ResourceRow[]>('/cluster/resources'));
+  }
+
+  /** Whether no guest of any kind has the id, including guests that the token cannot see. */
+  async isIdFree(vmid: number): Promise<boolean> {
+    try {
+      await this.get<string | number>(`/cluster/nextid?vmid=${vmid}`);
+      return true;
+    } catch (error) {
+      if (error instanceof ProxmoxError && error.status === 400) return false;
+      throw error;
+    }
+  }
+
+  /** The configuration of a VM; undefined if the VM does not exist. */
+  async configOf(vmid: number): Promise<Record<string, unknown> | undefined> {
+    const row = await this.row(vmid);
+    return row && this.get<Record<string, unknown>>(`/nodes/${row.node}/qemu/${vmid}/config`);
+  }
+
+  /** Whether an existing VM is stopped. @throws ProxmoxError if its host does not answer. */
+  async isOff(vmid: number): Promise<boolean> {
+    const row = await this.row(vmid);
+    if (!row) throw new ProxmoxError(`Proxmox: expected VM ${vmid}, found none`);
+    const { status } = await this.get<{ status: string }>(`/nodes/${row.node}/qemu/${vmid}/status/current`);
+    return status === 'stopped';
+  }
+
+  private async row(vmid: number): Promise<{ node: string } | undefined> {
+    const rows = await this.get<{ vmid: number; type: string; node: string }[]>('/cluster/resources?type=vm');
+    return rows.find((candidate) => candidate.vmid === vmid && candidate.type === 'qemu');
+  }
+
+  async hostState(host: string): Promise<HostState> {
+    const hosts = await this.get<{ node: string; status?: string }[]>('/nodes');
+    const found = hosts.find(({ node }) => node === host);
+    return found ? (found.status === 'online' ? 'online' : 'offline') : 'removed';
+  }
+
+  /** Hosts, guests, storages and PCI mappings. */
+  async site(): Promise<ProxmoxSite> {
+    return readSite((path) => this.get(path));
+  }
+
+  /** Sends a GET request. @param path below /api2/json. @throws ProxmoxError. */
+  async get<T>(path: string): Promise<T> {
+    const data = await requestProxmox<T | null | undefined>(this, 'GET', path, this.timeout);
+    if (data === null || data === undefined) throw new ProxmoxError(`Proxmox GET ${path}: expected data, found none`);
+    return data;
+  }
+}

@@ -1,0 +1,42 @@
+import { optionParts } from './options.js';
+
+/** The VM ids that Proxmox accepts for new guests. Since 9.3, the datacenter option `next-id` can enforce them. */
+export interface IdRules {
+  lower: number;
+  /** The first id that is too high. */
+  upper: number;
+  /** An id that a guest has ever had is refused. */
+  unique: boolean;
+}
+
+/** Undefined if Proxmox accepts every free id. @throws ProxmoxError. */
+export async function readIdRules(get: <T>(path: string) => Promise<T>): Promise<IdRules | undefined> {
+  const { 'next-id': option = {} } = await get<{ 'next-id'?: string | Record<string, unknown> }>('/cluster/options');
+  const { enforce, unique, lower = 100, upper = 1_000_000 } = typeof option === 'string' ? optionParts(option) : option;
+  if (Number(enforce) !== 1) return undefined;
+  return { lower: Number(lower), upper: Number(upper), unique: Number(unique) === 1 };
+}
+
+/** Why prox-ops cannot use an id. Nodes and templates keep their ids when they are recreated, so `unique` refuses all. */
+export function idProblem(
+  rules: IdRules | undefined,
+  vmId: number,
+): { expected: string; found: string; remedy: string } | undefined {
+  if (!rules) return undefined;
+  const { lower, upper, unique } = rules;
+  if (!unique && vmId >= lower && vmId < upper) return undefined;
+  return {
+    expected: unique
+      ? 'VM ids that can be used again, because a new VM gets the id of the old one'
+      : `a range of VM ids with ${vmId}`,
+    found: `the datacenter option next-id, which enforces ${unique ? 'unique ids' : `ids from ${lower} to ${upper - 1}`}`,
+    remedy: `on a Proxmox host: pvesh set /cluster/options --next-id lower=${lower},upper=${upper}${unique ? ',unique=1' : ''},enforce=0`,
+  };
+}
+
+/** Call before an id is looked up: Proxmox answers for a forbidden one as for a used one. @throws Error with the rule. */
+export async function assertIdIsAllowed(get: <T>(path: string) => Promise<T>, vmId: number): Promise<void> {
+  const problem = idProblem(await readIdRules(get), vmId);
+  if (problem)
+    throw new Error(`VM id ${vmId}: expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`);
+}

@@ -1,0 +1,72 @@
+import type { Clock } from '../../runtime/contract.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
+import { until } from '../../runtime/waiting.js';
+
+/** The provider waits as long for a clone. */
+export const LOCK_MINUTES = 30;
+const LOOK_EVERY = 2_000;
+
+interface Lock {
+  vmId: number;
+  host: string;
+  /** The task that holds it: backup, clone, snapshot, migrate ... */
+  lock: string;
+}
+
+interface LockWait {
+  clock: Clock;
+  signal?: AbortSignal | undefined;
+  report?: (message: string) => void;
+}
+
+interface Vms {
+  vm: (vmId: number) => Promise<{ host: string; config?: Record<string, unknown> } | undefined>;
+}
+
+class VmLocked extends PreconditionFailed {
+  constructor({ vmId, host, lock }: Lock) {
+    const found = `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes`;
+    const next = `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}. Then run the same command again`;
+    super('Proxmox to unlock the VM', found, next);
+    this.message = `${found}. Next: ${next}.`;
+  }
+}
+
+/**
+ * Proxmox neither stops, starts, changes nor deletes a VM while a task has locked it. The lock remains if its host crashes.
+ * @returns whether there was a lock. @throws PreconditionFailed if it outlasts the limit.
+ */
+export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: LockWait): Promise<boolean> {
+  const { clock, signal = new AbortController().signal, report } = wait;
+  let last = await read();
+  if (!last) return false;
+  await until<void>({
+    clock,
+    signal,
+    timeout: LOCK_MINUTES * 60_000,
+    every: LOOK_EVERY,
+    look: async () => {
+      last = await read();
+      return last ? { waiting: lockText(last) } : { done: undefined };
+    },
+    onWaiting: (text) => report?.(text),
+    onTimeout: () => {
+      throw new VmLocked(last as Lock);
+    },
+  });
+  return true;
+}
+
+function lockText({ vmId, lock }: Lock): string {
+  const task = lock === 'backup' ? 'backup' : `task (${lock})`;
+  return `A Proxmox ${task} has locked VM ${vmId}. Waiting up to ${LOCK_MINUTES} minutes for it to end.`;
+}
+
+/** `outwaitLock` for the VM with this id, on whatever host it is. A VM that does not exist has no lock. */
+export function outwaitVmLock(proxmox: Vms, vmId: number, wait: LockWait): Promise<boolean> {
+  return outwaitLock(async () => {
+    const vm = await proxmox.vm(vmId);
+    const lock = vm?.config?.['lock'];
+    return vm && typeof lock === 'string' ? { vmId, host: vm.host, lock } : undefined;
+  }, wait);
+}

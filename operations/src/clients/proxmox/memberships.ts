@@ -1,0 +1,167 @@
+import { ProxmoxError } from './request.js';
+import type { ProxmoxWriter } from './writer.js';
+
+type Options = Record<string, string | number>;
+
+/**
+ * Settings outside of a VM's configuration that refer to its id. Proxmox removes them when it deletes the VM, or
+ * refuses to delete the VM because of them. Backup jobs are not included, because they keep the id. Plain JSON.
+ */
+export interface Memberships {
+  /** Options of its HA resource. HA rules for the resource are kept. */
+  ha?: Options;
+  /** Replication jobs, each with its id. */
+  replication?: Options[];
+  pool?: string;
+  /** Entries of the access control list for only this VM. */
+  access?: AccessEntry[];
+}
+
+export interface AccessEntry {
+  type: 'user' | 'group' | 'token';
+  ugid: string;
+  roleid: string;
+  propagate: 0 | 1;
+}
+
+/** What a VM loses when it is deleted. */
+export type VmMemberships = Pick<ProxmoxMemberships, keyof ProxmoxMemberships>;
+
+export class ProxmoxMemberships {
+  constructor(private readonly api: ProxmoxWriter) {}
+
+  async read(vmId: number): Promise<Memberships> {
+    return (await this.readAll([vmId])).get(vmId) ?? {};
+  }
+
+  /** Reads several VMs with the same number of requests. */
+  async readAll(vmIds: readonly number[]): Promise<Map<number, Memberships>> {
+    const [resources, jobs, entries, guests] = await Promise.all([
+      this.api.call<Options[]>('GET', '/cluster/ha/resources'),
+      this.api.call<Options[]>('GET', '/cluster/replication'),
+      this.api.call<(AccessEntry & { path: string })[]>('GET', '/access/acl'),
+      this.api.call<{ vmid: number; pool?: string }[]>('GET', '/cluster/resources?type=vm'),
+    ]);
+    const membershipsOf = (vmId: number): Memberships => {
+      const ha = resources.find(({ sid }) => sid === `vm:${vmId}`);
+      const replication = jobs.filter(({ guest }) => guest === vmId).map((job) => without(job, SET_BY_PROXMOX));
+      const access = entries.filter(({ path }) => path === `/vms/${vmId}`);
+      const pool = guests.find(({ vmid }) => vmid === vmId)?.pool;
+      return {
+        ...(ha && { ha: without(ha, ['digest', 'type', 'errors']) }),
+        ...(replication.length > 0 && { replication }),
+        ...(pool !== undefined && { pool }),
+        ...(access.length > 0 && {
+          access: access.map(({ type, ugid, roleid, propagate }) => ({ type, ugid, roleid, propagate })),
+        }),
+      };
+    };
+    return new Map(vmIds.map((vmId) => [vmId, membershipsOf(vmId)]));
+  }
+
+  /**
+   * Removes the memberships that prevent the deletion of the VM. Safe to repeat. A replication job stays until Proxmox has
+   * deleted its copies, within minutes.
+   */
+  async end(vmId: number, { ha, replication = [] }: Memberships): Promise<void> {
+    const now = await this.read(vmId);
+    if (ha && now.ha) await this.removeHa(`/cluster/ha/resources/vm:${vmId}`);
+    // With `force`, the copies would stay on the target. The next VM could not be replicated, and HA would boot the old disk.
+    for (const { id } of replication)
+      if (now.replication?.some((job) => job.id === id)) await this.api.call('DELETE', `/cluster/replication/${id}`);
+  }
+
+  /** Whether the HA manager still controls the VM. It stops some seconds after its resource was removed. */
+  async isManaged(vmId: number): Promise<boolean> {
+    return (await this.haStatus(vmId)) !== undefined;
+  }
+
+  /** Whether the HA manager would start the VM if it stopped. It takes an order to stop only some seconds after the request. */
+  async isKeptRunning(vmId: number): Promise<boolean> {
+    return (await this.haStatus(vmId))?.request_state === 'started';
+  }
+
+  private async haStatus(vmId: number): Promise<{ request_state?: string } | undefined> {
+    const entries = await this.api.call<{ sid?: string; request_state?: string }[]>(
+      'GET',
+      '/cluster/ha/status/current',
+    );
+    return entries.find(({ sid }) => sid === `vm:${vmId}`);
+  }
+
+  /** Ids of the backup jobs that include it. */
+  async backupJobs(vmId: number): Promise<string[]> {
+    const jobs = await this.api.call<{ id: string; vmid?: string }[]>('GET', '/cluster/backup');
+    return jobs.filter(({ vmid = '' }) => vmid.split(',').includes(String(vmId))).map(({ id }) => id);
+  }
+
+  /** Safe to repeat. @returns for each refused request, the command to run manually and the error. */
+  async restore(vmId: number, { ha, replication = [], pool, access = [] }: Memberships): Promise<string[]> {
+    // Before the other read: a job that Proxmox removes between the two must count as missing.
+    const jobs = replication.length > 0 ? await this.api.call<Options[]>('GET', '/cluster/replication') : [];
+    const now = await this.read(vmId);
+    const isPresent = ({ id }: Options): boolean => now.replication?.some((job) => job.id === id) === true;
+    const isMarked = ({ id }: Options): boolean => jobs.some((job) => job.id === id && 'remove_job' in job);
+    const missing: [path: string, options: Options, command: string][] = [
+      ...(ha && !now.ha ? [haResource(ha)] : []),
+      ...replication.filter((job) => !isPresent(job)).map(replicationJob),
+      ...replication.filter((job) => isPresent(job) && isMarked(job)).map(cancelledRemoval),
+      ...(pool !== undefined && now.pool === undefined ? [poolMember(pool, vmId)] : []),
+      ...access.filter((entry) => !now.access?.some((other) => isSame(entry, other))).map((one) => aclEntry(one, vmId)),
+    ];
+    const refused: string[] = [];
+    for (const [call, options, command] of missing) {
+      const [method, path] = call.split(' ') as [string, string];
+      const query = new URLSearchParams(options as Record<string, string>);
+      await this.api.call(method, `${path}?${query.toString()}`).catch((error: unknown) => {
+        if (!(error instanceof ProxmoxError) || error.status === undefined) throw error;
+        refused.push(`${command} (${error.message.replace(/\?\S*/, '')})`);
+      });
+    }
+    return refused;
+  }
+
+  /** Keeps the HA rules for the resource. Before Proxmox VE 9.1, they are always kept and the option does not exist. */
+  private async removeHa(path: string): Promise<void> {
+    try {
+      await this.api.call('DELETE', `${path}?purge=0`);
+    } catch (error) {
+      if (!(error instanceof ProxmoxError) || error.status !== 400) throw error;
+      await this.api.call('DELETE', path);
+    }
+  }
+}
+
+/** Options of a replication job that Proxmox sets itself. */
+const SET_BY_PROXMOX = ['guest', 'jobnum', 'source', 'digest', 'remove_job'];
+
+function haResource(ha: Options): [string, Options, string] {
+  return ['POST /cluster/ha/resources', ha, `ha-manager add ${ha.sid}`];
+}
+
+function replicationJob(job: Options): [string, Options, string] {
+  const command = `pvesr create-local-job ${job.id} ${job.target ?? ''}`;
+  return ['POST /cluster/replication', job, command];
+}
+
+function cancelledRemoval({ id }: Options): [string, Options, string] {
+  return [`PUT /cluster/replication/${id}`, { delete: 'remove_job' }, `pvesr update ${id} --delete remove_job`];
+}
+
+function poolMember(pool: string, vmId: number): [string, Options, string] {
+  return ['PUT /pools', { poolid: pool, vms: vmId }, `pvesh set /pools --poolid ${pool} --vms ${vmId}`];
+}
+
+function aclEntry({ type, ugid, roleid, propagate }: AccessEntry, vmId: number): [string, Options, string] {
+  const path = `/vms/${vmId}`;
+  const command = `pveum acl modify ${path} --${type}s '${ugid}' --roles ${roleid} --propagate ${propagate}`;
+  return ['PUT /access/acl', { path, [`${type}s`]: ugid, roles: roleid, propagate }, command];
+}
+
+export function isSame(left: AccessEntry, right: AccessEntry): boolean {
+  return left.type === right.type && left.ugid === right.ugid && left.roleid === right.roleid;
+}
+
+function without(options: Options, keys: string[]): Options {
+  return Object.fromEntries(Object.entries(options).filter(([key]) => !keys.includes(key)));
+}

@@ -1,0 +1,96 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { request as plainRequest } from 'node:http';
+import { Agent, globalAgent, request as tlsRequest } from 'node:https';
+import { createSecureContext, rootCertificates } from 'node:tls';
+import { urlToHttpOptions } from 'node:url';
+import { messageOf } from '../../runtime/errors.js';
+import { exchange, type HttpAnswer } from '../http.js';
+
+const READ_TRIES = 3;
+
+let agent = globalAgent;
+
+/**
+ * Lets this process trust a certificate of the Proxmox API, in addition to those that it trusts anyway. Everything else
+ * is verified as usual. Node reads NODE_EXTRA_CA_CERTS only when it starts, which is too early for one of the stack file.
+ * @param pem the authority that signed it, or the certificate itself.
+ */
+export function trustProxmoxCertificate(pem: string): void {
+  const { NODE_EXTRA_CA_CERTS: file } = process.env;
+  const others = file && existsSync(file) ? [readFileSync(file, 'utf8')] : [];
+  const ca = [...rootCertificates, ...others, pem];
+  const secureContext = createSecureContext({ ca, allowPartialTrustChain: true });
+  agent = new Agent({ keepAlive: true, secureContext });
+}
+
+interface Access {
+  endpoint: string;
+  token: string;
+}
+
+interface Body<T> {
+  data: T;
+  message?: unknown;
+  /** The reason for each wrong parameter. */
+  errors?: Record<string, unknown>;
+}
+
+/**
+ * Sends a request to the Proxmox API. @param path below /api2/json.
+ * @returns the data of the answer. @throws ProxmoxError if there is no answer, or with the reason for a refusal.
+ */
+export async function requestProxmox<T>(access: Access, method: string, path: string, timeout: number): Promise<T> {
+  const { status, reason = '', text } = await answerTo(access, method, path, timeout);
+  const body = parseBody<T>(text);
+  const request = `Proxmox ${method} ${path}`;
+  if (status !== 200) throw new ProxmoxError(`${request}: ${status} ${explanation(reason, body)}`, status);
+  if (!body) throw new ProxmoxError(`${request}: expected JSON, found another answer. Is this the address of Proxmox?`);
+  return body.data;
+}
+
+function parseBody<T>(text: string): Body<T> | undefined {
+  try {
+    return (JSON.parse(text) as Body<T> | null) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The status line has only the first line of the message, and a proxy may have replaced it. */
+function explanation(reason: string, { message, errors }: Partial<Body<unknown>> = {}): string {
+  const parameters = Object.entries(errors ?? {}).map(([name, why]) => `${name}: ${String(why)}`);
+  return [typeof message === 'string' ? message : reason, ...parameters].join(' ').replaceAll(/\s+/g, ' ').trim();
+}
+
+/** A read is repeated, because Proxmox closes connections that were idle. */
+async function answerTo(access: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
+  let trouble = '';
+  for (let attempt = 0; attempt < (method === 'GET' ? READ_TRIES : 1); attempt++) {
+    try {
+      return await send(access, method, path, timeout);
+    } catch (error) {
+      trouble = messageOf(error);
+    }
+  }
+  throw new ProxmoxError(`Proxmox did not answer ${method} ${path}: ${trouble}`);
+}
+
+function send({ endpoint, token }: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
+  const url = new URL(`${endpoint.replace(/\/$/, '')}/api2/json${path}`);
+  const headers = { authorization: `PVEAPIToken=${token}` };
+  const options = { ...urlToHttpOptions(url), method, headers };
+  if (url.protocol === 'http:') return exchange(plainRequest, options, undefined, timeout);
+  return exchange(tlsRequest, { ...options, agent }, undefined, timeout);
+}
+
+export class ProxmoxError extends Error {
+  override readonly name = 'ProxmoxError';
+
+  constructor(
+    message: string,
+    /** HTTP status; undefined if there was no valid answer. */
+    readonly status?: number,
+  ) {
+    super(message);
+  }
+}

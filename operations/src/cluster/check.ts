@@ -1,0 +1,100 @@
+import type { Session } from '../clients/session.js';
+import type { Clock, ClusterAccess, Settings } from '../runtime/contract.js';
+import type { Left } from '../runtime/waiting.js';
+
+/** What a check works with. */
+export interface CheckContext {
+  session: Session;
+  access: ClusterAccess;
+  settings: Settings;
+  clock: Clock;
+  /** Absent: nothing may be written to the cluster, so the check that needs a Job is skipped. */
+  probe?: Probe;
+  /** Names of nodes that this run has drained: problems with them and their pods are expected. */
+  excused?: readonly string[];
+  /** Those of them that are in the same batch. They return with their replicas, and are checked then. */
+  away?: readonly string[];
+}
+
+/** Whether problems of this node count. */
+export function isChecked({ excused = [] }: CheckContext, node: string | undefined): boolean {
+  return node === undefined || !excused.includes(node);
+}
+
+/** A test that must write to the cluster. */
+export interface Probe {
+  look: (ctx: CheckContext) => Promise<CheckResult>;
+  /** Discards the last result, so that the next look runs the test again. */
+  forget: () => void;
+}
+
+export interface Problem {
+  /** Identifies the problem, even if a pod is recreated with another name or the text changes. */
+  key: string;
+  /** Its key in a baseline that an earlier release has stored. */
+  formerKey?: string;
+  text: string;
+  /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
+  node?: string;
+  /** Its name for `rollout.acceptMissing`. Absent: it cannot be accepted. */
+  subject?: string;
+  /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
+  occasional?: true;
+  /** Storage that copies data: it only needs time. */
+  recovering?: true;
+  /** How far it is from being solved, if that can be measured. */
+  left?: Left;
+  /** The broken node that causes it. It does not stop the replacement of that node. */
+  curedBy?: string;
+  /** What to do if it blocks a rollout. */
+  remedy?: string;
+}
+
+export type CheckResult =
+  /** `before`: problems that already existed before the replacement, as text. */
+  | { outcome: 'pass'; found: string; before?: string }
+  /** Without `problems`, the check itself failed, and the state of the cluster is not known. */
+  | { outcome: 'fail'; expected: string; found: string; problems?: Problem[] }
+  /** The check does not apply to this cluster. */
+  | { outcome: 'skipped'; why: string };
+
+export interface Check {
+  id: string;
+  describe: string;
+  /** What it reads, so that an operator can look at the same data. */
+  how: string;
+  /** Problems that existed before a replacement are reported, but do not make it fail. */
+  excusable?: true;
+  /** Checks once. An error counts as a failed check. */
+  run: (ctx: CheckContext) => Promise<CheckResult>;
+}
+
+export function pass(found: string): CheckResult {
+  return { outcome: 'pass', found };
+}
+
+export function fail(expected: string, found: string): Extract<CheckResult, { outcome: 'fail' }> {
+  return { outcome: 'fail', expected, found };
+}
+
+export function skipped(why: string): CheckResult {
+  return { outcome: 'skipped', why };
+}
+
+/** Passes with `good` if there are no problems, otherwise fails with the first few. A plain text is also its key. */
+export function verdict(problems: (string | Problem)[], expected: string, good: string): CheckResult {
+  if (problems.length === 0) return pass(good);
+  const all = problems.map((problem) => (typeof problem === 'string' ? { key: problem, text: problem } : problem));
+  return { ...fail(expected, textOf(all)), problems: all };
+}
+
+/** The first problems as text. */
+export function textOf(problems: readonly Problem[]): string {
+  const more = problems.length > 5 ? `; and ${problems.length - 5} more` : '';
+  return (
+    problems
+      .slice(0, 5)
+      .map(({ text }) => text)
+      .join('; ') + more
+  );
+}

@@ -1,0 +1,59 @@
+import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { type Check, type CheckContext, isChecked, type Problem, verdict } from './check.js';
+import { etcdCheck, etcdState } from './etcdCheck.js';
+
+/** Conditions that mean a problem when their status is True. */
+const PRESSURES = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'NetworkUnavailable'];
+
+export function pressuresOn(node: Node): string[] {
+  return PRESSURES.filter((type) => holds(node, type));
+}
+
+/** Its change may be a repair. @param node undefined if Kubernetes does not list it. */
+export function isBroken(node: Node | undefined): boolean {
+  return !node || !holds(node, 'Ready') || pressuresOn(node).length > 0;
+}
+
+export const kubernetesNodesCheck: Check = {
+  id: 'nodes',
+  describe: 'every node is Ready, without pressure, and not cordoned by prox-ops',
+  how: 'Kubernetes: conditions of every Node',
+  run: async (ctx) => {
+    const { problems, good } = await nodesState(ctx);
+    return verdict(problems, 'all nodes Ready', good);
+  },
+};
+
+/** The nodes in Kubernetes, and the control planes in etcd. */
+export const nodesCheck: Check = {
+  id: 'nodes',
+  describe: `${kubernetesNodesCheck.describe}; ${etcdCheck.describe}`,
+  how: `${kubernetesNodesCheck.how}; ${etcdCheck.how}`,
+  run: async (ctx) => {
+    const [nodes, etcd] = await Promise.all([nodesState(ctx), etcdState(ctx)]);
+    const expected = `all nodes Ready, ${ctx.access.controlPlanes.length} healthy etcd voters`;
+    return verdict([...nodes.problems, ...etcd.problems], expected, `${nodes.good}, ${etcd.good} in etcd`);
+  },
+};
+
+async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Problem)[]; good: string }> {
+  const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
+  const problems: (string | Problem)[] = nodes.flatMap((node) => {
+    const { name } = node.metadata;
+    const wrong = (text: string): Problem[] => [{ key: text, text, node: name }];
+    if (!holds(node, 'Ready')) return wrong(`${name} is not Ready`);
+    const cordoned = cordonedByUs(node) ? ['cordoned by prox-ops'] : [];
+    const why = [...pressuresOn(node), ...cordoned];
+    return why.length > 0 ? wrong(`${name}: ${why.join(', ')}`) : [];
+  });
+  if (nodes.length === 0) problems.push('Kubernetes has no nodes');
+  return { problems, good: `${nodes.length} nodes Ready` };
+}
+
+/** Set to the run's id when prox-ops cordons a node. Nodes without it were cordoned by a person and stay cordoned. */
+export const CORDONED_BY = 'prox-ops.io/cordoned-by';
+
+export function cordonedByUs(node: Node): boolean {
+  return node.metadata.annotations?.[CORDONED_BY] !== undefined;
+}

@@ -1,0 +1,95 @@
+import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
+import { readExposed } from '../clients/services.js';
+import { judgePod } from '../workloads/podFilters.js';
+import {
+  answers,
+  bootFindings,
+  bootRemedy,
+  NEED_WORDS,
+  needsOf,
+  ownServers,
+  type BootNeed,
+  type OwnServer,
+} from '../preflight/bootNeeds.js';
+import { refuseBlockers } from '../runtime/finding.js';
+import { drainOf } from '../preflight/pods.js';
+import { Scene } from '../scheduler/scene.js';
+import { takeSnapshot } from '../preflight/snapshot.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import { batchOf } from '../step/batch.js';
+import { waitFor, type Step } from '../step/step.js';
+
+/** Milliseconds. */
+const LOOK_EVERY = 5_000;
+
+interface OwnNeed {
+  need: BootNeed;
+  servers: OwnServer[];
+}
+
+/** Before the drain. @throws PreconditionFailed if the node's next boot needs a server that cannot run without it. */
+export async function refuseUnbootable(step: Step): Promise<void> {
+  const { session, settings, inputs, ctx, node } = step;
+  const needs = (await servedByCluster(step)).map(({ need }) => need);
+  if (needs.length === 0) return;
+  const { kubernetes } = await takeSnapshot(session, settings, inputs.access.controlPlanes, ctx.clock.now());
+  if ('trouble' in kubernetes) throw new PreconditionFailed('an answer from the Kubernetes API', kubernetes.trouble);
+  const state = kubernetes.value;
+  const [scene, away] = [new Scene(state), awayWith(step)];
+  const drains = away.map((name) => drainOf(name, scene, settings, state.controllers, away));
+  refuseBlockers(bootFindings(node.name, needs, drains, state));
+}
+
+/** After the drain, while the old machine can still return: waits for the servers that it has moved. */
+export async function waitForBootServices(step: Step): Promise<void> {
+  const { node, settings } = step;
+  const away = awayWith(step);
+  // If the drain of another node of the batch moves the pod, that drain waits for it.
+  const runs = (pod: Pod): boolean => {
+    const on = pod.spec?.nodeName ?? '';
+    return isServing(pod) && (!away.includes(on) || (on !== node.name && judgePod(pod, settings).kind === 'evict'));
+  };
+  let missing: BootNeed[] = [];
+  const look = async (): Promise<Look<void>> => {
+    const down = (await servedByCluster(step)).filter(({ servers }) => !answers(servers, away, runs));
+    missing = down.map(({ need }) => need);
+    const texts = down.flatMap(({ need, servers }) =>
+      servers.map(({ name }) => `the ${NEED_WORDS[need.what]} ${name} is not Ready on another node`),
+    );
+    return down.length === 0 ? { done: undefined } : { waiting: listed(texts) };
+  };
+  await waitFor(step, {
+    timeout: settings.drainTimeout,
+    every: LOOK_EVERY,
+    look,
+    onTimeout: ({ waiting }) => {
+      throw new PreconditionFailed(
+        `what ${node.name} needs to boot to run without it within ${settings.drainTimeout} s (rollout.drainTimeout)`,
+        waiting,
+        listed(missing.map((need) => bootRemedy(node.name, need))),
+      );
+    },
+  });
+}
+
+/** The needs of the node's next boot that have no server outside the cluster. */
+async function servedByCluster({ node, settings, ctx, session: { kubernetes } }: Step): Promise<OwnNeed[]> {
+  // Only the plan knows whether a machine that keeps its disk needs other images.
+  const needs = needsOf(node.name, settings, ctx.keepsVm === true).filter(({ hasFallback }) => !hasFallback);
+  if (needs.length === 0 || ctx.keepsRunning) return [];
+  const [nodes = [], pods = [], exposed] = await Promise.all([
+    kubernetes.list<Node>('/api/v1/nodes'),
+    kubernetes.list<Pod>('/api/v1/pods'),
+    readExposed(kubernetes),
+  ]);
+  return needs.flatMap((need) => {
+    const servers = ownServers(need, { nodes, pods, exposed });
+    return servers ? [{ need, servers }] : [];
+  });
+}
+
+function awayWith(step: Step): string[] {
+  return [...new Set([step.node.name, ...batchOf(step)])];
+}

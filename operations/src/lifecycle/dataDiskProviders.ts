@@ -1,0 +1,96 @@
+import type { LifecycleDiff } from './diff.js';
+import { type ProxmoxAccess } from '../vm/vmGuard.js';
+import { ProxmoxWriter } from '../clients/proxmox/writer.js';
+import { withoutTrace } from './providers.js';
+import { runContext } from '../runtime/runContext.js';
+import { realClock } from '../runtime/clock.js';
+import { realProcesses } from '../runtime/processes.js';
+import { noteDataDisk } from './successors.js';
+import { type DataDiskOrder, provideDataDisk } from '../dataDisk/holder.js';
+import { growDataDisk } from '../dataDisk/grow.js';
+import { keyOf, type Slots } from '../clients/diskSlots.js';
+
+/** Inputs of the resource for a node's data disk. */
+export interface DataDiskInputs {
+  order: DataDiskOrder;
+  proxmox: ProxmoxAccess;
+  /** Always empty as an input: a preview then shows a VM without the path. The output is that of `provideDataDisk`. */
+  volume: string;
+}
+
+export interface DataDiskSizeInputs extends Slots {
+  node: string;
+  vmId: number;
+  host: string;
+  /** GiB. */
+  size: number;
+  proxmox: ProxmoxAccess;
+  /** Output of the VM: a new VM may have a new disk. */
+  vm: string;
+}
+
+/** No method of it deletes a disk. A disk without a node is removed by hand, see `prox-ops orphans`. */
+export function dataDiskProvider() {
+  const provide = async (inputs: DataDiskInputs): Promise<DataDiskInputs> => {
+    const { order } = inputs;
+    noteOrder(order);
+    return { ...inputs, volume: await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order))) };
+  };
+  return {
+    create: async (inputs: DataDiskInputs) => ({ id: inputs.order.node, outs: await provide(inputs) }),
+    /**
+     * Only another host may need another disk, and only a replacement gives the disk of a VM to a holder. Any other change
+     * would make the disk's path unknown in a preview.
+     */
+    diff: (_id: string, olds: DataDiskInputs, news: DataDiskInputs): Promise<Partial<LifecycleDiff>> => {
+      realProcesses.endWithEngine();
+      noteOrder(news.order);
+      const moves = olds.volume === '' && (olds.order.description !== news.order.description || isReplaced(news.order));
+      return Promise.resolve({ changes: moves || olds.order.host !== news.order.host });
+    },
+    update: async (_id: string, _olds: DataDiskInputs, news: DataDiskInputs) => ({ outs: await provide(news) }),
+    delete: () => Promise.resolve(),
+  };
+}
+
+/** An order without a description leaves the disk with its VM. */
+function noteOrder(order: DataDiskOrder): void {
+  if (order.description !== '') noteDataDisk(order);
+}
+
+function isReplaced({ node }: DataDiskOrder): boolean {
+  return runContext().replacedVms?.includes(node) === true;
+}
+
+/** Grows the disk. It never shrinks. */
+export function dataDiskSizeProvider() {
+  const grow = (inputs: DataDiskSizeInputs): Promise<void> => growDataDisk(writer(inputs), inputs);
+  return {
+    create: async (inputs: DataDiskSizeInputs) => {
+      await grow(inputs);
+      return { id: inputs.node, outs: inputs };
+    },
+    diff: (_id: string, olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Promise<Partial<LifecycleDiff>> => {
+      realProcesses.endWithEngine();
+      return withoutTrace(() => diffSize(olds, news));
+    },
+    update: async (_id: string, _olds: DataDiskSizeInputs, news: DataDiskSizeInputs) => {
+      await grow(news);
+      return { outs: news };
+    },
+    delete: () => Promise.resolve(),
+  };
+}
+
+function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<LifecycleDiff> {
+  if (olds.vm !== news.vm) return { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
+  if (news.size >= olds.size) return { changes: news.size !== olds.size };
+  throw new Error(
+    `${olds.node}: expected a data disk of at least ${olds.size} GiB, because disks cannot shrink, found ${news.size} for ${keyOf(news)}. ` +
+      `Nothing was changed. Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
+  );
+}
+
+function writer({ proxmox: { endpoint, token } }: { proxmox: ProxmoxAccess }): ProxmoxWriter {
+  return new ProxmoxWriter(endpoint, token, realClock);
+}

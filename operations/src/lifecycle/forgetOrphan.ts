@@ -1,0 +1,96 @@
+import type { Linstor } from '../clients/linstor/client.js';
+import { TalosError } from '../clients/talos.js';
+import type { EtcdMember } from '../clients/talosOutput.js';
+import { holds } from '../clients/kubernetesObjects.js';
+import { assertQuorumWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
+import { lastCopies } from '../storage/linstor/rules.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import { expectWithin, type Step } from '../step/step.js';
+import { readNode } from '../node/cordon.js';
+import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
+import { reach, reachTimeout } from '../storageSteps/linstor/guard.js';
+import { forgetKubernetesNode, forgetSatellite } from './removeNode.js';
+
+/** A record in the cluster of a machine that no longer exists. */
+export type Remembered =
+  | { what: 'Kubernetes node' }
+  | { what: 'LINSTOR node' }
+  /** `id`: hexadecimal, as talosctl has it. */
+  | { what: 'etcd member'; id: string };
+
+/**
+ * Removes one such record. The caller has proved that no host has the machine; this checks that it does not answer
+ * either.
+ * @throws PreconditionFailed when it does: nothing was removed.
+ */
+export async function forgetRemembered(step: Step, remembered: Remembered): Promise<void> {
+  switch (remembered.what) {
+    case 'Kubernetes node':
+      return forgetDeadNode(step);
+    case 'LINSTOR node':
+      return forgetSatellite(step, refuseLastCopies);
+    case 'etcd member':
+      return forgetDeadMember(step, remembered.id);
+  }
+}
+
+async function forgetDeadNode(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (node && holds(node, 'Ready'))
+    throw new PreconditionFailed(`Kubernetes node ${step.node.name} not Ready`, 'its kubelet reports it Ready');
+  await forgetKubernetesNode(step);
+}
+
+/** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
+async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
+  const [nodes, resources] = await reach(step, reachTimeout(step), () =>
+    Promise.all([linstor.nodes(), linstor.resources()]),
+  );
+  const last = lastCopies(nodes, resources, step.node.name);
+  if (last.length === 0) return;
+  throw new PreconditionFailed(
+    `another UpToDate copy of everything on LINSTOR node ${step.node.name}`,
+    `no other copy of ${listed(last)}`,
+    'bring its machine back, or restore these volumes from a backup before you remove the node',
+  );
+}
+
+async function forgetDeadMember(step: Step, id: string): Promise<void> {
+  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const member = view.members.find((candidate) => candidate.id === id);
+  if (!member) return step.report(`etcd member ${id} is already gone`);
+  if (view.live.has(id)) throw new PreconditionFailed(`etcd member ${id} to be dead`, 'it answers');
+  for (const address of hostsOf(member)) await refuseAnswer(step, member, address);
+  assertQuorumWithout(view, member);
+  await removeDeadMember(step, view, member);
+  await waitUntilRemoved(step, id);
+  step.report(`etcd member ${id} removed`);
+}
+
+/** Another machine may have its address by now, but its own etcd must not answer there. */
+async function refuseAnswer(step: Step, { id }: EtcdMember, address: string): Promise<void> {
+  try {
+    const status = await step.session.talos.etcdStatus(address);
+    if (status.id !== id) return;
+  } catch (error) {
+    if (!(error instanceof TalosError)) throw error;
+    // No machine, or one that was never part of this cluster: not this member.
+    if (error.trouble === 'unreachable' || error.trouble === 'foreign') return;
+    throw new PreconditionFailed(`no machine of this cluster at ${address}`, `one that answers: ${error.message}`);
+  }
+  throw new PreconditionFailed(`etcd member ${id} to be dead`, `it answers at ${address}`);
+}
+
+/** Waits until the live members no longer list this one. Other members may be dead, too. */
+async function waitUntilRemoved(step: Step, id: string): Promise<void> {
+  const look = async (): Promise<Look<void>> => {
+    const view = await tryReadEtcd(step);
+    if ('waiting' in view) return view;
+    return view.members.some((member) => member.id === id)
+      ? { waiting: 'the etcd member to be removed' }
+      : { done: undefined };
+  };
+  const expected = `etcd member ${id} gone`;
+  await expectWithin(step, { expected, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
+}

@@ -1,0 +1,93 @@
+import type { Linstor } from '../clients/linstor/client.js';
+import { describe } from '../clients/linstor/client.js';
+import { isDiskful, sameName } from '../storage/linstor/rules.js';
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import { expectWithin, type Step } from '../step/step.js';
+import { nodePath, readNode } from '../node/cordon.js';
+import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
+import { memberOf, readEtcd } from '../cluster/etcdView.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { guardedLinstor, LINSTOR_POLL, reach, reachTimeout } from '../storageSteps/linstor/guard.js';
+import { reportBackupJobs } from '../vm/memberships.js';
+import { fenced, acquireLease } from '../lease/rolloutLease.js';
+import { releaseWithRecord } from '../node/servedRecords.js';
+
+/** Seconds for LINSTOR to notice that a satellite is gone. */
+const SATELLITE_GONE = 120;
+
+/** Removes a node whose VM is gone from etcd, LINSTOR and Kubernetes, then releases the lease. */
+export async function forgetNode(step: Step): Promise<void> {
+  await acquireLease(step);
+  if (await plannedVm(step))
+    throw new PreconditionFailed(`VM ${step.node.vmId} to be deleted before its node is removed`, 'it still exists');
+  if (step.node.role === 'controlplane') await forgetMember(step);
+  await forgetSatellite(step);
+  await forgetKubernetesNode(step);
+  await reportBackupJobs(step);
+  await releaseWithRecord(step, 'removed');
+  step.report('removed from the cluster; lease released');
+}
+
+async function forgetMember(step: Step): Promise<void> {
+  const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
+  const member = memberOf(view, step.node);
+  if (!member) return;
+  await removeDeadMember(step, view, member);
+  await waitUntilHealthyWithout(step, member);
+}
+
+/** @param refuse throws when the node has a replica that must not be lost. */
+export async function forgetSatellite(
+  step: Step,
+  refuse: (step: Step, linstor: Linstor) => Promise<void> = refuseReplicas,
+): Promise<void> {
+  const linstor = guardedLinstor(step);
+  if (!linstor) return;
+  const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
+  if (!node) return;
+  await refuse(step, linstor);
+  await waitUntilSatelliteOffline(step, linstor);
+  const entries = await fenced(step, () => linstor.lose(step.node.name));
+  const left = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
+  if (left) throw new PreconditionFailed(`LINSTOR node ${step.node.name} to be removed`, describe(entries));
+  step.report('LINSTOR node removed');
+}
+
+/** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
+async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
+  const resources = await reach(step, reachTimeout(step), () => linstor.resources());
+  const held = resources.filter((resource) => sameName(resource.node_name, step.node.name) && isDiskful(resource));
+  if (held.length === 0) return;
+  const names = listed(held.map(({ name }) => name));
+  throw new PreconditionFailed(
+    `no replica on LINSTOR node ${step.node.name} before it is removed`,
+    names,
+    `check that each has enough replicas on other nodes, then linstor node lost ${step.node.name}; then run the same command again`,
+  );
+}
+
+async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {
+  const look = async (): Promise<Look<void>> => {
+    const node = await linstor.node(step.node.name);
+    return node?.connection_status === 'ONLINE'
+      ? { waiting: 'LINSTOR to notice that its satellite is gone' }
+      : { done: undefined };
+  };
+  const expected = 'the satellite of a deleted VM to be offline';
+  await expectWithin(step, { expected, timeout: SATELLITE_GONE, every: LINSTOR_POLL, look });
+}
+
+export async function forgetKubernetesNode(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (!node) return;
+  const uuid = node.status?.nodeInfo?.systemUUID?.toLowerCase();
+  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
+    throw new PreconditionFailed(
+      `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`,
+      `it runs on ${uuid}`,
+    );
+  }
+  await fenced(step, () => step.session.kubernetes.delete(nodePath(step.node.name)));
+  step.report('Kubernetes node removed');
+}

@@ -1,0 +1,218 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
+import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import { TalosError } from '../clients/talos.js';
+import { UnexpectedOutput } from '../clients/talosOutput.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { Downloads } from '../node/downloads.js';
+import { waitForNetworkPlugins } from '../node/networkPlugins.js';
+import { schematicOf } from '../node/runningRelease.js';
+import { cordonIfRecreated } from '../node/usable.js';
+import { waitFor, watching, type Step } from '../step/step.js';
+import { reportMissingVolumes } from '../storageSteps/dataDisks.js';
+import { readNode } from '../node/cordon.js';
+import { withdraw } from '../drain/outOfService.js';
+import { isLearner } from '../etcd/etcd.js';
+import { fenced, recordProgress } from '../lease/rolloutLease.js';
+
+/**
+ * A machine stays in maintenance mode for a moment after it got its configuration. After this many milliseconds it will
+ * not leave it.
+ */
+const LEAVES_MAINTENANCE = 10_000;
+/** How a first build ends when the operator installs the CNI. */
+export const AWAITS_CNI = 'waiting for your CNI';
+/** Longest time between two checks, in milliseconds. A watch of the Talos API would break with every reboot. */
+const LOOK_EVERY = 2_000;
+
+/**
+ * Waits until Talos runs the planned version and schematic, and the node is Ready with the planned kubelet. A machine
+ * that stalls, and downloads nothing, is rebooted through Talos, if this rollout drained it.
+ * @throws PreconditionFailed with the last state.
+ */
+export async function joinReady(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
+  try {
+    const found = await awaitMachine(step, pendingRestore);
+    await reportMissingVolumes(step);
+    if (pendingRestore) await waitForNetworkPlugins(step);
+    return found;
+  } catch (error) {
+    // Only a node that is at fault itself may be rolled back.
+    if (pendingRestore && error instanceof PreconditionFailed) await recordProgress(step, { fault: error.found });
+    throw error;
+  }
+}
+
+async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
+  const { nodeReadyTimeout, maxRemediations } = step.settings;
+  const reboots = pendingRestore ? maxRemediations : 0;
+  const machine = new JoiningMachine(step, pendingRestore);
+  // The watched Node object does not show the state of Talos.
+  const node = watching(step, '/api/v1/nodes', { fieldSelector: `metadata.name=${step.node.name}` });
+  const options = { every: LOOK_EVERY, watch: [node], watchCoversAll: false };
+  let rebooted = 0;
+  for (let slice = 0; ; slice++) {
+    try {
+      // Each attempt, and the reboot after it, gets an equal share of the timeout.
+      const timeout = nodeReadyTimeout / (reboots + 1);
+      const downloads = new Downloads(step, timeout);
+      return await waitFor(step, { ...options, timeout, look: async () => downloads.with(await machine.look()) });
+    } catch (error) {
+      if (!(error instanceof WaitTimeout)) throw error;
+      if (slice === reboots) throw stalled(step, error.waiting, rebooted);
+      if (await isLearner(step))
+        step.report(`stalled (${error.waiting}); no reboot while its etcd member is a learner`);
+      else await remediate(step, machine, error.waiting, ++rebooted);
+    }
+  }
+}
+
+function stalled(step: Step, waiting: string, reboots: number): PreconditionFailed {
+  const expected = `${step.node.name} to be Ready within ${step.settings.nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
+  const hint = /\bext-\S+ not running/.test(waiting)
+    ? '. An extension may be waiting for its ExtensionServiceConfig'
+    : '';
+  return new PreconditionFailed(expected, `${waiting}, after ${reboots} reboots${hint}`);
+}
+
+async function remediate(step: Step, machine: JoiningMachine, waiting: string, count: number): Promise<void> {
+  const { rebootMode, maxRemediations } = step.settings;
+  if (!machine.reachable)
+    return step.report(`stalled (${waiting}); cannot reboot it through Talos, because its Talos API does not answer`);
+  step.report(`stalled (${waiting}): reboot ${count} of ${maxRemediations} through Talos, mode ${rebootMode}`);
+  try {
+    await fenced(step, () => step.session.talos.reboot(step.node.address, rebootMode));
+  } catch (error) {
+    if (!(error instanceof TalosError)) throw error;
+    step.report(`Talos refused the reboot: ${messageOf(error)}`);
+  }
+}
+
+class JoiningMachine {
+  /** Whether the Talos API answered at the last check. */
+  reachable = false;
+  private maintenanceSince: number | undefined;
+  private verified = false;
+
+  constructor(
+    private readonly step: Step,
+    private readonly pendingRestore: boolean,
+  ) {}
+
+  async look(): Promise<Look<Record<string, string>>> {
+    try {
+      const booting = await this.talos();
+      if (booting !== undefined) return { waiting: booting };
+      await this.verifyTalos();
+      return await this.kubernetes();
+    } catch (error) {
+      // Expected while the machine boots, and while a control plane joins and the API address moves.
+      if (error instanceof TalosError || error instanceof UnexpectedOutput || error instanceof KubernetesUnreachable) {
+        return { waiting: messageOf(error) };
+      }
+      throw error;
+    }
+  }
+
+  /** @returns why Talos is not ready yet; undefined when it runs. */
+  private async talos(): Promise<string | undefined> {
+    const { talos } = this.step.session;
+    try {
+      const { stage, ready, unmet } = await talos.machineStatus(this.step.node.address);
+      this.reachable = true;
+      if (stage === 'maintenance') return this.inMaintenance();
+      this.maintenanceSince = undefined;
+      if (stage === 'running' && (ready || this.lacksOnlyNetwork(unmet))) return undefined;
+      return `Talos is ${stage}${unmet.length > 0 ? ` (${unmet.join('; ')})` : ''}`;
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      this.reachable = false;
+      return error.trouble === 'foreign' ? this.asksForConfiguration(error) : `its Talos API: ${error.message}`;
+    }
+  }
+
+  /** A machine in maintenance mode has a self-signed certificate and accepts clients without one. */
+  private async asksForConfiguration(error: TalosError): Promise<string> {
+    try {
+      const { stage } = await this.step.session.talos.maintenanceStatus(this.step.node.address);
+      return stage === 'maintenance' ? this.inMaintenance() : `Talos is ${stage}`;
+    } catch (trouble) {
+      if (!(trouble instanceof TalosError)) throw trouble;
+      this.maintenanceSince = undefined;
+      return `its Talos API: ${error.message}`;
+    }
+  }
+
+  private inMaintenance(): string {
+    const now = this.step.ctx.clock.elapsed();
+    this.maintenanceSince ??= now;
+    if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return 'Talos is in maintenance mode';
+    throw new PreconditionFailed(
+      `${this.step.node.name} to apply its configuration`,
+      'Talos in maintenance mode: it has no configuration, or rejected it. The console of its VM shows why',
+    );
+  }
+
+  /** @throws PreconditionFailed at once for another version or schematic, because waiting does not change it. */
+  private async verifyTalos(): Promise<void> {
+    const { release } = this.step.inputs;
+    if (this.verified || !release) return;
+    const { talos } = this.step.session;
+    const { address } = this.step.node;
+    const [version, extensions] = await Promise.all([talos.version(address), talos.extensions(address)]);
+    if (version !== release.talos) throw new PreconditionFailed(`Talos ${release.talos}`, `Talos ${version}`);
+    const schematic = schematicOf(extensions) ?? '(none)';
+    if (schematic !== release.schematic) throw new PreconditionFailed(`the schematic ${release.schematic}`, schematic);
+    this.verified = true;
+    this.step.report(`Talos ${version} runs`);
+  }
+
+  private async kubernetes(): Promise<Look<Record<string, string>>> {
+    const { node, inputs, session } = this.step;
+    const found = await readNode(this.step);
+    if (!found) return { waiting: 'its kubelet to register the node' };
+    if (this.pendingRestore) await cordonIfRecreated(this.step, found);
+    // The Node object still shows the old machine until the new kubelet has updated it.
+    const bootId = await session.talos.bootId(node.address);
+    const info = found.status?.nodeInfo;
+    if (info === undefined || info.bootID !== bootId) return { waiting: 'its new kubelet to report' };
+    if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase()) {
+      throw new PreconditionFailed(`node ${node.name} on the machine ${node.uuid}`, `it runs on ${info.systemUUID}`);
+    }
+    // Without the taint the node gets its DaemonSet pods again, for example the LINSTOR satellite.
+    if (this.pendingRestore) await withdraw(this.step, found);
+    const wanted = inputs.release?.kubernetes;
+    if (wanted !== undefined && info.kubeletVersion !== wanted)
+      throw new PreconditionFailed(`kubelet ${wanted}`, `kubelet ${info.kubeletVersion}`);
+    const versions = { talos: inputs.release?.talos ?? '', kubelet: info.kubeletVersion };
+    if (!holds(found, 'Ready')) {
+      if (!(await this.awaitsFirstCni(found))) return { waiting: `the node to be Ready${notReady(found)}` };
+      this.step.report(`kubelet ${info.kubeletVersion}, ${AWAITS_CNI}`);
+      return { done: { ...versions, network: AWAITS_CNI } };
+    }
+    this.step.report(`Ready, kubelet ${info.kubeletVersion}`);
+    return { done: versions };
+  }
+
+  /** Talos reports itself not ready until the node is Ready. */
+  private lacksOnlyNetwork(unmet: string[]): boolean {
+    return this.mayLackCni && unmet.length > 0 && unmet.every((condition) => condition.startsWith('nodeReady:'));
+  }
+
+  /** Only while no node is Ready. Once one is, a CNI is installed, and every other node must become Ready, too. */
+  private async awaitsFirstCni(node: Node): Promise<boolean> {
+    if (!this.mayLackCni || !notReady(node).includes('NetworkPluginNotReady')) return false;
+    const nodes = (await this.step.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+    return !nodes.some((other) => holds(other, 'Ready'));
+  }
+
+  private get mayLackCni(): boolean {
+    return !this.pendingRestore && this.step.inputs.ownCni === true;
+  }
+}
+
+function notReady(node: Node): string {
+  const message = node.status?.conditions?.find(({ type }) => type === 'Ready')?.message;
+  return message ? ` (${message})` : '';
+}

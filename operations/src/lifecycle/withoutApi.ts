@@ -1,0 +1,48 @@
+import { rename } from 'node:fs/promises';
+import { isOnlyMember, memberOf, readEtcd } from '../cluster/etcdView.js';
+import { checkDataDisk, saveDataDisk } from '../storageSteps/dataDisks.js';
+import { snapshotForNextVm } from '../etcd/onlyControlPlane.js';
+import { takeSnapshot } from '../etcd/snapshot.js';
+import type { Step } from '../step/step.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { waitForVmLock } from '../vm/vmLock.js';
+
+/*
+ * If the new API server of the only control plane never starts, no guard can run and the lease cannot be read. A rollback
+ * needs neither: without an API, no other run can take the lease, and no pod or volume can reach the node.
+ */
+
+/** Whether the node is the only control plane, and its API server is down. @throws TalosError if its machine is, too. */
+export async function isWithoutApi({ session, node, inputs }: Step): Promise<boolean> {
+  if (inputs.access.controlPlanes.some((address) => address !== node.address)) return false;
+  await session.talos.version(node.address);
+  return (await session.apiServers.notReady(node.address)) !== undefined;
+}
+
+/** Instead of `fenced`. @throws PreconditionFailed if the API server has started after all. */
+export async function onlyWithoutApi<T>(step: Step, write: () => Promise<T>): Promise<T> {
+  if (await isWithoutApi(step)) return write();
+  throw new PreconditionFailed('an API server that does not start', 'it is ready by now', 'npx prox-ops roll');
+}
+
+/**
+ * Saves etcd for the next VM, and deletes this one. The caller must have created it, and its node must not have joined:
+ * then its system disk has no data but that of etcd. @throws PreconditionFailed.
+ */
+export async function discardNewVm(step: Step): Promise<void> {
+  const { session, node, inputs } = step;
+  await waitForVmLock(step);
+  const view = await readEtcd(session.talos, inputs.access.controlPlanes);
+  if (!isOnlyMember(view, memberOf(view, node)))
+    throw new PreconditionFailed(`${node.name} as the only etcd member`, `${view.members.length} member(s)`);
+  const snapshot = await takeSnapshot(step, node.address);
+  if (!(await plannedVm(step))) throw new PreconditionFailed(`VM ${node.vmId}`, 'no such VM');
+  await checkDataDisk(step);
+  await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));
+  step.report(`etcd saved for the next VM, snapshot verified: ${snapshotForNextVm(inputs)}`);
+  await saveDataDisk(step);
+  const path = `/nodes/${node.host}/qemu/${node.vmId}`;
+  if (!node.keepsDataDisk) await session.proxmox.writer.task(node.host, 'POST', `${path}/status/stop`);
+  await session.proxmox.writer.task(node.host, 'DELETE', path);
+}

@@ -1,0 +1,188 @@
+import { onlyWithoutApi } from '../../lifecycle/withoutApi.js';
+import type { RebootMode } from '../../clients/talos.js';
+import { readNode } from '../../node/cordon.js';
+import { etcdCanSpare } from '../../etcd/etcd.js';
+import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
+import { fenced, readRolloutLease, recordProgress, requireLease } from '../../lease/rolloutLease.js';
+import { assertDrained } from '../../lifecycle/checkBeforeDelete.js';
+import type { LifecycleInputs, ReleaseTarget } from '../../runtime/contract.js';
+import type { Step, StepInputs } from '../../step/step.js';
+import { schematicOf } from '../../node/runningRelease.js';
+import type { Method } from '../../procedure/changeNodes.js';
+import type { Progress } from '../../procedure/recovery.js';
+import { keepsDataDisk, waitUntilDispensable } from '../../storageSteps/keptStorage.js';
+import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
+import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
+
+/** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
+export abstract class InPlace implements Method {
+  readonly name: string;
+  readonly steps: NodeSteps;
+  protected machine: Progress['machine'] = 'untouched';
+
+  constructor(inputs: StepInputs, options: InPlaceOptions) {
+    this.name = inputs.node.name;
+    this.steps = new NodeSteps(inputs, options);
+  }
+
+  async leave(): Promise<void> {
+    await this.preflight();
+    await this.drain();
+  }
+
+  /** Sets `machine` to `changed` as soon as it may be. */
+  abstract change(): Promise<void>;
+
+  async join(): Promise<void> {
+    this.machine = 'changed';
+    await this.steps.join(['gate', 'etcd']);
+    await this.steps.finish();
+  }
+
+  restore(): Promise<void> {
+    return this.steps.undoDrain();
+  }
+
+  inspect(): Promise<Progress> {
+    return Promise.resolve({ machine: this.machine, failed: this.steps.failed });
+  }
+
+  protected async preflight(ctx: InPlaceOptions['ctx'] = {}): Promise<void> {
+    await this.steps.leave(['turn'], { keepsVm: true, ...ctx });
+    this.machine = 'old';
+  }
+
+  protected async drain(): Promise<void> {
+    const { steps } = this;
+    await steps.leave(['drain', 'evacuation'], { keepsVm: true });
+    if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', checkBeforeStop));
+  }
+}
+
+/** The drain and the evacuation may have taken long. @throws PreconditionFailed if the cluster needs the node by now. */
+export async function checkBeforeStop(step: Step): Promise<void> {
+  const node = await readNode(step);
+  if (node) await assertDrained(step, node);
+  if (keepsDataDisk(step)) await waitUntilDispensable(step, true);
+  await etcdCanSpare(step);
+}
+
+export class Reboot extends InPlace {
+  constructor(
+    inputs: StepInputs,
+    options: InPlaceOptions,
+    private readonly mode: RebootMode,
+  ) {
+    super(inputs, options);
+  }
+
+  change(): Promise<void> {
+    this.machine = 'changed';
+    return this.steps.phase('change', () => this.steps.underLease('reboot', (step) => rebootMachine(step, this.mode)));
+  }
+}
+
+/** Whether an upgrade may have installed a release that the machine has not booted yet. */
+export async function hasPendingInstallation(step: Step): Promise<boolean> {
+  const { installBoot = '' } =
+    (await readRolloutLease(step))?.inProgress.find(({ node }) => node === step.node.name) ?? {};
+  return installBoot !== '' && installBoot === (await step.session.talos.bootId(step.node.address));
+}
+
+/** A Talos release with its installer. */
+export interface Installer {
+  image: string;
+  release: ReleaseTarget;
+  /** Its version of etcd, if that is older than the one that it replaces. */
+  etcd?: string;
+}
+
+/** Installs the Talos of its inputs. */
+export class Upgrade extends InPlace {
+  constructor(
+    private readonly inputs: LifecycleInputs,
+    options: InPlaceOptions,
+    private readonly image: string,
+  ) {
+    super(inputs, options);
+  }
+
+  override async leave(): Promise<void> {
+    const { steps, image } = this;
+    await this.preflight();
+    // An earlier run has installed it.
+    if (await this.runs(this.inputs.release)) this.machine = 'changed';
+    if (this.machine === 'changed' || steps.isStopped) return;
+    // Before the cordon: a registry that does not answer must not keep a node out of the cluster.
+    await steps.phase('pull', () =>
+      steps.underLease('pull', ({ session, node }) => session.talos.pullImage(node.address, image)),
+    );
+    await this.drain();
+  }
+
+  async change(): Promise<void> {
+    if (this.machine === 'changed') return;
+    const install = async (step: Step): Promise<void> => {
+      // An earlier run may have installed it.
+      const { installBoot = '' } = (await requireLease(step)).progress;
+      if (installBoot !== '') this.machine = 'changed';
+      await upgradeMachine(step, this.image, fenced, async (boot) => {
+        if (installBoot !== '' && boot === '') return;
+        await recordProgress(step, { installBoot: boot });
+        this.machine = boot === '' ? 'old' : 'changed';
+      });
+    };
+    await this.steps.phase('change', () => this.steps.underLease('upgrade', install));
+  }
+
+  /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
+  override async restore(): Promise<void> {
+    if (!(await this.steps.withoutLease('upgrade', hasPendingInstallation))) return super.restore();
+    throw new Error(
+      'an earlier run may have installed the new Talos. To finish: prox-ops roll. To undo it: prox-ops abort',
+    );
+  }
+
+  /** False if the machine does not answer. */
+  private runs({ talos, schematic }: ReleaseTarget): Promise<boolean> {
+    const ask = async ({ session, node }: Step): Promise<boolean> =>
+      (await session.talos.version(node.address)) === talos &&
+      schematicOf(await session.talos.extensions(node.address)) === schematic;
+    return this.steps.withoutLease('upgrade', ask).catch(() => false);
+  }
+}
+
+/** Installs the Talos that a node ran before an upgrade. After failed health checks it has pods, so it is drained again. */
+export class UpgradeRollback extends InPlace {
+  /** @param upgraded inputs with the release that it runs now. @param withoutApi see `isWithoutApi`. */
+  constructor(
+    private readonly upgraded: LifecycleInputs,
+    options: InPlaceOptions,
+    private readonly previous: Installer,
+    private readonly withoutApi = false,
+  ) {
+    super({ ...upgraded, release: previous.release }, options);
+  }
+
+  override async leave(): Promise<void> {
+    const { etcd } = this.previous;
+    if (etcd !== undefined) await this.steps.withoutLease('upgrade', (step) => assertOlderEtcdStarts(step, etcd));
+    if (!this.withoutApi) await super.leave();
+  }
+
+  change(): Promise<void> {
+    const { steps, previous } = this;
+    this.machine = 'changed';
+    return steps.phase('roll back', () =>
+      this.withoutApi
+        ? steps.withoutLease('upgrade', (step) => upgradeMachine(step, previous.image, onlyWithoutApi))
+        : steps.underLease('upgrade', (step) => upgradeMachine(step, previous.image)),
+    );
+  }
+
+  /** It gets pods only if it has come up by now. */
+  override async restore(): Promise<void> {
+    await this.steps.join(['gate', 'etcd'], this.upgraded);
+    await super.restore();
+  }
+}

@@ -1,0 +1,151 @@
+import { awaitHealthy } from '../../checks/runner.js';
+import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
+import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
+import type { Clock, NodeTarget } from '../../runtime/contract.js';
+import { realDeps, type Step, type StepInputs } from '../../step/step.js';
+import type { Method } from '../../procedure/changeNodes.js';
+import type { Progress } from '../../procedure/recovery.js';
+import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { until, type Look } from '../../runtime/waiting.js';
+import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
+
+/** The part of the time that workers get. A control plane may need a minute to stop. */
+const WORKERS_SHARE = 1 / 2;
+
+export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
+  nodes: NodeTarget[];
+  clock: Clock;
+  report: (message: string, node?: string) => void;
+  /** On `clock.elapsed()`: when all machines are off. */
+  deadline: number;
+  /** For the steps that wait for a node. */
+  inputs: Omit<StepInputs, 'node'>;
+  stepOptions: (node: string) => InPlaceOptions;
+}
+
+/**
+ * Stops and starts all machines. It takes no lease and evicts no pod: a power cut waits for neither, and there is no
+ * node left to take pods. So Kubernetes has nothing to undo, and a rollout that was in progress can continue afterwards.
+ */
+export class ClusterPower implements Method {
+  readonly name = 'cluster';
+
+  constructor(private readonly options: ClusterPowerOptions) {}
+
+  leave(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async change(): Promise<void> {
+    const { clock, deadline } = this.options;
+    const now = clock.elapsed();
+    const [workers, controlPlanes] = [this.of('worker'), this.of('controlplane')];
+    // A request that hangs must not use up the time of the control planes.
+    const share = new AbortController();
+    const late = clock.delay(Math.max(0, deadline - now) * WORKERS_SHARE, share.signal).catch(() => undefined);
+    const stopping = this.forAll(workers, (power) => powerOff(power, deadline));
+    await Promise.race([stopping, late]);
+    share.abort();
+    const problems = await Promise.all([stopping, this.forAll(controlPlanes, (power) => powerOff(power, deadline))]);
+    refuse(problems.flat());
+  }
+
+  async join(): Promise<void> {
+    const { proxmox, inputs, stepOptions } = this.options;
+    if (!proxmox) throw new PreconditionFailed('a Proxmox token, to start the VMs', 'none');
+    const [controlPlanes, workers] = [this.of('controlplane'), this.of('worker')];
+    const problems: string[] = [];
+    for (const nodes of [controlPlanes, workers])
+      problems.push(...(await this.forAll(nodes, (power) => powerOn(power, proxmox))));
+    refuse(problems);
+    refuseUnfinished(await this.leaseOnceApiAnswers());
+    const all = [...controlPlanes, ...workers].map(
+      (node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)),
+    );
+    for (const steps of all) await steps.join(steps.inputs.node.role === 'worker' ? ['gate'] : ['gate', 'etcd']);
+    await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
+  }
+
+  restore(): Promise<void> {
+    return this.join();
+  }
+
+  /** A shutdown that has failed is never undone: the power may end at any moment. */
+  inspect(): Promise<Progress> {
+    return Promise.resolve({ machine: 'changed', failed: 'change' });
+  }
+
+  private of(role: NodeTarget['role']): NodeTarget[] {
+    return this.options.nodes.filter((node) => node.role === role);
+  }
+
+  /** At the same time. @returns what has failed. */
+  private async forAll(nodes: NodeTarget[], act: (power: Power) => Promise<void>): Promise<string[]> {
+    const { talos, proxmox, clock, report } = this.options;
+    const results = nodes.map((node) =>
+      act({
+        node,
+        talos,
+        proxmox,
+        clock,
+        report: (text) => report(text, node.name),
+        write: (send) => send(),
+        isUrgent: true,
+      }).then(
+        () => [],
+        (error: unknown) => [`${node.name}: ${messageOf(error)}`],
+      ),
+    );
+    return (await Promise.all(results)).flat();
+  }
+
+  /** An API server that starts answers with all kinds of errors. Without a state, the kubeconfig comes from Talos. */
+  private leaseOnceApiAnswers(): Promise<RolloutLease | undefined> {
+    const { inputs, clock, report, stepOptions } = this.options;
+    const { nodeReadyTimeout, leaseNamespace } = inputs.settings;
+    const { connect } = { ...realDeps, ...stepOptions(this.name).deps };
+    const look = async (): Promise<Look<RolloutLease | undefined>> => {
+      try {
+        return { done: await readLeaseRecord((await connect(inputs.access, clock)).kubernetes, leaseNamespace) };
+      } catch (error) {
+        return { waiting: messageOf(error) };
+      }
+    };
+    report('waiting for the Kubernetes API');
+    return until({
+      clock,
+      signal: new AbortController().signal,
+      timeout: nodeReadyTimeout * 1000,
+      every: 2_000,
+      look,
+      onTimeout: ({ waiting }) => {
+        const expected = `the Kubernetes API to answer within ${nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
+        throw new PreconditionFailed(expected, waiting);
+      },
+    });
+  }
+
+  private async expectHealthy({ session, settings, inputs, ctx }: Step): Promise<void> {
+    const { report } = this.options;
+    const context = { session, settings, access: inputs.access, clock: ctx.clock };
+    const health = await awaitHealthy(context, { signal: ctx.signal, report });
+    if (health.ok) return report(health.summary);
+    throw new PreconditionFailed(
+      `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
+      health.summary,
+      'all nodes run. Fix this, then check with npx prox-ops health',
+    );
+  }
+}
+
+function refuse(problems: string[]): void {
+  if (problems.length > 0) throw new Error(`${problems.join('\n')}\nNext: fix this, then run the same command again`);
+}
+
+/** The health checks cannot pass before these nodes are back, and only their own command may restore them. */
+function refuseUnfinished(lease: RolloutLease | undefined): void {
+  if (!lease?.inProgress.length) return;
+  const names = lease.inProgress.map(({ node }) => node).join(', ');
+  const next = lease.host === undefined ? 'roll' : `host resume ${lease.host}`;
+  throw new Error(`All VMs run. Out of service since before the shutdown: ${names}. Next: npx prox-ops ${next}`);
+}

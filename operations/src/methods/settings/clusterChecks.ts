@@ -1,0 +1,66 @@
+import { baselineOf, type Baseline } from '../../cluster/baseline.js';
+import type { Check, CheckContext } from '../../cluster/check.js';
+import { probeDuringJoin } from '../../checks/networkProbes.js';
+import { ownChecks } from '../../checks/own/ownChecks.js';
+import { ownChecksAfter } from '../../checks/own/steps.js';
+import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
+import { CHECKS, runChecks } from '../../checks/runner.js';
+import { awaitLastingHealth } from '../../checks/watch.js';
+import { afterChange } from '../../checks/workloads.js';
+import type { CsiNode, Pod } from '../../clients/kubernetesObjects.js';
+import { readNode } from '../../node/cordon.js';
+import type { Watch } from '../../runtime/contract.js';
+import type { Step } from '../../step/step.js';
+import { servedBy } from '../../workloads/served.js';
+
+/**
+ * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
+ * may be the cure. Afterwards, what worked before must still work.
+ */
+export class ClusterChecks {
+  private constructor(
+    private readonly checks: Check[],
+    private readonly baseline: Baseline,
+    private readonly hasOwnChecks: boolean,
+    private readonly pullsImage: boolean,
+  ) {}
+
+  /** Call before the change, with the lease. @param pullsImage whether the network probe must get its image from the registry. */
+  static async record(step: Step, pullsImage: boolean): Promise<ClusterChecks> {
+    const { session, settings, deps, ctx } = step;
+    const context = contextOf(step, pullsImage);
+    const before = CHECKS.map((check) => (check === podsCheck ? podsBeforeCheck : check));
+    const [health, own, node, pods = [], csiNodes = []] = await Promise.all([
+      runChecks(context, before),
+      runChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
+      readNode(step),
+      session.kubernetes.list<Pod>('/api/v1/pods'),
+      session.kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    ]);
+    // A check that fails without naming its problems could not show a new one.
+    const usable = CHECKS.flatMap((check, index) => {
+      const result = health.checks[index]?.result;
+      if (!result || (result.outcome === 'fail' && result.problems === undefined)) return [];
+      return [{ check: { ...check, excusable: true as const }, result }];
+    });
+    if (!health.ok) step.report(`already failing before this change, ignored: ${health.summary}`);
+    const served = node ? [servedBy(node, { pods, csiNodes }, ctx.clock.now())] : [];
+    const checks = usable.map(({ check }) => check);
+    return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage);
+  }
+
+  /** @throws Error with the checks that fail. */
+  async awaitHealthy(step: Step, watch?: Watch): Promise<void> {
+    const { checks, baseline } = this;
+    const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
+    const health = await awaitLastingHealth(contextOf(step, this.pullsImage), options);
+    if (!health.ok) throw new Error(health.summary);
+    step.report(health.summary);
+    if (this.hasOwnChecks) await ownChecksAfter(step);
+  }
+}
+
+function contextOf(step: Step, pullsImage: boolean): CheckContext {
+  const { session, settings, inputs, ctx } = step;
+  return { session, settings, access: inputs.access, clock: ctx.clock, probe: probeDuringJoin(step, pullsImage) };
+}

@@ -1,0 +1,102 @@
+import { KubernetesUnreachable } from '../../clients/kubernetes.js';
+import { TalosError } from '../../clients/talos.js';
+import { checkBeforeStop } from '../inPlace/inPlace.js';
+import { rebootMachine } from '../../node/reboots.js';
+import { requireLease } from '../../lease/rolloutLease.js';
+import { expectWithin, type Step } from '../../step/step.js';
+import { powerOff, powerOn } from '../../vm/machinePower.js';
+import { refuseAbsentDevices } from '../../preflight/hostDevices.js';
+import { messageOf } from '../../runtime/errors.js';
+import type { Look } from '../../runtime/waiting.js';
+import { waitForVmLock } from '../../vm/vmLock.js';
+import type { VmOptions } from '../../vmOptions/vmOptions.js';
+
+/** Milliseconds for a drained machine to shut down. Then Proxmox cuts its power. */
+const SHUTS_DOWN_WITHIN = 180_000;
+/** Milliseconds for a machine that is silent or booting to begin its work. */
+const BOOTS_WITHIN = 60_000;
+
+/** Whether the node is the only control plane, and its API server does not answer. */
+export async function hasTakenApiDown(step: Step): Promise<boolean> {
+  return isOnlyControlPlane(step) && (await step.session.apiServers.notReady(step.node.address)) !== undefined;
+}
+
+function isOnlyControlPlane({ node, inputs }: Step): boolean {
+  return inputs.access.controlPlanes.every((address) => address === node.address);
+}
+
+/**
+ * Like `fenced`, for a change that may take the only API server down. Without an API, the lease cannot be read, and no
+ * other run can take it.
+ */
+export async function whileHeld<T>(step: Step, write: () => Promise<T>): Promise<T> {
+  try {
+    if (!(await hasTakenApiDown(step))) await requireLease(step);
+  } catch (error) {
+    if (!(error instanceof KubernetesUnreachable && isOnlyControlPlane(step))) throw error;
+  }
+  return write();
+}
+
+/** Call after the drain. @param next the options of the changed VM. @throws PreconditionFailed if it must not be stopped. */
+export async function checkBeforeRestart(step: Step, next: VmOptions | undefined): Promise<void> {
+  if (await waitForVmLock(step)) await checkBeforeStop(step);
+  await refuseAbsentDevices(step, next);
+}
+
+/** Shuts the machine down, lets `change` work on its VM, and starts it again. */
+export async function restartVm(step: Step, change: () => Promise<void>): Promise<void> {
+  const { node, session, ctx, report } = step;
+  const { talos, proxmox } = session;
+  const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
+  const power = { node, talos, proxmox, clock: ctx.clock, report, write };
+  await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
+  try {
+    await write(change);
+  } catch (error) {
+    // While the only control plane is off, no later run can read the way back from the lease.
+    if (isOnlyControlPlane(step)) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
+    throw error;
+  }
+  await powerOn(power, proxmox);
+}
+
+/** Reboots the machine. @param configuration is in effect afterwards. */
+export async function rebootWith(step: Step, configuration: string | undefined): Promise<void> {
+  if (configuration !== undefined)
+    await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'staged'));
+  await rebootMachine(step, 'default', whileHeld);
+}
+
+/** The configuration that the machine runs, once its Talos API answers. @param timeout in seconds. */
+export function awaitConfiguration(step: Step, timeout: number): Promise<string> {
+  const look = async (): Promise<Look<string>> => {
+    try {
+      return { done: await step.session.talos.machineConfiguration(step.node.address) };
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      return { waiting: 'its Talos API to answer' };
+    }
+  };
+  return expectWithin(step, { expected: 'an answer of its Talos API', timeout, look });
+}
+
+/** Whether the node serves. A new configuration cannot make a broken one worse, and may be the cure. */
+export async function conditionOf({ session, node, ctx }: Step): Promise<'working' | 'broken' | 'silent'> {
+  const began = ctx.clock.elapsed();
+  let patience = 0;
+  const look = async (): ReturnType<typeof conditionOf> => {
+    const status = await session.talos.machineStatus(node.address).catch(() => undefined);
+    if (status?.stage !== 'running') patience = BOOTS_WITHIN;
+    if (!status) return 'silent';
+    if (status.stage !== 'running' || status.unmet.some((one) => /^(nodeReady|services)/.test(one))) return 'broken';
+    const isServing = node.role === 'worker' || (await session.apiServers.notReady(node.address)) === undefined;
+    return isServing ? 'working' : 'broken';
+  };
+  // On a slow disk, a working API server fails a single check now and then.
+  for (let tries = 1; ; tries++) {
+    const condition = await look();
+    if (condition === 'working' || (tries >= 3 && ctx.clock.elapsed() - began >= patience)) return condition;
+    await ctx.clock.delay(2_000);
+  }
+}

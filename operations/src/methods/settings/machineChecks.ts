@@ -1,0 +1,131 @@
+import { randomBytes } from 'node:crypto';
+import type { Pod } from '../../clients/kubernetesObjects.js';
+import { TalosError } from '../../clients/talos.js';
+import { UnexpectedOutput } from '../../clients/talosOutput.js';
+import { waitFor, type Step } from '../../step/step.js';
+import { listed } from '../../runtime/errors.js';
+import type { Look } from '../../runtime/waiting.js';
+import type { NewFailures } from './talosLogs.js';
+
+/** Something that a machine can do. @returns what is wrong with it now; undefined if it works. */
+type Ability = (step: Step) => Promise<string | undefined>;
+
+/** Seconds. Talos needs a moment to restart what a setting concerns, and until then everything still works. */
+const STABLE_FOR = 10;
+const REGISTRY_ANSWERS = 15;
+const MOST_REGISTRIES = 8;
+/** No registry has it. Talos does not ask the registry for an image that the machine has already. */
+const NO_IMAGE = `sha256:${'0'.repeat(64)}`;
+
+/**
+ * What a machine could do before a change, and so must do after it. Kubernetes shows none of this in time: a node stays
+ * Ready for most of a minute without its kubelet, and a wrong name server or mirror shows only at the next lookup or pull.
+ */
+export class MachineChecks {
+  private constructor(
+    private readonly abilities: Ability[],
+    /** Conditions of Talos that were not met before. */
+    private readonly excused: string[],
+  ) {}
+
+  /** Call before the change. */
+  static async record(step: Step): Promise<MachineChecks> {
+    const pods = (await step.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+    const all = [resolvesNames, readsTime, ...repositoriesOf(pods).map(reachesRegistry)];
+    const [{ unmet }, ...troubles] = await Promise.all([
+      step.session.talos.machineStatus(step.node.address),
+      ...all.map((ability) => ability(step)),
+    ]);
+    const working = all.filter((_, index) => troubles[index] === undefined);
+    return new MachineChecks(working, unmet.map(nameOf));
+  }
+
+  /** For a machine of which nothing was recorded: only its services must run. */
+  static minimal(): MachineChecks {
+    return new MachineChecks([], ['time', 'network']);
+  }
+
+  /**
+   * Waits until all of it works again.
+   * @param timeout in seconds. @param failures ends the wait early. @throws Error with what does not work.
+   */
+  async awaitWorking(step: Step, timeout: number, failures?: NewFailures): Promise<void> {
+    const { clock } = step.ctx;
+    let stableSince = clock.elapsed();
+    const look = async (): Promise<Look<void>> => {
+      const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
+      if (trouble !== undefined) stableSince = clock.elapsed();
+      if (clock.elapsed() - stableSince < STABLE_FOR * 1000)
+        return { waiting: trouble ?? `its services to stay healthy for ${STABLE_FOR} s` };
+      const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
+      return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
+    };
+    await waitFor(step, {
+      timeout: Math.max(timeout, 2 * STABLE_FOR),
+      look,
+      onTimeout: ({ waiting, seconds }) => {
+        throw new Error(`${waiting}, also after ${seconds} s (rollout.applyTimeout)`);
+      },
+    });
+  }
+
+  private troubleOfTalos(step: Step): Promise<string | undefined> {
+    return asking('its Talos API does not answer', async () => {
+      const { stage, unmet } = await step.session.talos.machineStatus(step.node.address);
+      // The static pods have their own wait.
+      const fresh = unmet.filter((condition) => ![...this.excused, 'staticPods'].includes(nameOf(condition)));
+      if (fresh.length > 0) return `Talos reports ${fresh.join('; ')}`;
+      return stage === 'running' ? undefined : `Talos is ${stage}`;
+    });
+  }
+}
+
+/** `services: kubelet not healthy` -> `services` */
+function nameOf(condition: string): string {
+  return condition.replace(/:.*/s, '');
+}
+
+/** No cache has this name, and no name server knows it. One that says so has answered. */
+const resolvesNames: Ability = async ({ session, node }) => {
+  const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
+  const trouble = await asking('no name server answers', () =>
+    session.talos.clock(node.address, name).then(() => undefined),
+  );
+  // The lookup is all that matters of a request for the time.
+  return trouble?.includes('no such host') ? undefined : trouble?.replace(/\(talosctl .*?(?=lookup )/, '(');
+};
+
+const readsTime: Ability = ({ session, node }) =>
+  asking('its time server does not answer', () => session.talos.clock(node.address).then(() => undefined));
+
+function reachesRegistry(repository: string): Ability {
+  return async ({ session, node }) => {
+    try {
+      await session.talos.pullImage(node.address, `${repository}@${NO_IMAGE}`, 'cri', REGISTRY_ANSWERS);
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      if (error.trouble !== 'not-found') return `it cannot pull images from ${registryOf(repository)}`;
+    }
+    return undefined;
+  };
+}
+
+/** One repository of each registry that the cluster's pods use. */
+function repositoriesOf(pods: Pod[]): string[] {
+  const images = pods.flatMap(({ spec }) => spec?.containers ?? []).flatMap(({ image }) => image ?? []);
+  const repositories = images.map((image) => image.replace(/@.*/, '').replace(/:[^/]*$/, ''));
+  return [...new Map(repositories.map((one) => [registryOf(one), one])).values()].slice(0, MOST_REGISTRIES);
+}
+
+function registryOf(repository: string): string {
+  return /^([^/]*[.:][^/]*|localhost)\//.exec(repository)?.[1] ?? 'docker.io';
+}
+
+async function asking(what: string, ask: () => Promise<string | undefined>): Promise<string | undefined> {
+  try {
+    return await ask();
+  } catch (error) {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    return `${what} (${error.message})`;
+  }
+}

@@ -1,0 +1,142 @@
+import { TalosError } from '../../clients/talos.js';
+import { readRolloutLease } from '../../lease/rolloutLease.js';
+import type { StepContext } from '../../runtime/contract.js';
+import { openStep, OWN_RUN, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
+import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
+import { needsReboot, riskyChanges } from './differences.js';
+import { conditionOf } from './machine.js';
+import { SettingsChange, type NewSettings } from './settingsChange.js';
+
+/** A node of an engine update, with the times of the stack file's section `rollout`, in seconds. */
+export interface GuardedNode {
+  inputs: StepInputs;
+  /** Its role and variant. The first node of each is watched longer. */
+  kind: string;
+  times: { applyTimeout: number; watchTime: number; firstWatchTime: number };
+}
+
+/** Milliseconds for the engine to update a VM. It does not report to us when that fails. */
+const UPDATED_WITHIN = 120_000;
+
+/**
+ * An engine update would change all nodes at once. Its hooks call this, which runs the procedure for one node after the
+ * other, and refuses all further nodes after one has failed. One instance serves one update.
+ */
+export class OneByOne {
+  private queue: Promise<unknown> = Promise.resolve();
+  private failed: string | undefined;
+  private readonly watched = new Set<string>();
+  /** By node whose VM the engine updates now: continues its change, and waits for the end. */
+  private readonly updating = new Map<string, () => Promise<void>>();
+
+  constructor(
+    private readonly ctx: Partial<StepContext> = {},
+    private readonly deps: Partial<StepDeps> = OWN_RUN,
+  ) {}
+
+  /**
+   * Call before the engine applies a machine configuration. Afterwards the machine has it, and has passed the health gate.
+   * @throws Error if the engine must not apply it.
+   */
+  async beforeConfiguration(node: GuardedNode, configuration: string): Promise<void> {
+    const step = await this.open(node);
+    const live = await step.session.talos.machineConfiguration(step.node.address).catch((error: unknown) => {
+      if (!(error instanceof TalosError)) throw error;
+    });
+    const changes = live === undefined ? undefined : riskyChanges(live, configuration);
+    if (changes?.length === 0 || !(await this.needsGate(step))) return;
+    const atBoot = changes?.filter(needsReboot) ?? [];
+    if (atBoot.length > 0)
+      throw new Error(
+        `${step.node.name} keeps its configuration, because ${atBoot.join(', ')} takes effect only after a reboot. ` +
+          'Run npx prox-ops roll, which reboots the nodes one by one.',
+      );
+    await this.inTurn(node, { configuration, updateVm: () => Promise.resolve() });
+  }
+
+  /** Call before the engine changes a running VM. @param previousVm see `NewSettings`. @throws Error if it must not. */
+  async beforeVm(node: GuardedNode, previousVm: Record<string, unknown>): Promise<void> {
+    const step = await this.open(node);
+    if (!(await this.needsGate(step))) return;
+    await new Promise<void>((letEngineWork, refuse) => {
+      const updateVm = (kept?: object): Promise<void> => {
+        if (kept) return Promise.reject(new Error('a Pulumi update cannot take back a change of the VM'));
+        return new Promise((updated, giveUp) => {
+          const timer = new AbortController();
+          this.updating.set(step.node.name, () => (timer.abort(), updated(), changed));
+          step.ctx.clock.delay(UPDATED_WITHIN, timer.signal).then(
+            () => giveUp(new Error('Pulumi did not update its VM')),
+            () => undefined,
+          );
+          letEngineWork();
+        });
+      };
+      const changed = this.inTurn(node, { previousVm, updateVm });
+      changed.catch(refuse);
+    });
+  }
+
+  /** Call when the engine has changed the VM. @throws Error if the node fails the health gate. */
+  async afterVm(name: string): Promise<void> {
+    await this.updating.get(name)?.();
+  }
+
+  private open({ inputs }: GuardedNode): Promise<Step> {
+    return openStep('apply', inputs, this.ctx, this.deps);
+  }
+
+  /** A node in progress is checked by the run that holds the lease for it. */
+  private async needsGate(step: Step): Promise<boolean> {
+    if ((await conditionOf(step)) !== 'working') return false;
+    return (await readRolloutLease(step))?.inProgress.some(({ node }) => node === step.node.name) !== true;
+  }
+
+  private inTurn(node: GuardedNode, change: Omit<NewSettings, 'method' | 'timeout'>): Promise<void> {
+    const { name } = node.inputs.node;
+    const turn = this.queue.then(async () => {
+      if (this.failed !== undefined)
+        throw new Error(`${name} keeps its settings, because the change has failed on ${this.failed}.`);
+      this.failed = name;
+      await this.change(node, change);
+      this.failed = undefined;
+    });
+    this.queue = turn.catch(() => undefined);
+    return turn;
+  }
+
+  private async change(node: GuardedNode, change: Omit<NewSettings, 'method' | 'timeout'>): Promise<void> {
+    const { inputs, kind, times } = node;
+    const step = await this.open(node);
+    await awaitReplacement(step);
+    const watch = this.watched.has(kind) ? times.watchTime : Math.max(times.firstWatchTime, times.watchTime);
+    this.watched.add(kind);
+    const options = { ctx: this.ctx, deps: this.deps, watch };
+    const method = new SettingsChange(inputs, options, { ...change, method: 'apply', timeout: times.applyTimeout });
+    let failure = '';
+    const ending = await changeNodes([method], {
+      report: step.report,
+      ended: (_node, _ending, message = '') => (failure = message),
+    });
+    if (ending !== 'changed') throw new Error([failure, ...(AFTERWARDS[ending] ?? [])].join('\n'));
+  }
+}
+
+const AFTERWARDS: Partial<Record<Ending, string[]>> = {
+  restored: ['The node has its previous settings again. Correct the stack file, then run the same command again.'],
+  unfinished: ['The node still has the new settings. To take them back: npx prox-ops abort'],
+};
+
+/** The same update may replace another node, whose steps run in another process. After the timeout, the lease refuses. */
+async function awaitReplacement(step: Step): Promise<void> {
+  const { settings, deps } = step;
+  await waitFor(step, {
+    timeout: settings.drainTimeout + settings.nodeReadyTimeout + settings.healthTimeout,
+    onTimeout: () => undefined,
+    look: async () => {
+      const { process, inProgress: [other] = [] } = (await readRolloutLease(step)) ?? {};
+      const isOfEngine = process !== undefined && (process.engine?.length ?? 0) > 0;
+      const isAtWork = other !== undefined && isOfEngine && deps.processes.gone(process) === false;
+      return isAtWork ? { waiting: `the replacement of ${other.node} to end` } : { done: undefined };
+    },
+  });
+}

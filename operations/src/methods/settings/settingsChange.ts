@@ -1,0 +1,237 @@
+import { awaitApiServer, handOverApi } from '../../node/apiServer.js';
+import { readEtcd } from '../../cluster/etcdView.js';
+import { checkBeforeStop, InPlace } from '../inPlace/inPlace.js';
+import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
+import type { Undo } from '../../lease/leaseRecord.js';
+import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '../../lease/rolloutLease.js';
+import { StepError } from '../../runtime/contract.js';
+import type { Step, StepInputs } from '../../step/step.js';
+import { LeaseLost, messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import type { VmOptions } from '../../vmOptions/vmOptions.js';
+import { ClusterChecks } from './clusterChecks.js';
+import { needsReboot, riskyChanges, withoutBootChanges } from './differences.js';
+import { checkBeforeRestart, rebootWith, restartVm, whileHeld } from './machine.js';
+import { MachineChecks } from './machineChecks.js';
+import { APPLY_STEP, takeBack } from './takeBack.js';
+import { NewFailures } from './talosLogs.js';
+import { restartsApiServer, tryConfiguration } from './trial.js';
+
+/** From the gentlest on. apply: the node keeps its pods. reboot, restart: it is drained. A restart also stops its VM. */
+export type SettingsMethod = 'apply' | 'reboot' | 'restart';
+
+export interface NewSettings {
+  method: SettingsMethod;
+  /** The new machine configuration, a secret. Undefined: it stays. */
+  configuration?: string | undefined;
+  /** The arguments of the VM that change, with their old values. Undefined: the VM stays as it is. */
+  previousVm?: Record<string, unknown> | undefined;
+  /** The options that the VM has after the change. */
+  nextVm?: VmOptions;
+  /** `updateVm` also grows a disk. */
+  grows?: boolean;
+  /** @param kept arguments that replace those of the stack file. */
+  updateVm: (kept?: Record<string, unknown>) => Promise<void>;
+  /** Seconds: `rollout.applyTimeout`. */
+  timeout: number;
+}
+
+/** What the node had and could do before the change. */
+interface Before {
+  configuration: string;
+  machine: MachineChecks;
+  failures: NewFailures;
+  /** Only without a drain. */
+  cluster?: ClusterChecks;
+}
+
+/** Gives a node new settings, and keeps its VM. Until the node has passed the health gate, any failure takes them back. */
+export class SettingsChange extends InPlace {
+  isReversible = true;
+  private before: Before | undefined;
+  /** Undefined while the machine is unchanged. */
+  private undo: Undo | undefined;
+
+  constructor(
+    inputs: StepInputs,
+    private readonly stepOptions: InPlaceOptions,
+    private readonly settings: NewSettings,
+  ) {
+    super(inputs, stepOptions);
+    this.steps.next = 'fix the problem, then npx prox-ops abort, which gives the node its previous settings';
+  }
+
+  private get isDrained(): boolean {
+    return this.settings.method !== 'apply';
+  }
+
+  override async leave(): Promise<void> {
+    const { steps } = this;
+    if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
+    await super.leave();
+    if (!steps.isStopped && this.settings.method === 'restart')
+      await steps.underLease('change', (step) => checkBeforeRestart(step, this.settings.nextVm));
+    if (!steps.isStopped) await steps.underLease('change', (step) => this.prepare(step));
+  }
+
+  change(): Promise<void> {
+    const { steps, settings, before } = this;
+    if (!before) throw new Error(`${this.name} has not left`);
+    const { method, configuration, previousVm, grows = false } = settings;
+    const restarts = method === 'restart';
+    const changesVm = previousVm !== undefined || grows;
+    const changes = configuration === undefined ? [] : riskyChanges(before.configuration, configuration);
+    return this.explained(async () => {
+      await steps.phase('change', async () => {
+        await this.begin({
+          ...(this.isDrained && { drained: true }),
+          ...(configuration !== undefined && { configured: true }),
+          ...(previousVm && { vm: previousVm }),
+          ...(restarts && { restarts }),
+          ...(grows && { grown: true }),
+        });
+        if (changesVm) await this.step((step) => (restarts ? restartVm : whileHeld)(step, () => settings.updateVm()));
+      });
+      // The only API server must be back before a step can read the lease.
+      if (restarts) await steps.phase('join', () => this.step((step) => awaitApiServer(step, false)));
+      if (restarts && changes.length > 0) await this.awaitBoot(before);
+      if (configuration !== undefined && changes.length > 0)
+        await steps.phase('configure', () => this.step((step) => this.configure(step, before, configuration)));
+      if (changes.some(needsReboot) || (grows && !restarts))
+        await steps.phase('change', async () => {
+          // The trial may have taken minutes.
+          if (changes.some((one) => !needsReboot(one))) await steps.underLease('etcd', checkBeforeStop);
+          await this.step((step) => rebootWith(step, configuration));
+        });
+    });
+  }
+
+  override async join(): Promise<void> {
+    const { steps, before, settings } = this;
+    const awaitMachine = (): Promise<void> =>
+      this.step(async (step) => before?.machine.awaitWorking(step, settings.timeout));
+    await this.explained(async () => {
+      if (this.isDrained) {
+        await steps.join(['gate', 'etcd']);
+        await steps.phase('join', awaitMachine);
+        return steps.finish();
+      }
+      await steps.phase('health', async () => {
+        if (settings.configuration === undefined) await awaitMachine();
+        await this.step(async (step) => {
+          await before?.cluster?.awaitHealthy(step, steps.watch);
+          await releaseLease(step);
+        });
+      });
+    });
+    this.isReversible = false;
+  }
+
+  override async restore(): Promise<void> {
+    const { undo, before, settings } = this;
+    // Ctrl-C must not skip a step of the way back.
+    const ctx = { ...this.stepOptions.ctx, signal: new AbortController().signal };
+    const steps = new NodeSteps(this.steps.inputs, { ...this.stepOptions, ctx });
+    steps.next = this.steps.next;
+    if (!undo) return this.isDrained ? steps.undoDrain() : this.step(releaseLease);
+    const previous = {
+      configuration: settings.configuration && before?.configuration,
+      updateVm: settings.updateVm,
+    };
+    await takeBack(steps, undo, previous, (step) => this.reportHealth(step));
+  }
+
+  /** The node is as it was. So whatever still fails is no reason to hold the lease. */
+  private async reportHealth(step: Step): Promise<void> {
+    try {
+      await this.before?.cluster?.awaitHealthy(step);
+    } catch (error) {
+      if (error instanceof LeaseLost) throw error;
+      step.report(`the cluster is not healthy with the previous settings either: ${messageOf(error)}`);
+    }
+  }
+
+  private async takeLease(): Promise<void> {
+    this.steps.next = 'fix the problem, then run the same command again';
+    await this.steps.withoutLease(APPLY_STEP, async (step) => {
+      if ((await readRolloutLease(step))?.inProgress.some(({ node }) => node === this.name))
+        throw new PreconditionFailed('a node in service', 'another change of it is not finished', 'npx prox-ops roll');
+      await acquireLease(step);
+      this.machine = 'old';
+      try {
+        await this.prepare(step);
+      } catch (error) {
+        await releaseLease(step);
+        this.machine = 'untouched';
+        throw error;
+      }
+    });
+    this.steps.next = 'fix the problem, then npx prox-ops abort, which gives the node its previous settings';
+  }
+
+  private async prepare(step: Step): Promise<void> {
+    const { session, node, inputs, settings } = step;
+    const configuration = await session.talos.machineConfiguration(node.address);
+    const next = this.settings.configuration ?? configuration;
+    const changes = riskyChanges(configuration, next);
+    if (!this.isDrained && changes.some(needsReboot))
+      throw new PreconditionFailed(
+        'settings that Talos applies without a reboot',
+        `that ${changes.filter(needsReboot).join(', ')} would change`,
+        'npx prox-ops roll. If the machine was changed with talosctl, first add that change to the stack file',
+      );
+    if (restartsApiServer(step, configuration, next)) {
+      const etcd = await readEtcd(session.talos, inputs.access.controlPlanes);
+      await handOverApi(step, etcd, { timeout: settings.healthTimeout });
+    }
+    const pullsImage = changes.some((name) => /registr/i.test(name));
+    const [machine, failures, cluster] = await Promise.all([
+      MachineChecks.record(step),
+      NewFailures.fromNow(step),
+      this.isDrained ? undefined : ClusterChecks.record(step, pullsImage),
+    ]);
+    this.before = { configuration, machine, failures, ...(cluster && { cluster }) };
+  }
+
+  /** The lease has the way back before anything changes, for a run that is killed. */
+  private async begin(undo: Undo): Promise<void> {
+    await this.step((step) => recordProgress(step, { undo }));
+    this.undo = undo;
+    this.machine = 'changed';
+  }
+
+  /** The failures of a boot are not those of the configuration that is tried next. */
+  private async awaitBoot(before: Before): Promise<void> {
+    await this.steps.join(['gate', 'etcd']);
+    before.failures = await this.step((step) => NewFailures.fromNow(step));
+  }
+
+  private async configure(step: Step, before: Before, configuration: string): Promise<void> {
+    const after = withoutBootChanges(before.configuration, configuration);
+    if (riskyChanges(before.configuration, after).length === 0) return;
+    const { machine: checks, failures } = before;
+    await tryConfiguration(step, {
+      before: before.configuration,
+      after,
+      checks,
+      failures,
+      timeout: this.settings.timeout,
+    });
+  }
+
+  /** Its writes check the lease themselves: while the only API server is down, no step could take it. */
+  private step<T>(act: (step: Step) => Promise<T>): Promise<T> {
+    return this.steps.withoutLease(this.settings.method, act);
+  }
+
+  /** Adds what Talos has logged. The advice of a step is left out, because the settings are taken back next. */
+  private async explained(act: () => Promise<void>): Promise<void> {
+    try {
+      await act();
+    } catch (error) {
+      const why = error instanceof StepError ? error.details.found : messageOf(error);
+      const quotes = await this.step(async (step) => this.before?.failures.quotes(step)).catch(() => undefined);
+      const logged = quotes?.length ? ['Talos logged:', ...quotes.map((line) => `  ${line}`)] : [];
+      throw new Error([`${this.name} failed with its new settings: ${why}`, ...logged].join('\n'));
+    }
+  }
+}

@@ -1,0 +1,106 @@
+import { awaitApiServer } from '../../node/apiServer.js';
+import { cordonedByUs } from '../../cluster/nodes.js';
+import { holds } from '../../clients/kubernetesObjects.js';
+import { readNode } from '../../node/cordon.js';
+import { checkBeforeStop } from '../inPlace/inPlace.js';
+import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
+import type { NodeInProgress, Undo } from '../../lease/leaseRecord.js';
+import { releaseLease } from '../../lease/rolloutLease.js';
+import type { Step } from '../../step/step.js';
+import { needsReboot, riskyChanges } from './differences.js';
+import { awaitConfiguration, hasTakenApiDown, rebootWith, restartVm, whileHeld } from './machine.js';
+import { MachineChecks } from './machineChecks.js';
+
+/** The step in the lease while a node gets new settings without a drain. */
+export const APPLY_STEP = 'apply';
+const NAME = 'take back';
+/** Seconds. Static pods crash while their API server is down, and the kubelet pauses this long before it starts one again. */
+const LONGEST_BACK_OFF = 300;
+
+/** What a node had before its settings were changed. */
+export interface Previous {
+  /** Its machine configuration, a secret. Undefined: that was not changed. */
+  configuration: string | undefined;
+  /** Updates its VM. @param kept arguments that replace those of the stack file. */
+  updateVm: (kept: Record<string, unknown>) => Promise<void>;
+}
+
+/** What a change of settings has done to a node in progress; undefined if the node has another kind of change. */
+export function undoOf({ undo, step }: NodeInProgress): Undo | undefined {
+  return undo ?? (step === APPLY_STEP ? {} : undefined);
+}
+
+/**
+ * Gives a node its previous settings, returns it to service, and releases the lease, which this process must hold. Safe to
+ * repeat.
+ * @param check runs before the lease of a node that was not drained is released. @throws StepError.
+ */
+export async function takeBack(
+  steps: NodeSteps,
+  undo: Undo,
+  previous: Previous,
+  check?: (step: Step) => Promise<void>,
+): Promise<void> {
+  await steps.phase('roll back', async () => {
+    await restoreVm(steps, undo, previous);
+    await restoreConfiguration(steps, undo, previous.configuration);
+  });
+  if (undo.drained) {
+    // The steps of a join read the lease.
+    await steps.withoutLease(NAME, awaitStaticPods);
+    await steps.join(['gate', 'etcd']);
+    return steps.undoDrain();
+  }
+  await steps.phase('health', () =>
+    steps.withoutLease(NAME, async (step) => {
+      await MachineChecks.minimal().awaitWorking(step, step.settings.nodeReadyTimeout);
+      await awaitStaticPods(step);
+      await check?.(step);
+      await releaseLease(step);
+    }),
+  );
+}
+
+function awaitStaticPods(step: Step): Promise<void> {
+  const nodeReadyTimeout = step.settings.nodeReadyTimeout + LONGEST_BACK_OFF;
+  return awaitApiServer({ ...step, settings: { ...step.settings, nodeReadyTimeout } }, false);
+}
+
+async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }: Previous): Promise<void> {
+  if (vm === undefined) return;
+  if (restarts) await drainAgain(steps);
+  await steps.withoutLease(NAME, (step) => {
+    step.report('its VM gets its previous settings');
+    return (restarts ? restartVm : whileHeld)(step, () => updateVm(vm));
+  });
+}
+
+async function restoreConfiguration(steps: NodeSteps, undo: Undo, configuration: string | undefined): Promise<void> {
+  // A machine that is cut off answers again when its trial has ended.
+  const live = await steps.withoutLease(NAME, (step) =>
+    awaitConfiguration(step, step.settings.nodeReadyTimeout + step.settings.healthTimeout),
+  );
+  const differences = configuration === undefined ? [] : riskyChanges(live, configuration);
+  // A disk cannot shrink again, and Talos uses its new space only after a boot.
+  if (differences.some(needsReboot) || (undo.grown && !undo.restarts)) {
+    await drainAgain(steps);
+    return steps.withoutLease(NAME, (step) => rebootWith(step, configuration));
+  }
+  if (configuration === undefined) return;
+  // Also without a difference: this ends a trial, and replaces a configuration that was staged for the next boot.
+  await steps.withoutLease(NAME, async (step) => {
+    await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'no-reboot'));
+    step.report('it has its previous configuration again');
+  });
+}
+
+/** A node that has failed the health checks has pods again. One that is not Ready could not end them. */
+async function drainAgain(steps: NodeSteps): Promise<void> {
+  const hasPods = await steps.withoutLease(NAME, async (step) => {
+    const node = (await hasTakenApiDown(step)) ? undefined : await readNode(step);
+    return node !== undefined && holds(node, 'Ready') && !(cordonedByUs(node) && node.spec?.unschedulable === true);
+  });
+  if (!hasPods) return;
+  await steps.leave(['drain', 'evacuation'], { keepsVm: true });
+  await steps.underLease('etcd', checkBeforeStop);
+}

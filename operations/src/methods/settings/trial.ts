@@ -1,0 +1,47 @@
+import { awaitApiServer } from '../../node/apiServer.js';
+import type { Step } from '../../step/step.js';
+import { restartsStaticPods, riskyChanges } from './differences.js';
+import { whileHeld } from './machine.js';
+import type { MachineChecks } from './machineChecks.js';
+import type { NewFailures } from './talosLogs.js';
+
+/** Seconds for the last round of checks, whose requests may all run into their timeouts. */
+const MARGIN = 45;
+
+export interface Trial {
+  /** The configuration that the machine runs, and the one to try. Secrets. */
+  before: string;
+  after: string;
+  checks: MachineChecks;
+  failures: NewFailures;
+  /** Seconds: `rollout.applyTimeout`. */
+  timeout: number;
+}
+
+/** Whether the change restarts the API server of the step's node. */
+export function restartsApiServer({ node }: Step, before: string, after: string): boolean {
+  return node.role === 'controlplane' && riskyChanges(before, after).some(restartsStaticPods);
+}
+
+/**
+ * Applies a configuration in Talos' mode `try`, and keeps it only if the machine works with it. Otherwise Talos returns to
+ * the previous one, also when the machine is cut off the network or this process is killed.
+ * @throws Error with what does not work.
+ */
+export async function tryConfiguration(step: Step, { before, after, checks, failures, timeout }: Trial): Promise<void> {
+  const { session, node, settings } = step;
+  const forApiServer = restartsApiServer(step, before, after) ? settings.healthTimeout : 0;
+  const seconds = timeout + forApiServer + MARGIN;
+  await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'try', seconds));
+  step.report(`trying the new configuration. Talos takes it back after ${seconds} s unless it works`);
+  await checks.awaitWorking(step, timeout, failures);
+  if (forApiServer > 0)
+    await awaitApiServer({ ...step, settings: { ...settings, nodeReadyTimeout: forApiServer } }, false, () =>
+      failures.assertNoneLasts(step),
+    );
+  // If this process was suspended, the checks may have seen the previous configuration.
+  if (riskyChanges(await session.talos.machineConfiguration(node.address), after).length > 0)
+    throw new Error(`Talos took them back before they had passed the checks, after ${seconds} s`);
+  await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'no-reboot'));
+  step.report('the machine works with the new configuration');
+}

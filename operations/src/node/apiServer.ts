@@ -1,0 +1,139 @@
+import { apiServerProblems } from '../cluster/apiServers.js';
+import { textOf } from '../cluster/check.js';
+import { readEtcd, type EtcdView } from '../cluster/etcdView.js';
+import { awaitsNewerApi } from '../cluster/staticPods.js';
+import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
+import { TalosError } from '../clients/talos.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { Downloads } from './downloads.js';
+import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import { expectWithin, waitFor, type Step } from '../step/step.js';
+import { readNode } from './cordon.js';
+import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { moveVip } from './vip.js';
+
+const API_SERVER = 'kube-apiserver';
+const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
+/** Seconds. On a slow disk, `/readyz` fails now and then. */
+const OTHERS_ANSWER = 30;
+
+/**
+ * Call before the node's API server stops, for whatever reason: the others must serve, and one of them gets the VIP.
+ * @throws PreconditionFailed.
+ */
+export async function handOverApi(
+  step: Step,
+  view: EtcdView,
+  { timeout = OTHERS_ANSWER, write = fenced } = {},
+): Promise<void> {
+  const { session, node } = step;
+  const look = async (): Promise<Look<void>> => {
+    const problems = await apiServerProblems(session.apiServers, view, node.address);
+    return problems.length === 0 ? { done: undefined } : { waiting: textOf(problems) };
+  };
+  await expectWithin(step, { expected: 'all other API servers to be ready', timeout, look });
+  const running = [...view.live.values()].map(({ address }) => address);
+  if (running.length > 1 && running.includes(node.address)) await moveVip(step, write);
+}
+
+/**
+ * Call right before the member leaves etcd. An API server that stops takes its address out of the Service `kubernetes`.
+ * Without etcd it cannot, and pods send it requests for 20 s more. The one that the kubelet starts next is never ready, so
+ * it does not add the address again.
+ */
+export async function stopApiServer(step: Step): Promise<void> {
+  const { session, node } = step;
+  const pod = mirrorOf(step, await systemPods(step), API_SERVER);
+  // Without the id, Talos may choose an earlier container of the pod.
+  const id = /:\/\/(\w+)$/.exec(pod?.status?.containerStatuses?.[0]?.containerID ?? '')?.slice(1) ?? [];
+  const container = [`kube-system/${API_SERVER}-${node.name}`, API_SERVER, ...id].join(':');
+  try {
+    await fenced(step, () => session.talos.stopContainer(node.address, container));
+  } catch (error) {
+    if (!(error instanceof TalosError)) throw error;
+    if (error.trouble !== 'not-found') step.report(`its API server was not stopped: ${error.message}`);
+  }
+}
+
+/**
+ * Waits until a control plane runs the static pods of its configuration, and its own API server is ready. The node is
+ * Ready, and so is Talos, up to 20 s before these pods even exist.
+ * @param holdsLease then a failure is recorded as the node's fault. @param giveUp throws to end the wait early.
+ * @throws PreconditionFailed.
+ */
+export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: () => Promise<void>): Promise<void> {
+  const { session, node, settings } = step;
+  if (node.role !== 'controlplane') return;
+  const look = async (): Promise<Look<void>> => {
+    await giveUp?.();
+    const missing = await missingPods(step, holdsLease).catch(asText);
+    if (missing !== '') return { waiting: missing };
+    const why = await session.apiServers.notReady(node.address);
+    return why === undefined ? { done: undefined } : { waiting: `its API server (${why})` };
+  };
+  const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
+    if (holdsLease && (await isOwnFault(step))) await recordProgress(step, { fault: waiting });
+    throw new PreconditionFailed(
+      `the API server and the static pods of ${node.name} to be ready within ${seconds} s (rollout.nodeReadyTimeout)`,
+      `still waiting for ${waiting}`,
+    );
+  };
+  const timeout = settings.nodeReadyTimeout;
+  const downloads = new Downloads(step, timeout);
+  await waitFor(step, { timeout, look: async () => downloads.with(await look()), onTimeout });
+  step.report('its API server is ready');
+}
+
+/** @returns the static pods that do not run; empty if all do. */
+async function missingPods(step: Step, holdsLease: boolean): Promise<string> {
+  const found = holdsLease ? undefined : await readNode(step);
+  // In a first build, the node may wait for the user's CNI. Until then, Kubernetes marks its pods as not ready.
+  if (found?.status?.conditions?.some(({ message }) => message?.includes('NetworkPluginNotReady'))) return '';
+  const [defined, pods] = await Promise.all([step.session.talos.staticPods(step.node.address), systemPods(step)]);
+  // A machine's configuration may disable the other two.
+  if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos to define its static pods';
+  return defined
+    .filter(({ metadata }) => COMPONENTS.includes(metadata.name))
+    .flatMap((wanted) => {
+      const { name } = wanted.metadata;
+      const pod = mirrorOf(step, pods, name);
+      if (!pod || !isCurrent(pod, wanted)) return [`${name} (not started)`];
+      const reason = pod.status?.containerStatuses?.[0]?.state?.waiting?.reason ?? 'not ready';
+      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} (${reason})`];
+    })
+    .join(', ');
+}
+
+/** Talos annotates a static pod with the versions of its settings and secrets. */
+function isCurrent({ metadata }: Pod, wanted: KubeObject): boolean {
+  const annotations = Object.entries(wanted.metadata.annotations ?? {});
+  return annotations.every(([key, value]) => metadata.annotations?.[key] === value);
+}
+
+/** Only if the machine and the other API servers answer, and the node's still fails. */
+async function isOwnFault(step: Step): Promise<boolean> {
+  const { session, node, inputs } = step;
+  try {
+    const view = await readEtcd(session.talos, inputs.access.controlPlanes);
+    const problems = await apiServerProblems(session.apiServers, view);
+    if (view.troubles.length > 0 || problems.some((problem) => problem.node !== node.name)) return false;
+    return (await missingPods(step, true)) !== '' || problems.length > 0;
+  } catch {
+    return false;
+  }
+}
+
+export async function systemPods({ session }: Step): Promise<Pod[]> {
+  return (await session.kubernetes.list<Pod>('/api/v1/namespaces/kube-system/pods')) ?? [];
+}
+
+function mirrorOf({ node }: Step, pods: Pod[], component: string): Pod | undefined {
+  return pods.find(({ metadata }) => metadata.name === `${component}-${node.name}`);
+}
+
+function asText(error: unknown): string {
+  if (error instanceof TalosError || error instanceof KubernetesUnreachable) return `an answer (${error.message})`;
+  throw error;
+}

@@ -1,0 +1,33 @@
+import { CORDONED_BY, cordonedByUs } from '../cluster/nodes.js';
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { Step } from '../step/step.js';
+import { fenced } from '../lease/rolloutLease.js';
+
+export function nodePath(name: string): `/api/v1/nodes/${string}` {
+  return `/api/v1/nodes/${name}`;
+}
+
+export async function readNode(step: Step): Promise<Node | undefined> {
+  return step.session.kubernetes.get<Node>(nodePath(step.node.name));
+}
+
+export async function cordon(step: Step, node: Node): Promise<void> {
+  if (node.spec?.unschedulable === true && !cordonedByUs(node)) return step.report('already cordoned, not by prox-ops');
+  await mark(step, true, step.ctx.runId);
+  step.report('cordoned');
+}
+
+/** Uncordons the node if prox-ops cordoned it. @returns the result, for the operator. */
+export async function uncordon(step: Step): Promise<string> {
+  const node = await readNode(step);
+  if (!node) return 'the Kubernetes node does not exist';
+  if (!cordonedByUs(node))
+    return node.spec?.unschedulable === true ? 'node still cordoned, not by prox-ops' : 'node not cordoned';
+  await mark(step, null, null);
+  return 'node uncordoned';
+}
+
+async function mark(step: Step, unschedulable: boolean | null, run: string | null): Promise<void> {
+  const patch = { metadata: { annotations: { [CORDONED_BY]: run } }, spec: { unschedulable } };
+  await fenced(step, () => step.session.kubernetes.patch(nodePath(step.node.name), patch));
+}

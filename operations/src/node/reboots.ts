@@ -1,0 +1,97 @@
+import { TalosError, type RebootMode } from '../clients/talos.js';
+import { messageOf } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import { expectWithin, waitFor, type Step } from '../step/step.js';
+import { fenced } from '../lease/rolloutLease.js';
+
+/** How talosctl ends if the installer has failed or never ran. After any other error, the release may be installed. */
+const NOT_INSTALLED = /upgrade failed with exit code|error pulling upgrade image|error checking Talos version/;
+const INSTALL_TRIES = 3;
+/** Seconds after a lost answer for the machine to begin its reboot. */
+const REBOOTS_WITHIN = 60;
+
+/** Reboots the machine through Talos and waits until it has booted. The join checks later whether it is healthy. */
+export async function rebootMachine(step: Step, mode: RebootMode, write = fenced): Promise<void> {
+  const { talos } = step.session;
+  const before = await talos.bootId(step.node.address);
+  await write(step, () => talos.reboot(step.node.address, mode)).catch((error: unknown) => {
+    // Only the answer may be lost. Then the machine reboots, and must not get pods before that.
+    if (!(error instanceof TalosError && error.trouble === 'unreachable')) throw error;
+    step.report(`talosctl ended with: ${error.message}`);
+  });
+  await awaitBoot(step, before);
+}
+
+/**
+ * Installs another Talos and waits until the machine has booted. From Talos 1.13 on, the installer finishes without its
+ * client, and only the client reboots the machine. So an installation with an unknown end is repeated.
+ * @param note gets the boot in which the release may be installed, and an empty text if it certainly is not.
+ */
+export async function upgradeMachine(
+  step: Step,
+  image: string,
+  write = fenced,
+  note: (installBoot: string) => Promise<void> = () => Promise.resolve(),
+): Promise<void> {
+  const { talos } = step.session;
+  const before = await talos.bootId(step.node.address);
+  await note(before);
+  for (let tries = 1; ; tries++) {
+    step.report(`installing ${image}`);
+    try {
+      await write(step, () => talos.upgrade(step.node.address, image));
+      break;
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      const hasFailed = NOT_INSTALLED.test(error.message);
+      if (hasFailed && tries === 1) await note('');
+      if (hasFailed) throw error;
+      step.report(`talosctl ended with: ${error.message}`);
+      if (await beginsReboot(step, before)) break;
+      if (tries === INSTALL_TRIES) throw error;
+    }
+  }
+  await awaitBoot(step, before);
+}
+
+/** A machine that does not answer at the end may be rebooting, too. */
+function beginsReboot(step: Step, before: string): Promise<boolean> {
+  const { talos } = step.session;
+  let answers = false;
+  const look = async (): Promise<Look<boolean>> => {
+    try {
+      const [now, { stage }] = await Promise.all([
+        talos.bootId(step.node.address),
+        talos.machineStatus(step.node.address),
+      ]);
+      answers = true;
+      if (now !== before || stage !== 'running') return { done: true };
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      answers = false;
+    }
+    return { waiting: 'the machine to begin its reboot' };
+  };
+  return waitFor(step, { timeout: REBOOTS_WITHIN, look, onTimeout: () => !answers });
+}
+
+/** Waits for a new boot id: the Talos API may still answer while the machine shuts down. */
+async function awaitBoot(step: Step, before: string): Promise<void> {
+  const { session, node, settings } = step;
+  step.report('rebooting the machine');
+  const look = async (): Promise<Look<void>> => {
+    try {
+      const now = await session.talos.bootId(node.address);
+      return now === before ? { waiting: 'the machine to reboot' } : { done: undefined };
+    } catch (error) {
+      if (!(error instanceof TalosError)) throw error;
+      return { waiting: `its Talos API: ${messageOf(error)}` };
+    }
+  };
+  await expectWithin(step, {
+    expected: 'the machine to reboot',
+    setting: 'rollout.nodeReadyTimeout',
+    timeout: settings.nodeReadyTimeout,
+    look,
+  });
+}

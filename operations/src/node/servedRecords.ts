@@ -1,0 +1,108 @@
+import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
+import { textOf } from '../cluster/check.js';
+import { cordonedByUs } from '../cluster/nodes.js';
+import { describeUsable } from './usable.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { waitFor, type Step } from '../step/step.js';
+import { howToAccept } from '../workloads/accepted.js';
+import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
+import { missingOf, readServing, type Missing } from '../workloads/missing.js';
+import { isEmpty, servedBy, withoutAccepted, type Served } from '../workloads/served.js';
+import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
+
+/** Milliseconds. */
+const LOOK_EVERY = 5_000;
+const REMOVAL_COUNTS_FOR = 60 * 60_000;
+
+/**
+ * Waits until what earlier nodes of this rollout served is back, then records what this node serves. The first record
+ * of a node stays: a resumed run or a rollback would record the damage.
+ * @returns false if it had to wait. Then nothing is recorded, and the caller's other checks are out of date.
+ */
+export async function recordServed(step: Step, { record, progress }: HeldLease, nodes: Node[]): Promise<boolean> {
+  const node = nodes.find(({ metadata }) => metadata.name === step.node.name);
+  if (!node || progress.served || cordonedByUs(node)) return true;
+  // Only the first member of a batch waits: after its drain, pods are on their way.
+  if (record.inProgress.length === 1 && (await waitedForEarlier(step, node))) return false;
+  const { kubernetes } = step.session;
+  const [pods = [], csiNodes = []] = await Promise.all([
+    kubernetes.list<Pod>('/api/v1/pods'),
+    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+  ]);
+  const served = servedBy(node, { pods, csiNodes }, step.ctx.clock.now());
+  await recordProgress(step, { served: { ...served, machine: await describeUsable(kubernetes, node, pods) } });
+  return true;
+}
+
+/** @throws PreconditionFailed if something stays missing. */
+async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
+  const { settings } = step;
+  let missing = await reviewEarlier(step, node);
+  if (missing.length === 0) return false;
+  return waitFor(step, {
+    timeout: settings.healthTimeout,
+    every: LOOK_EVERY,
+    look: async () => {
+      missing = await reviewEarlier(step, node);
+      return missing.length === 0 ? { done: true } : { waiting: textOf(missing) };
+    },
+    onTimeout: ({ waiting }) => {
+      throw new PreconditionFailed(
+        `what earlier nodes of this rollout served to be back within ${settings.healthTimeout} s (rollout.healthTimeout)`,
+        waiting,
+        `fix it, then npx prox-ops roll${orAccept(missing)}`,
+      );
+    },
+  });
+}
+
+/** Notes in the lease which records are due, and forgets those of finished rollouts. @returns what the node waits for. */
+async function reviewEarlier(step: Step, node: Node): Promise<Missing[]> {
+  const { earlier = [] } = (await requireLease(step)).record;
+  if (earlier.length === 0) return [];
+  const records = earlier.map((one) => withoutAccepted(one, step.settings));
+  const cluster = await readServing(step.session.kubernetes, records);
+  const moment = { run: step.ctx.runId, now: step.ctx.clock.now() };
+  const { nodes } = cluster;
+  const kept = records.flatMap((one): EarlierNode[] => {
+    if (continues(one, node, nodes, moment))
+      return [{ ...one, run: moment.run, due: missingOf([one], cluster, moment.now).length > 0 }];
+    return nodes.some((other) => continues(one, other, nodes, moment)) ? [one] : [];
+  });
+  if (JSON.stringify(kept) !== JSON.stringify(earlier)) await recordEarlier(step, kept);
+  return awaitedBefore(node, records, cluster, moment);
+}
+
+/** The end of a message that names the way out for these problems; empty if none can be accepted. */
+export function orAccept(problems: readonly { subject?: string }[]): string {
+  const subjects = problems.flatMap(({ subject }) => subject ?? []);
+  return subjects.length === 0
+    ? ''
+    : `. To continue without what is missing: npx prox-ops roll ${howToAccept(subjects)}`;
+}
+
+/**
+ * What must be back before the lease is released for the node. Pods may wait for another member of its batch, so the last
+ * member checks the workloads of all.
+ */
+export async function expectedBack(step: Step): Promise<Served[]> {
+  const { record, progress } = await requireLease(step);
+  const own = progress.served ? [progress.served] : [];
+  if (record.inProgress.length > 1) return own.map((served) => ({ ...served, workloads: {} }));
+  return [...own, ...(record.earlier ?? []).filter(({ node, due }) => due && record.batch?.includes(node))];
+}
+
+/** Releases the lease, and keeps the node's record for the next nodes. */
+export async function releaseWithRecord(step: Step, how: 'healthy' | 'removed'): Promise<void> {
+  const { runId: run, clock } = step.ctx;
+  await releaseLease(step, ({ earlier = [], inProgress, batch = [] }, { served }) => {
+    const due = inProgress.length > 1;
+    const removed = how === 'removed' && { dueUntil: clock.now() + REMOVAL_COUNTS_FOR };
+    const others = earlier.map((one) => (one.due && batch.includes(one.node) ? { ...one, run, due } : one));
+    const own = served && { ...served, run, due, ...removed };
+    delete own?.machine;
+    return [...others, ...(own ? [own] : [])]
+      .map((one) => withoutAccepted(one, step.settings))
+      .filter((one) => !isEmpty(one));
+  });
+}

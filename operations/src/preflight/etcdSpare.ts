@@ -1,0 +1,39 @@
+import { assertMayReboot, assertQuorumWithout, type EtcdView, isOnlyMember } from '../cluster/etcdView.js';
+import type { EtcdMember } from '../clients/talosOutput.js';
+import type { Environment } from '../runtime/runContext.js';
+import type { Change } from './change.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+
+/** What runs a change. */
+export interface Runner {
+  /** `pulumi up` without prox-ops. */
+  isDirect: boolean;
+  temporaryHost: string | undefined;
+}
+
+/** What this process runs in, if its disk ends with it. */
+export function temporaryHost({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: Environment): string | undefined {
+  if (pod !== '') return 'a pod';
+  return CI === '' ? undefined : 'a CI job (CI is set)';
+}
+
+/**
+ * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
+ * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
+ */
+export function assertCanSpare(
+  view: EtcdView,
+  member: EtcdMember | undefined,
+  { name, action, keepsVm }: Change,
+  runner: Runner,
+): void {
+  const isRestored = !keepsVm && action !== 'remove' && !runner.isDirect;
+  (keepsVm || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
+  // Until the next VM runs, this machine has the only copy of etcd.
+  if (isRestored && isOnlyMember(view, member) && runner.temporaryHost !== undefined)
+    throw new PreconditionFailed(
+      'a run on a machine that keeps its disk, because etcd of the only control plane is saved there',
+      `this command runs in ${runner.temporaryHost}`,
+      `run npx prox-ops roll on your own machine, at least for ${name}`,
+    );
+}

@@ -1,0 +1,215 @@
+import type { OwnCheck } from './ownCheckDefinition.js';
+
+/**
+ * Inputs of the leave and join steps. All of it is plain data, stored in the stack's state: it must be enough to drain
+ * the node after the program that created it has changed or is gone.
+ */
+
+export type Role = 'controlplane' | 'worker';
+
+/** The planned node. The identity check compares the running machine with it. */
+export interface NodeTarget {
+  /** Kubernetes node name, host name, VM name and LINSTOR node name. */
+  name: string;
+  /** The VM's name when it differs from the node's, as for an adopted VM. */
+  vmName?: string;
+  role: Role;
+  vmId: number;
+  /** SMBIOS system UUID, lower case. */
+  uuid: string;
+  /** Proxmox host of the VM. */
+  host: string;
+  /** Machine API and kubelet address. */
+  address: string;
+  /** Whether the node has disks for LINSTOR: then its satellite must be online before the join is complete. */
+  satellite?: boolean;
+  /**
+   * Its data disk stays when its VM is replaced: the disk belongs to another VM, and the next VM gets it unchanged. Then
+   * nothing on it must be moved away. Absent: everything on the node's disks is deleted with its VM.
+   */
+  keepsDataDisk?: true;
+  /** SCSI slots of its data disks. Absent: only scsi1, or none. */
+  dataSlots?: number[];
+}
+
+/** How to reach the cluster. The two configs are secrets: never printed, on disk only as files of mode 0600. */
+export interface ClusterAccess {
+  clusterName: string;
+  /** YAML text. */
+  kubeconfig: string;
+  /** YAML text, with endpoints. */
+  talosconfig: string;
+  /** Addresses of all control planes, in order. */
+  controlPlanes: string[];
+  /** https://host:8006; the API token comes from the environment or `proxmoxToken`, never from here. */
+  proxmoxEndpoint: string;
+  /** USER@REALM!ID=UUID */
+  proxmoxToken: string;
+  /** Absent: no LINSTOR in this cluster. */
+  linstor?: LinstorAccess;
+  /** The only control plane is being replaced. Then requests to the Kubernetes API are not repeated. */
+  down?: true;
+}
+
+export interface LinstorAccess {
+  /**
+   * Base URL of the controller's REST API; absent: found in the cluster by namespace and selector through a
+   * port-forward.
+   */
+  url?: string;
+  namespace: string;
+  selector: string;
+  /** Name of the secret with the client certificate, in `namespace`, of a controller with TLS. */
+  clientSecret?: string;
+}
+
+/** All durations in seconds. */
+export interface Settings {
+  linstorGuardEnabled: boolean;
+  /** The guarded storage pool. */
+  linstorStoragePool: string;
+  /** The pool that was guarded when the node joined, if the stack file names another one now. Both are guarded. */
+  linstorFormerPool?: string;
+  linstorEvacuationTimeout: number;
+  linstorSettleTimeout: number;
+  drainTimeout: number;
+  /** Attempts to drain a node before it is uncordoned and the run stops. */
+  drainAttempts: number;
+  /** Evict pods with emptyDir volumes (their data is lost). */
+  deleteEmptyDirData: boolean;
+  /** Evict pods that no controller will recreate. */
+  evictUnmanagedPods: boolean;
+  /** Volumes whose last copy may be deleted with a node's VM: names, patterns or storage classes. Absent: none. */
+  expendableVolumes?: string[];
+  /**
+   * CSI drivers that prox-ops does not know, whose volumes are safe when a node's VM is replaced: they are not on the
+   * node, or on its kept data disk. Absent: none.
+   */
+  safeDrivers?: string[];
+  /** A patch may put a raw volume on the system disk. Used for machines that cannot be asked. */
+  rawVolumeOnSystemDisk?: true;
+  /** Codes of Ceph's warnings that do not stop a rollout. Absent: only the harmless ones. */
+  acceptedCephWarnings?: string[];
+  /** The user's own checks. Absent: none. */
+  checks?: OwnCheck[];
+  /** Where their commands run. Absent: in the current directory. */
+  checkDirectory?: string;
+  /** What may be missing after a change: NAMESPACE/WORKLOAD, NODE:NAME of a device or CSI driver, or node/NAME. */
+  acceptMissing?: string[];
+  /** PodDisruptionBudgets, as NAMESPACE/NAME, whose operator moves the pods of a cordoned node. Absent: none. */
+  operatorBudgets?: string[];
+  /** From the start of the VM until the node is Ready. */
+  nodeReadyTimeout: number;
+  /** etcd: member back as a healthy voter. */
+  etcdTimeout: number;
+  /** Directory for etcd snapshots (0700, files 0600). */
+  snapshotDirectory: string;
+  /** Health checks after a join: overall, one check, consecutive passes, tries. */
+  healthTimeout: number;
+  healthCheckTimeout: number;
+  healthPasses: number;
+  healthTries: number;
+  /** Reboots through Talos for a stalled join. */
+  maxRemediations: number;
+  rebootMode: 'default' | 'powercycle' | 'force';
+  /** Namespace of the lease. */
+  leaseNamespace: string;
+  /** Image of the network probe (agnhost). Absent: no probe. */
+  probeImage?: string;
+  /**
+   * How long an evacuation waits for a LINSTOR controller that does not answer: the drain may have just moved the
+   * controller's pod. Absent: the default.
+   */
+  linstorReachTimeout?: number;
+}
+
+export interface ReleaseTarget {
+  /** v1.12.0 */
+  talos: string;
+  /** v1.34.1 */
+  kubernetes: string;
+  /** Schematic id. */
+  schematic: string;
+}
+
+/** Inputs common to every lifecycle resource. */
+export interface LifecycleInputs {
+  node: NodeTarget;
+  access: ClusterAccess;
+  settings: Settings;
+  release: ReleaseTarget;
+  /** Output of the VM resource. When it changes, the VM is replaced, and all lifecycle steps with it. */
+  vm: string;
+  /**
+   * Only in `turn`. Absent for a VM from an older version, whose deletion also destroys unreferenced disks in Proxmox.
+   */
+  deletesOnlyItself?: true;
+  /** The operator installs the network: a first build does not wait until the nodes are Ready. */
+  ownCni?: boolean;
+}
+
+export type { LifecycleStep } from './table.js';
+
+/** The run that a step belongs to: its identity, clock, output and stop signal. */
+export interface StepContext {
+  /** Identifies this run in the lease. */
+  runId: string;
+  /** `user@host:pid`, as shown to the operator and written into the lease. */
+  holder: string;
+  clock: Clock;
+  /** Reports one line of progress, without secrets. */
+  report: (message: string) => void;
+  signal: AbortSignal;
+  /** Workers that this run replaces as a batch: it drains them one after the other. Absent: one node at a time. */
+  batch?: readonly string[];
+  /** The Proxmox host that this run drains or resumes. `batch` has its nodes, of any role. */
+  host?: string;
+  /** The machine is changed in place: its VM and everything on its disks stay. */
+  keepsVm?: true;
+  /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */
+  successor?: NodeTarget | null;
+  /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
+  keepsRunning?: true;
+  /** The user has asked for a new VM. Absent: as the run context says. */
+  wantsNewVm?: boolean;
+  /** Absent: as long as the run context says, or not at all. */
+  watch?: Watch;
+  /** The stack file gives the next VM a data disk on the same host. */
+  wantsDataDisk?: boolean;
+  /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */
+  devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
+}
+
+/** How long the health checks keep running after a changed node has passed them. */
+export interface Watch {
+  seconds: number;
+  /** Ends it early. */
+  stop?: AbortSignal;
+}
+
+/** Time. Tests replace it with a virtual clock. */
+export interface Clock {
+  /** Milliseconds since the epoch. It jumps when the machine's clock is corrected. */
+  now(): number;
+  /** Milliseconds since some moment, for timeouts: it never jumps. */
+  elapsed(): number;
+  delay(ms: number, signal?: AbortSignal): Promise<void>;
+}
+
+/**
+ * Why a step stopped, for the operator: what was expected, what was found, the state that the node is in now, and the
+ * next command.
+ */
+export class StepError extends Error {
+  constructor(
+    readonly node: string,
+    readonly step: string,
+    readonly details: { expected: string; found: string; state: string; next: string },
+  ) {
+    super(
+      `${node}: ${step} stopped. Expected: ${details.expected}. Found: ${details.found}. ` +
+        `State: ${details.state}. Next: ${details.next}`,
+    );
+    this.name = 'StepError';
+  }
+}

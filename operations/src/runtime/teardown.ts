@@ -1,0 +1,45 @@
+import { realProcesses, type Processes } from './processes.js';
+
+/** Environment variable with the name of the cluster that `pulumi destroy` deletes as a whole. */
+export const TEARDOWN = 'PROX_OPS_TEARDOWN';
+
+/**
+ * Whether this process is part of a destroy of that cluster. The variable is not enough, because it may still be
+ * set in a shell: the engine must also have been started with `destroy`.
+ */
+export function isTornDown(
+  cluster: string,
+  env: Readonly<Record<string, string | undefined>>,
+  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+): boolean {
+  return env[TEARDOWN] === cluster && processes.engineDestroys();
+}
+
+/**
+ * A direct `pulumi destroy` would take the nodes out of service one by one, with each attempt one step further.
+ * @throws Error unless the destroy names the cluster.
+ */
+export function refuseBareDestroy(
+  cluster: string,
+  env: Readonly<Record<string, string | undefined>> = process.env,
+  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+): void {
+  if (!processes.engineDestroys() || isTornDown(cluster, env, processes)) return;
+  throw new Error(
+    `pulumi destroy would delete the cluster ${cluster}. No node was changed. If you want that: npx prox-ops destroy, ` +
+      'which shows what is deleted, and asks first',
+  );
+}
+
+/** @returns why a preview or update must not run while the variable is set. */
+export function teardownLeftBehind(
+  env: Readonly<Record<string, string | undefined>> = process.env,
+  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+): string | undefined {
+  const value = env[TEARDOWN] ?? '';
+  if (value === '' || processes.engineDestroys()) return undefined;
+  return (
+    `${TEARDOWN}=${value} is set. Expected it for a destroy only: it skips the steps by which a node leaves the ` +
+    `cluster. Nothing was changed. Next: unset ${TEARDOWN}`
+  );
+}

@@ -1,0 +1,136 @@
+import type { Pod, Node } from '../clients/kubernetesObjects.js';
+import type { V1PodAffinityTerm } from '@kubernetes/client-node';
+import { cordoned, type Filter, portTaken, selectedAway, tainted, tooSmall } from './nodeFilters.js';
+import { amounts, requestsOf } from './requests.js';
+import { namespaceOf, type Scene } from './scene.js';
+import { spreadTooFar } from './spread.js';
+import { volumesElsewhere } from './volumeFilters.js';
+
+/**
+ * The default filters of kube-scheduler in the same order (Kubernetes v1.30 to v1.36). The scheduler has no API for
+ * this, so its documented rules are implemented here, and a test compares them with the real scheduler. Not covered:
+ * dynamic resource claims, scheduler extenders, pods of other schedulers, and preemption.
+ */
+const FILTERS: Filter[] = [
+  cordoned,
+  tainted,
+  selectedAway,
+  portTaken,
+  tooSmall,
+  volumesElsewhere,
+  spreadTooFar,
+  keptApart,
+];
+
+/** Why the pod cannot run on the node; undefined if it can. The scene must not include the pod itself. */
+export function whyNot(pod: Pod, node: Node, scene: Scene): string | undefined {
+  for (const filter of FILTERS) {
+    const why = filter(pod, node, scene);
+    if (why !== undefined) return why;
+  }
+  return undefined;
+}
+
+export interface Fit {
+  /** Names of nodes that can run the pod. */
+  nodes: string[];
+  /** Why the others cannot: reasons with the number of nodes, most common first. */
+  why: string;
+}
+
+export function fitOf(pod: Pod, scene: Scene): Fit {
+  const nodes: string[] = [];
+  const reasons = new Map<string, number>();
+  for (const node of scene.nodes) {
+    const why = whyNot(pod, node, scene);
+    if (why === undefined) nodes.push(node.metadata.name);
+    else reasons.set(why, (reasons.get(why) ?? 0) + 1);
+  }
+  const sorted = [...reasons]
+    .sort(([, a], [, b]) => b - a)
+    .map(([why, count]) => `${count} of ${scene.nodes.length}: ${why}`);
+  return { nodes, why: sorted.join('; ') };
+}
+
+/** InterPodAffinity: required terms of the pod, and the anti-affinity of running pods. */
+function keptApart(pod: Pod, node: Node, scene: Scene): string | undefined {
+  return (
+    missesAffinity(pod, node, scene) ??
+    (avoids(pod, node, scene) ? 'pod anti-affinity' : undefined) ??
+    (isAvoided(pod, node, scene) ? "another pod's anti-affinity" : undefined)
+  );
+}
+
+function antiAffinityOf({ spec }: Pod): V1PodAffinityTerm[] {
+  return spec?.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+}
+
+/** The value of the topology key on the node that a pod runs on. */
+function domainOf(pod: Pod, key: string, scene: Scene): string | undefined {
+  return scene.node(pod.spec?.nodeName)?.metadata.labels?.[key];
+}
+
+/** All terms must match the same pods. The first pod of a group with affinity to itself may start without others. */
+function missesAffinity(pod: Pod, node: Node, scene: Scene): string | undefined {
+  const terms = pod.spec?.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  if (terms.length === 0) return undefined;
+  const namespace = namespaceOf(pod);
+  const { labels = {} } = node.metadata;
+  const lacking = terms.find(({ topologyKey }) => !(topologyKey in labels));
+  if (lacking) return `pod affinity: no label ${lacking.topologyKey}`;
+  const matching = scene.pods.filter((other) => terms.every((term) => scene.matches(term, namespace, other)));
+  const near = terms.every(({ topologyKey }) =>
+    matching.some((other) => domainOf(other, topologyKey, scene) === labels[topologyKey]),
+  );
+  if (near) return undefined;
+  const isFirst = !matching.some((other) => terms.some(({ topologyKey }) => domainOf(other, topologyKey, scene)));
+  return isFirst && terms.every((term) => scene.matches(term, namespace, pod)) ? undefined : 'pod affinity';
+}
+
+function avoids(pod: Pod, node: Node, scene: Scene): boolean {
+  const namespace = namespaceOf(pod);
+  return antiAffinityOf(pod).some((term) => {
+    const domain = node.metadata.labels?.[term.topologyKey];
+    if (domain === undefined) return false;
+    return scene.pods.some(
+      (other) => domainOf(other, term.topologyKey, scene) === domain && scene.matches(term, namespace, other),
+    );
+  });
+}
+
+function isAvoided(pod: Pod, node: Node, scene: Scene): boolean {
+  return scene.pods.some((other) =>
+    antiAffinityOf(other).some((term) => {
+      const domain = node.metadata.labels?.[term.topologyKey];
+      if (domain === undefined || domainOf(other, term.topologyKey, scene) !== domain) return false;
+      return scene.matches(term, namespaceOf(other), pod);
+    }),
+  );
+}
+
+/**
+ * Pods that do not fit on the nodes that are not `closed`. This is an estimate that places the largest pod first, on
+ * the node with the most free CPU. The scheduler may find a better solution.
+ */
+export function withoutRoom(pods: Pod[], emptied: Scene, closed: readonly string[]): Pod[] {
+  const left: Pod[] = [];
+  let scene = emptied;
+  for (const pod of [...pods].sort((a, b) => weight(b) - weight(a))) {
+    const [target] = fitOf(pod, scene)
+      .nodes.filter((name) => !closed.includes(name))
+      .sort((a, b) => freeCpu(scene, b) - freeCpu(scene, a));
+    if (target === undefined) left.push(pod);
+    else scene = scene.with([...scene.pods, { ...pod, spec: { ...pod.spec, nodeName: target } }]);
+  }
+  return left;
+}
+
+function weight(pod: Pod): number {
+  const { cpu = 0, memory = 0 } = requestsOf(pod);
+  return cpu + memory / 2 ** 20;
+}
+
+function freeCpu(scene: Scene, name: string): number {
+  const { cpu = 0 } = amounts(scene.node(name)?.status?.allocatable);
+  return cpu - (scene.requestedOn(name)['cpu'] ?? 0);
+}

@@ -1,0 +1,132 @@
+import type { V1LabelSelector, V1PodAffinityTerm } from '@kubernetes/client-node';
+import type {
+  Volume,
+  StorageClass,
+  CsiNode,
+  Claim,
+  Pod,
+  Node,
+  KubeObject,
+  Budget,
+} from '../clients/kubernetesObjects.js';
+import { hasEnded } from '../clients/podLife.js';
+import { requestsOf, type Amounts } from './requests.js';
+import { selects } from './selectors.js';
+
+/** The objects that decide where a pod can run. */
+export interface SceneObjects {
+  nodes: Node[];
+  /** All pods. Those that have ended or have no node use no resources. */
+  pods: Pod[];
+  namespaces: KubeObject[];
+  claims: Claim[];
+  volumes: Volume[];
+  classes: StorageClass[];
+  csiNodes: CsiNode[];
+}
+
+/** The state of a cluster for the scheduler's filters. Immutable: `with` returns a copy with other pods. */
+export class Scene {
+  readonly nodes: Node[];
+  readonly pods: Pod[];
+  private readonly byNode = new Map<string, Pod[]>();
+  private readonly requested = new Map<string, Amounts>();
+  private readonly nodeByName: Map<string, Node>;
+  private readonly namespaceLabels: Map<string, Record<string, string>>;
+  private readonly claims: Map<string, Claim>;
+  private readonly volumes: Map<string, Volume>;
+  private readonly classes: Map<string, StorageClass>;
+  private readonly csiNodes: Map<string, CsiNode>;
+
+  constructor(private readonly objects: SceneObjects) {
+    this.nodes = objects.nodes;
+    this.pods = objects.pods.filter(usesResources);
+    for (const pod of this.pods) this.add(pod);
+    this.nodeByName = byName(objects.nodes);
+    this.namespaceLabels = new Map(objects.namespaces.map(({ metadata }) => [metadata.name, metadata.labels ?? {}]));
+    this.claims = new Map(objects.claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]));
+    this.volumes = byName(objects.volumes);
+    this.classes = byName(objects.classes);
+    this.csiNodes = byName(objects.csiNodes);
+  }
+
+  /** The same cluster with other pods and with these nodes cordoned. */
+  with(pods: Pod[], cordoned: string[] = []): Scene {
+    const nodes = this.nodes.map((node) => (cordoned.includes(node.metadata.name) ? closed(node) : node));
+    return new Scene({ ...this.objects, nodes, pods });
+  }
+
+  node(name: string | undefined): Node | undefined {
+    return name === undefined ? undefined : this.nodeByName.get(name);
+  }
+
+  podsOn(node: string): Pod[] {
+    return this.byNode.get(node) ?? [];
+  }
+
+  requestedOn(node: string): Amounts {
+    return this.requested.get(node) ?? {};
+  }
+
+  claim(namespace: string, name: string): Claim | undefined {
+    return this.claims.get(`${namespace}/${name}`);
+  }
+
+  volume(name: string): Volume | undefined {
+    return this.volumes.get(name);
+  }
+
+  storageClass(name: string | undefined): StorageClass | undefined {
+    return name === undefined ? undefined : this.classes.get(name);
+  }
+
+  csiNode(name: string): CsiNode | undefined {
+    return this.csiNodes.get(name);
+  }
+
+  /** Whether an affinity term of a pod in namespace `home` matches `other`. */
+  matches(term: V1PodAffinityTerm, home: string, other: Pod): boolean {
+    const { namespaces = [], namespaceSelector, labelSelector } = term;
+    const namespace = namespaceOf(other);
+    const own = namespaces.length === 0 && namespaceSelector === undefined && namespace === home;
+    const inside = own || namespaces.includes(namespace) || this.selectsNamespace(namespaceSelector, namespace);
+    return inside && selects(labelSelector, other.metadata.labels);
+  }
+
+  private selectsNamespace(selector: V1LabelSelector | undefined, namespace: string): boolean {
+    return selects(selector, this.namespaceLabels.get(namespace));
+  }
+
+  private add(pod: Pod): void {
+    const node = pod.spec?.nodeName ?? '';
+    const here = this.byNode.get(node);
+    if (here) here.push(pod);
+    else this.byNode.set(node, [pod]);
+    const sum = this.requested.get(node) ?? {};
+    for (const [resource, amount] of Object.entries(requestsOf(pod))) sum[resource] = (sum[resource] ?? 0) + amount;
+    this.requested.set(node, sum);
+  }
+}
+
+export function namespaceOf({ metadata }: KubeObject): string {
+  return metadata.namespace ?? 'default';
+}
+
+function usesResources(pod: Pod): boolean {
+  return pod.spec?.nodeName !== undefined && !hasEnded(pod);
+}
+
+/** A node after `kubectl cordon`. The node lifecycle controller adds the taint. */
+function closed(node: Node): Node {
+  const key = 'node.kubernetes.io/unschedulable';
+  const taints = (node.spec?.taints ?? []).filter((taint) => taint.key !== key);
+  return { ...node, spec: { ...node.spec, unschedulable: true, taints: [...taints, { key, effect: 'NoSchedule' }] } };
+}
+
+function byName<T extends KubeObject>(objects: T[]): Map<string, T> {
+  return new Map(objects.map((object) => [object.metadata.name, object]));
+}
+
+export function covers(budget: Budget, pod: Pod): boolean {
+  return namespaceOf(budget) === namespaceOf(pod) && selects(budget.spec?.selector, pod.metadata.labels);
+}

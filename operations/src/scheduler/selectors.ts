@@ -1,0 +1,53 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { V1LabelSelector, V1NodeSelectorRequirement, V1NodeSelectorTerm } from '@kubernetes/client-node';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Whether a label selector matches. An absent selector matches nothing, an empty one everything. */
+export function selects(selector: V1LabelSelector | undefined, labels: Labels = {}): boolean {
+  if (!selector) return false;
+  const equal = Object.entries(selector.matchLabels ?? {}).every(([key, value]) => labels[key] === value);
+  return equal && (selector.matchExpressions ?? []).every((requirement) => meets(requirement, labels));
+}
+
+export function isEmpty(selector: V1LabelSelector): boolean {
+  return Object.keys(selector.matchLabels ?? {}).length === 0 && (selector.matchExpressions ?? []).length === 0;
+}
+
+/** Whether labels meet one requirement. Unknown operators match nothing. */
+export function meets({ key, operator, values = [] }: V1NodeSelectorRequirement, labels: Labels): boolean {
+  const value = labels[key];
+  switch (operator) {
+    case 'In':
+      return value !== undefined && values.includes(value);
+    case 'NotIn':
+      return value === undefined || !values.includes(value);
+    case 'Exists':
+      return value !== undefined;
+    case 'DoesNotExist':
+      return value === undefined;
+    case 'Gt':
+      return compares(value, values[0], (a, b) => a > b);
+    case 'Lt':
+      return compares(value, values[0], (a, b) => a < b);
+    default:
+      return false;
+  }
+}
+
+function compares(left: string | undefined, right: string | undefined, holds: (a: bigint, b: bigint) => boolean) {
+  const whole = /^[+-]?\d+$/;
+  return left !== undefined && right !== undefined && whole.test(left) && whole.test(right)
+    ? holds(BigInt(left), BigInt(right))
+    : false;
+}
+
+/** Whether the node matches any term. A term without requirements matches no node. */
+export function matchesTerms(terms: V1NodeSelectorTerm[], node: Node): boolean {
+  const { labels = {}, name } = node.metadata;
+  return terms.some(({ matchExpressions = [], matchFields = [] }) => {
+    if (matchExpressions.length + matchFields.length === 0) return false;
+    const fields = matchFields.every((field) => meets(field, { 'metadata.name': name }));
+    return fields && matchExpressions.every((requirement) => meets(requirement, labels));
+  });
+}

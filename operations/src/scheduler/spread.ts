@@ -1,0 +1,81 @@
+import type { Pod, Node } from '../clients/kubernetesObjects.js';
+import type { V1LabelSelector, V1TopologySpreadConstraint } from '@kubernetes/client-node';
+import { isSelected, untolerated } from './nodeFilters.js';
+import { namespaceOf, type Scene } from './scene.js';
+import { isEmpty, selects } from './selectors.js';
+
+/**
+ * The hard constraints of PodTopologySpread. By default, a cordoned node counts as a domain: a drained node has no
+ * pods, so the minimum is zero, and pods with a small maxSkew fit on no other node.
+ */
+export function spreadTooFar(pod: Pod, node: Node, scene: Scene): string | undefined {
+  const constraints = hardConstraints(pod);
+  const { labels = {} } = node.metadata;
+  for (const constraint of constraints) {
+    const { topologyKey, maxSkew } = constraint;
+    const domain = labels[topologyKey];
+    if (domain === undefined) return `spread constraint: no label ${topologyKey}`;
+    const counts = countDomains(pod, constraint, constraints, scene);
+    const own = selects(constraint.labelSelector, pod.metadata.labels) ? 1 : 0;
+    if ((counts.get(domain) ?? 0) + own - minimum(counts, constraint) > maxSkew)
+      return `spread constraint ${topologyKey}, maxSkew ${maxSkew}`;
+  }
+  return undefined;
+}
+
+function hardConstraints({ spec, metadata }: Pod): V1TopologySpreadConstraint[] {
+  return (spec?.topologySpreadConstraints ?? [])
+    .filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule')
+    .map((constraint) => ({ ...constraint, labelSelector: completed(constraint, metadata.labels ?? {}) }));
+}
+
+/** Adds the pod's values of the labels in matchLabelKeys. Newer API servers have already merged them. */
+function completed(
+  { labelSelector, matchLabelKeys = [] }: V1TopologySpreadConstraint,
+  labels: Record<string, string>,
+): V1LabelSelector {
+  // Without a selector, no pod matches.
+  if (!labelSelector) return { matchExpressions: [{ key: '', operator: 'In', values: [] }] };
+  const own = matchLabelKeys.flatMap((key) => {
+    const value = labels[key];
+    return value === undefined ? [] : [{ key, operator: 'In', values: [value] }];
+  });
+  return { ...labelSelector, matchExpressions: [...(labelSelector.matchExpressions ?? []), ...own] };
+}
+
+function countDomains(
+  pod: Pod,
+  constraint: V1TopologySpreadConstraint,
+  all: V1TopologySpreadConstraint[],
+  scene: Scene,
+): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const node of scene.nodes) {
+    const { labels = {}, name } = node.metadata;
+    if (!all.every(({ topologyKey }) => topologyKey in labels)) continue;
+    if (!counted(pod, constraint, node)) continue;
+    const domain = labels[constraint.topologyKey] ?? '';
+    counts.set(domain, (counts.get(domain) ?? 0) + matching(constraint, namespaceOf(pod), scene.podsOn(name)));
+  }
+  return counts;
+}
+
+function counted(pod: Pod, constraint: V1TopologySpreadConstraint, node: Node): boolean {
+  const { nodeAffinityPolicy = 'Honor', nodeTaintsPolicy = 'Ignore' } = constraint;
+  if (nodeAffinityPolicy === 'Honor' && !isSelected(pod, node)) return false;
+  return nodeTaintsPolicy !== 'Honor' || untolerated(pod, node) === undefined;
+}
+
+function matching({ labelSelector }: V1TopologySpreadConstraint, namespace: string, pods: Pod[]): number {
+  if (!labelSelector || isEmpty(labelSelector)) return 0;
+  return pods.filter(
+    (pod) =>
+      pod.metadata.deletionTimestamp === undefined &&
+      namespaceOf(pod) === namespace &&
+      selects(labelSelector, pod.metadata.labels),
+  ).length;
+}
+
+function minimum(counts: Map<string, number>, { minDomains = 1 }: V1TopologySpreadConstraint): number {
+  return counts.size < minDomains ? 0 : Math.min(...counts.values());
+}

@@ -1,0 +1,29 @@
+import type { LifecycleStep } from '../runtime/contract.js';
+import { runContext } from '../runtime/runContext.js';
+import type { Step } from './step.js';
+
+/**
+ * Workers that one run replaces at the same time, because the operator asked for it (`--parallel`): the batch of the
+ * step's node. Empty: the node is replaced alone, as a control plane always is. Or the nodes of a drained host.
+ */
+export function batchOf({ node, ctx, deps }: Step): readonly string[] {
+  const batch = ctx.batch ?? runContext(deps.env).batch ?? [];
+  if (ctx.host !== undefined) return batch;
+  return node.role === 'worker' && batch.length > 1 && batch.includes(node.name) ? batch : [];
+}
+
+/**
+ * Whether the step may take a node out of service while others of its batch are. Only the run's own process may,
+ * because it drains one node after the other. An engine works on several at once, so it only continues with nodes that
+ * are drained.
+ */
+export function opensBatch({ ctx }: Step): boolean {
+  return ctx.batch !== undefined;
+}
+
+const DEFERRED: readonly LifecycleStep[] = ['evacuation', 'drain', 'turn'];
+
+/** Whether the run itself does this step of a join, after the engine has finished the whole batch. */
+export function isDeferredToRun(step: Step, name: LifecycleStep): boolean {
+  return runContext(step.deps.env).wholeBatch === true && batchOf(step).length > 0 && DEFERRED.includes(name);
+}

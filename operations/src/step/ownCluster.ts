@@ -1,0 +1,45 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import { IDENTITY_VARIABLE } from '../clients/identity.js';
+import type { Session } from '../clients/session.js';
+import type { ClusterAccess } from '../runtime/contract.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import type { Step } from './step.js';
+
+/** Sessions whose Kubernetes API was verified to be this cluster's. */
+const known = new WeakSet<Session>();
+
+/**
+ * A kubeconfig from the environment may point to another cluster. A missing node there would look drained, and a node
+ * with the same name would be drained by mistake. So before the first write, at least one control plane must have one
+ * of our addresses, and the step's node must run on its planned machine. @throws PreconditionFailed.
+ */
+export async function assertOwnCluster(step: Step): Promise<void> {
+  const { session, node, inputs } = step;
+  if (session.givenIdentity !== true || known.has(session)) return;
+  const nodes = await ownNodes(session, inputs.access);
+  const uuid = nodes.find(({ metadata }) => metadata.name === node.name)?.status?.nodeInfo?.systemUUID?.toLowerCase();
+  if (uuid && uuid !== node.uuid.toLowerCase())
+    throw wrong(`node ${node.name} on the machine ${node.uuid}`, `it runs on ${uuid}`);
+  known.add(session);
+}
+
+/**
+ * All nodes of the API. @throws PreconditionFailed when the kubeconfig from the environment points to another cluster.
+ */
+export async function ownNodes(session: Session, { controlPlanes }: ClusterAccess): Promise<Node[]> {
+  const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  if (session.givenIdentity !== true) return nodes;
+  const all = nodes.flatMap(({ status }) => status?.addresses ?? []);
+  const addresses = all.flatMap(({ type, address }) => (type === 'InternalIP' ? [address] : []));
+  if (addresses.some((address) => controlPlanes.includes(address))) return nodes;
+  const found = addresses.length === 0 ? 'no node' : `nodes at ${addresses.slice(0, 3).join(', ')}`;
+  throw wrong(`a control plane at ${controlPlanes.join(' or ')}`, found);
+}
+
+function wrong(expected: string, found: string): PreconditionFailed {
+  return new PreconditionFailed(
+    `the cluster in ${IDENTITY_VARIABLE} to have ${expected}`,
+    found,
+    `set ${IDENTITY_VARIABLE} to a kubeconfig of this cluster, or unset it; then run the same command again`,
+  );
+}

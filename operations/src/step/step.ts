@@ -1,0 +1,211 @@
+import { randomUUID } from 'node:crypto';
+import type { EtcdRecoverer } from '../clients/talos.js';
+import type { ApiPath } from '../clients/permissions.js';
+import { type Proxmox, ProxmoxClient } from '../clients/proxmox/client.js';
+import { connect, type Session } from '../clients/session.js';
+import { TalosCli } from '../clients/talos.js';
+import type { Clock, LifecycleInputs, NodeTarget, ReleaseTarget, Settings, StepContext } from '../runtime/contract.js';
+import { type Environment, runContext } from '../runtime/runContext.js';
+import { realClock } from '../runtime/clock.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { holderName, type Processes, realProcesses } from '../runtime/processes.js';
+import { redactor } from '../runtime/redact.js';
+import { isStopping } from '../runtime/stopNote.js';
+import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
+
+/** External dependencies of a step. Tests replace them. */
+export interface StepDeps {
+  connect: (access: LifecycleInputs['access'], clock: Clock) => Promise<Session>;
+  /** Proxmox only: during a destroy the rest of the cluster may be down. */
+  proxmox: (access: LifecycleInputs['access']) => Pick<Proxmox, 'vm' | 'hostState'>;
+  /** The machine API only: a new control plane has no Kubernetes yet. */
+  talos: (access: LifecycleInputs['access']) => EtcdRecoverer;
+  /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */
+  keepSnapshot?: (talos: Session['talos'], address: string) => Promise<string>;
+  processes: Processes;
+  /** Whether the user has pressed Ctrl-C in this run. Also for steps that must not just end then. */
+  isStopping?: (runId: string) => boolean;
+  /** Calls `callback` every `ms` milliseconds without keeping the process alive. @returns a function that stops it. */
+  every: (ms: number, callback: () => void) => () => void;
+  env: Readonly<Record<string, string | undefined>>;
+}
+
+/** Inputs of a step. A node that is removed for good has no release and no VM. */
+export type StepInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings' | 'ownCni'> & { release?: ReleaseTarget };
+
+/** One step for one node, with everything it needs. */
+export interface Step {
+  /** The phase of a replacement, as users see it: `drain`, `health`, and so on; or `remove`. */
+  name: string;
+  inputs: StepInputs;
+  node: NodeTarget;
+  settings: Settings;
+  session: Session;
+  ctx: StepContext;
+  deps: StepDeps;
+  /** A line of progress: names node and step, carries no secret. */
+  report: (message: string) => void;
+  redact: (text: string) => string;
+}
+
+/** The timeout is in seconds. */
+export interface WaitOptions<T> extends Pick<
+  Waiting<T>,
+  'timeout' | 'look' | 'watch' | 'watchCoversAll' | 'onTimeout'
+> {
+  every?: number;
+  /** It may take hours, and the work continues without us: see `afterCtrlC`. */
+  endsAfterCtrlC?: boolean;
+}
+
+export const realDeps: StepDeps = {
+  connect,
+  proxmox: ({ proxmoxEndpoint, proxmoxToken }) => new ProxmoxClient(proxmoxEndpoint, proxmoxToken),
+  talos: ({ talosconfig }) => new TalosCli(talosconfig),
+  processes: realProcesses,
+  isStopping,
+  every: (ms, callback) => {
+    const timer = setInterval(callback, ms).unref();
+    return () => clearInterval(timer);
+  },
+  env: process.env,
+};
+
+/** For what reads the cluster outside of a step. */
+export const realPorts: { clock: Clock; deps: StepDeps } = { clock: realClock, deps: realDeps };
+
+/** For steps that the driver runs itself: there is no engine above this process that could end. */
+export const OWN_RUN: Partial<StepDeps> = {
+  processes: {
+    ...realProcesses,
+    self: () => ({ ...realProcesses.self(), engine: [] }),
+    engineAlive: () => true,
+    endWithEngine: () => undefined,
+  },
+};
+
+/** Run id for a direct `pulumi up`: one for all steps of this process. */
+const ownRunId = randomUUID();
+
+export async function openStep(
+  name: string,
+  made: StepInputs,
+  given: Partial<StepContext> = {},
+  givenDeps: Partial<StepDeps> = {},
+): Promise<Step> {
+  const deps = { ...realDeps, ...givenDeps };
+  deps.processes.endWithEngine();
+  const ctx = context(given, deps);
+  const inputs = withStepSettings(made, deps.env);
+  const redact = redactor(inputs.access);
+  const { node, settings } = inputs;
+  const report = (message: string): void => ctx.report(redact(`[${node.name}] ${name}: ${message}`));
+  const session = await deps.connect(inputs.access, ctx.clock);
+  return { name, inputs, node, settings, session, ctx, deps, report, redact };
+}
+
+/** The engine shows what a dynamic provider prints while the step runs. */
+export function realReport(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
+  return {
+    runId: runContext(deps.env).runId ?? ownRunId,
+    holder: holderName(deps.processes.self()),
+    clock: realClock,
+    report: realReport,
+    // One for each step: its waits add listeners, which stay when the step is abandoned.
+    signal: new AbortController().signal,
+    ...given,
+  };
+}
+
+/** Longest time between two checks without a watch, in milliseconds. */
+const LOOK_EVERY = 2_000;
+/** The same with a watch, in case it misses a change. */
+const LOOK_BESIDE_WATCH = 15_000;
+
+/** Waits with the step's clock and reports progress. @throws WaitTimeout, AbortError. */
+export async function waitFor<T>(step: Step, options: WaitOptions<T>): Promise<T> {
+  const { clock, signal } = step.ctx;
+  const heed = options.endsAfterCtrlC ? afterCtrlC(step) : undefined;
+  const look: typeof options.look = async () => {
+    const found = await options.look();
+    if ('waiting' in found) heed?.(found.waiting);
+    return found;
+  };
+  return until({
+    clock,
+    signal,
+    every: options.watch ? LOOK_BESIDE_WATCH : LOOK_EVERY,
+    ...options,
+    look,
+    timeout: options.timeout * 1000,
+    onWaiting: (text) => step.report(`waiting: ${text}`),
+  });
+}
+
+/** Seconds that storage still gets after Ctrl-C. Often that is enough to finish the node. */
+const AFTER_CTRL_C = 120;
+
+export class StoppedWaiting extends PreconditionFailed {}
+
+/** @returns a function to call while storage is awaited. It answers Ctrl-C at once, and throws StoppedWaiting soon after. */
+export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (waiting: string) => void {
+  let end: number | undefined;
+  return (waiting) => {
+    if (end === undefined && deps.isStopping?.(runId)) {
+      end = clock.elapsed() + AFTER_CTRL_C * 1000;
+      report(`Ctrl-C: the storage gets ${AFTER_CTRL_C} s more, then the run stops waiting for it`);
+    }
+    if (end === undefined || clock.elapsed() < end) return;
+    const next = 'wait until the storage has finished, which it does without prox-ops; then npx prox-ops roll';
+    throw new StoppedWaiting(`the storage to finish within ${AFTER_CTRL_C} s after Ctrl-C`, waiting, next);
+  };
+}
+
+/** A wait that fails with a message after its timeout. */
+export interface Deadline<T> extends WaitOptions<T> {
+  expected: string;
+  /** The setting that has the timeout. */
+  setting?: string;
+}
+
+/** Like `waitFor`. @throws PreconditionFailed after the timeout. */
+export function expectWithin<T>(step: Step, { expected, setting, ...options }: Deadline<T>): Promise<T> {
+  const onTimeout = ({ seconds, waiting }: WaitTimeout): never => {
+    const within = `${expected} within ${seconds} s${setting === undefined ? '' : ` (${setting})`}`;
+    throw new PreconditionFailed(within, waiting);
+  };
+  return waitFor(step, { ...options, onTimeout });
+}
+
+/** Watches a collection of the Kubernetes API. */
+export function watching(step: Step, path: ApiPath<'watch'>, query: Record<string, string> = {}): Watcher {
+  return (onChange, signal) => step.session.kubernetes.watch(path, query, onChange, signal);
+}
+
+/** The inputs of a step that a run may override. */
+export type Settled = Pick<LifecycleInputs, 'access' | 'settings'>;
+
+/**
+ * The inputs of a step with the run's settings, if it has any. Otherwise a delete would use the settings that its
+ * resource was created with, and ignore later edits of the stack file and `--set`.
+ */
+export function withStepSettings<T extends Settled>(made: T, env: Environment): T {
+  const { steps } = runContext(env);
+  if (!steps) return made;
+  const { settings, linstor = made.access.linstor } = steps;
+  return {
+    ...made,
+    settings: { ...settings, ...formerPool(made, settings) },
+    access: { ...made.access, ...(linstor && { linstor }) },
+  };
+}
+
+/** The node's replicas may still be in the pool that was configured when it joined. */
+function formerPool({ access, settings: made }: Settled, now: Settings): Partial<Settings> {
+  if (!access.linstor || made.linstorStoragePool === now.linstorStoragePool) return {};
+  return { linstorFormerPool: made.linstorStoragePool };
+}

@@ -1,0 +1,214 @@
+import { TalosError } from '../clients/talos.js';
+import type { TalosVolume } from '../clients/talosOutput.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
+import {
+  checkHandOver,
+  handOver,
+  refuseDetachedDisks,
+  refuseUsedDisk,
+  shutDown,
+  takeBack,
+  usesDataDisk,
+} from '../dataDisk/handOver.js';
+import { attachedVolume, pathOf, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
+import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
+import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import { waitFor, type Step } from '../step/step.js';
+import { refuseBlockers } from '../runtime/finding.js';
+import { unopenableVolumes } from '../dataDisk/keys.js';
+import { describeMissing, missingVolumes, mountPointOf, type SeenDisk } from '../storage/dataDisk.js';
+import { readNode } from '../node/cordon.js';
+import { keepsDataDisk } from './keptStorage.js';
+import type { NodeInProgress } from '../lease/leaseRecord.js';
+import { plannedVm } from '../vm/plannedVm.js';
+import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { eachDisk, keyOf } from '../clients/diskSlots.js';
+
+/** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
+const FOUND_WITHIN = 120;
+/** The same once the node is Ready. */
+const MOUNTED_WITHIN = 20;
+
+/** The step as it is for a VM without a data disk, if only the node's next VM gets one: nothing is kept for that VM. */
+export async function ofPresentDisk(step: Step): Promise<Step> {
+  const { ctx, node, session } = step;
+  if (ctx.keepsVm || !keepsDataDisk(step) || !(await session.proxmox.vm(node.vmId))) return step;
+  if (await usesDataDisk(session.proxmox.writer, userOf(step))) return step;
+  for (const disk of eachDisk(userOf(step))) await refuseUsedDisk(session.proxmox.writer, disk);
+  const successor = { ...(ctx.successor ?? node) };
+  delete successor.keepsDataDisk;
+  return { ...step, ctx: { ...ctx, successor } };
+}
+
+/**
+ * Changes nothing. @throws PreconditionFailed if the disk would not outlive the VM, or a detached disk would be deleted with
+ * it. Nothing was drained for it then.
+ */
+export async function checkDataDisk(step: Step): Promise<void> {
+  const { writer } = step.session.proxmox;
+  await checkKeys(step);
+  if (keepsDataDisk(step)) for (const disk of eachDisk(userOf(step))) await checkHandOver(writer, disk);
+  // The driver drains the members of a batch before the engine has decided about their disks.
+  else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
+  else await refuseLostDisks(step);
+}
+
+/**
+ * A dead machine cannot be asked, and must remain replaceable. For it, only the rules of the stack file apply.
+ * @throws PreconditionFailed if the next machine could not open a volume on the data disk.
+ */
+export async function checkKeys(step: Step): Promise<void> {
+  const { node, ctx, session } = step;
+  if (!keepsDataDisk(step)) return;
+  const volumes = await session.talos.volumes(node.address).catch(noVolumes);
+  const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
+  refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), 'npx prox-ops roll');
+}
+
+function noVolumes(error: unknown): [] {
+  if (error instanceof TalosError) return [];
+  throw error;
+}
+
+/** Creates the VMs that get the disks of a VM that is about to be replaced. Safe to repeat. */
+export async function provideHolders(
+  step: Step,
+  disks: Pick<DataDiskOrder, 'slot' | 'size' | 'storage'>[],
+): Promise<void> {
+  for (const { slot = 1, size, storage } of disks) {
+    // An order without a description would leave the disk with its VM.
+    const order = { ...userOf(step), slot, size, storage, description: 'its next VM' };
+    await provideDataDisk(step.session.proxmox.writer, order, true);
+  }
+}
+
+async function refuseLostDisks(step: Step): Promise<void> {
+  const { writer } = step.session.proxmox;
+  await refuseDetachedDisks(writer, userOf(step));
+  for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk, step.ctx.wantsDataDisk === true);
+}
+
+/** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
+export async function noteShutdown(step: Step): Promise<void> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  if (!dataDisk) return;
+  const seen = { ...dataDisk };
+  delete seen.boot;
+  await recordProgress(step, { dataDisk: seen });
+}
+
+/** The last action before the VM is deleted. @throws PreconditionFailed if a disk that should stay would be lost. */
+export async function releaseDataDisk(step: Step): Promise<void> {
+  if (!keepsDataDisk(step)) return refuseLostDisks(step);
+  const volume = await fenced(step, () => handOver(step.session.proxmox.writer, userOf(step)));
+  step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
+}
+
+/** Call before the VM is deleted in the destroy of a whole cluster, which keeps data disks, too. */
+export async function saveDataDisk(step: Step): Promise<void> {
+  if (step.node.keepsDataDisk) await shutDown(step.session.proxmox.writer, userOf(step));
+}
+
+/**
+ * Call when a node returns to service: a run may have been killed between `releaseDataDisk` and the deletion of the VM.
+ * @returns whether the VM was off. It boots now.
+ */
+export async function restoreDataDisk(step: Step): Promise<boolean> {
+  if (step.node.keepsDataDisk !== true || (await wasNeverOff(step))) return false;
+  // Another machine may have the id of a deleted VM: it must not get the disk.
+  await plannedVm(step);
+  return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step, step.node)));
+}
+
+/** Then its machine has its disk, and Proxmox need not answer. */
+async function wasNeverOff(step: Step): Promise<boolean> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  const node = await readNode(step);
+  // Kubernetes shows the last boot of a machine that is off, too.
+  return node !== undefined && holds(node, 'Ready') && isBoot(node, dataDisk);
+}
+
+function isBoot({ status }: Node, dataDisk: NodeInProgress['dataDisk']): boolean {
+  return dataDisk?.boot !== undefined && dataDisk.boot === status?.nodeInfo?.bootID;
+}
+
+/**
+ * Call before the node gets pods again: without the data, they would start with empty directories on the system disk.
+ * @param boots its VM was off, so Kubernetes still shows the boot before.
+ * @throws PreconditionFailed if the disk is missing, or has other contents than before the node left.
+ */
+export async function waitForData(step: Step, boots: boolean): Promise<void> {
+  const { dataDisk } = (await requireLease(step)).progress;
+  if (!dataDisk || dataDisk.contents.length + dataDisk.paths.length === 0) return;
+  // The machine still runs: then it has its disk, and its API need not answer.
+  const node = boots ? undefined : await readNode(step);
+  if (node && isBoot(node, dataDisk)) return;
+  const { nodeReadyTimeout } = step.settings;
+  const timeout = boots ? nodeReadyTimeout : Math.min(FOUND_WITHIN, nodeReadyTimeout);
+  const onTimeout = (error: WaitTimeout) => failWithoutData(step, error);
+  await waitFor(step, { timeout, look: () => lookForData(step, dataDisk), onTimeout });
+  step.report('its data disk has the same contents as before');
+}
+
+async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
+  try {
+    const { talos } = step.session;
+    const { address, dataSlots } = step.node;
+    const [volumes, contents] = await Promise.all([talos.volumes(address), talos.dataDiskContents(address, dataSlots)]);
+    const lost = before.contents.filter((id) => !contents.includes(id));
+    // Earlier releases also recorded the UUIDs of swap, which never return.
+    const swaps = before.deletedDevices ? 0 : volumes.filter(({ id, disk }) => id.startsWith('s-') && disk).length;
+    if (lost.length > Math.min(swaps, before.contents.length - 1) && lost.length > 0)
+      return { waiting: `its data disk with the UUIDs ${listed(lost)}; found ${listed(contents) || 'none'}` };
+    const missing = missingVolumes(volumes).filter((volume) => before.paths.includes(mountPointOf(volume)));
+    if (missing.length === 0) return { done: undefined };
+    const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
+    return { waiting: `${listed(missing.map(mountPointOf))} to be mounted${errors}` };
+  } catch (error) {
+    if (error instanceof TalosError) return { waiting: messageOf(error) };
+    throw error;
+  }
+}
+
+/**
+ * Names the user volumes that a new machine lacks. This stops nothing: a volume may never have worked, and
+ * `waitForData` guards those that did.
+ */
+export async function reportMissingVolumes(step: Step): Promise<void> {
+  let missing: TalosVolume[] = [];
+  const look = async (): Promise<Look<void>> => {
+    missing = missingVolumes(await step.session.talos.volumes(step.node.address).catch(noVolumes));
+    const due = missing.filter(({ phase }) => phase !== 'failed').map(mountPointOf);
+    return due.length === 0 ? { done: undefined } : { waiting: `${listed(due)} to be mounted` };
+  };
+  await waitFor(step, {
+    timeout: Math.min(MOUNTED_WITHIN, step.settings.nodeReadyTimeout),
+    look,
+    onTimeout: () => undefined,
+  });
+  for (const volume of missing)
+    step.report(
+      `${describeMissing(volume)}. Pods that use it fail, or write to the system disk. Check its UserVolumeConfig`,
+    );
+}
+
+async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {
+  const { name, vmId, host } = step.node;
+  const disks = eachDisk(userOf(step, step.node));
+  const vm = pathOf({ node: host, vmid: vmId });
+  const volumes = await Promise.all(
+    disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, vm, disk)) ?? 'no disk'),
+  );
+  throw new PreconditionFailed(
+    `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`,
+    waiting,
+    `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes; then npx prox-ops roll. ` +
+      `The node stays cordoned, and nothing was deleted`,
+  );
+}
+
+/** With the disks that the node's next VM gets, unless others are given. */
+function userOf({ node, inputs, ctx }: Step, { dataSlots: slots } = ctx.successor ?? node): DiskUser {
+  return { cluster: inputs.access.clusterName, node: node.name, vmId: node.vmId, host: node.host, slots };
+}

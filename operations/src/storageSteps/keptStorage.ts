@@ -1,0 +1,214 @@
+import { gib } from '../storage/linstor/placement.js';
+import { TalosError } from '../clients/talos.js';
+import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { Look } from '../runtime/waiting.js';
+import type { Obstacle, Rebuild, StorageSystem } from '../storage/backend.js';
+import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
+import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
+import { waitFor, type Step } from '../step/step.js';
+import { readNode } from '../node/cordon.js';
+import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { holdSettings } from './storageSettings.js';
+import { storageNow, trustedStorage } from './stepStorage.js';
+
+/*
+ * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
+ * without it for some minutes, and be complete again before the next node leaves.
+ */
+
+/** Milliseconds between two checks. */
+const POLL = 10_000;
+/** Progress is reported in steps of this many percent. */
+const PERCENT_STEP = 5;
+
+/**
+ * What stays on the data disk, from the lease if an earlier run has recorded it: by now, the machine may be off. If it
+ * does not answer, data in directories counts as lost.
+ */
+export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
+  const { progress } = await requireLease(step);
+  if (progress.dataDisk) return { ...unconfirmedPlaces(step.settings), ...progress.dataDisk };
+  try {
+    const { talos } = step.session;
+    // Not the contents of a disk that the next VM gives up: its join would wait for them.
+    const { dataSlots } = step.ctx.successor ?? step.node;
+    const [places, contents] = await Promise.all([
+      readKeptPlaces(talos, step.node.address),
+      talos.dataDiskContents(step.node.address, dataSlots),
+    ]);
+    const boot = (await readNode(step))?.status?.nodeInfo?.bootID;
+    await recordProgress(step, { dataDisk: { ...places, contents, ...(boot !== undefined && { boot }) } });
+    return places;
+  } catch (error) {
+    if (!(error instanceof TalosError)) throw error;
+    step.report(`cannot find out which directories are on its data disk: ${messageOf(error)}`);
+    return unconfirmedPlaces(step.settings);
+  }
+}
+
+/**
+ * Whether the next VM of the node gets the same data disk. Not if the node leaves for good, or moves to another host: then
+ * its data must be moved away. On a drained host, all disks stay.
+ */
+export function keepsDataDisk({ node, ctx }: Step): boolean {
+  if (ctx.host !== undefined) return true;
+  const next = ctx.successor === undefined ? node : ctx.successor;
+  return next?.keepsDataDisk === true && next.host === node.host;
+}
+
+/**
+ * Names of the storage systems whose copies on this node all stay on its data disk. Recorded in the lease.
+ * @param again ignores the record: an interrupted change in place may have kept copies on the system disk, too.
+ */
+export async function keptSystems(step: Step, again = false): Promise<string[]> {
+  if (!keepsDataDisk(step)) return [];
+  const { progress } = await requireLease(step);
+  if (progress.keeps && !again) return progress.keeps;
+  const [{ systems }, places] = await Promise.all([trustedStorage(step), keptPlacesOf(step)]);
+  const { name } = step.node;
+  const keeps = systems
+    .filter(({ evacuation }) => !(evacuation && progress.evacuated))
+    // An in-place change keeps all disks.
+    .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, places))
+    .map((system) => system.name);
+  await recordProgress(step, { keeps });
+  for (const system of systems.filter((one) => keeps.includes(one.name) && one.copies(name).length > 0))
+    step.report(describeKept(system, name));
+  return keeps;
+}
+
+function describeKept(system: StorageSystem, node: string): string {
+  const copies = system.copies(node);
+  const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
+  return `${system.name}: ${copies.length} copies${bytes > 0 ? ` (${gib(bytes)})` : ''} stay on its data disk`;
+}
+
+/**
+ * Prepares the storage systems for some minutes without the node. @param waits false if it is already away: then its
+ * volumes are as available as they will be. @throws PreconditionFailed, see `waitUntilDispensable`.
+ */
+export async function prepareAbsence(step: Step, waits: boolean): Promise<void> {
+  if (!keepsDataDisk(step)) await forgetDataDisk(step);
+  const systems =
+    waits && !step.ctx.keepsRunning ? await waitUntilItMayLeave(step) : (await trustedStorage(step)).systems;
+  const keeps = await keptSystems(step, true);
+  await holdSettings(
+    step,
+    systems.flatMap((system) => system.settings?.(step.node.name, keeps.includes(system.name)) ?? []),
+  );
+}
+
+/** The stack file may have changed since a killed run: then the next machine has another disk. */
+async function forgetDataDisk(step: Step): Promise<void> {
+  const { progress } = await requireLease(step);
+  if (progress.dataDisk || progress.keeps)
+    await recordProgress(step, { keeps: [], dataDisk: { paths: [], contents: [] } });
+}
+
+/**
+ * Waits until every volume stays available without the node, except those that only this node has.
+ * @throws PreconditionFailed when a volume would become unavailable, or when nothing advances for a long time.
+ */
+export async function waitUntilDispensable(step: Step, drained: boolean): Promise<void> {
+  const others = await otherMembersOut(step);
+  await waitForObstacles(step, (systems) =>
+    systems.flatMap((system) => system.obstacles?.(step.node.name, { others, drained }) ?? []),
+  );
+}
+
+async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
+  const { node, ctx } = step;
+  const others = await otherMembersOut(step);
+  const way = { keepsVm: ctx.keepsVm === true, keepsDataDisk: keepsDataDisk(step), returns: ctx.successor !== null };
+  const departure = departureOf(way, way.keepsDataDisk ? await keptPlacesOf(step) : { paths: [] });
+  const systems = await waitForObstacles(step, (all) =>
+    obstaclesToLeaving(all, node.name, departure, { settings: step.settings, others }),
+  );
+  for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
+    step.report(`${describeObstacle(notice)}: ${notice.remedy}`);
+  return systems;
+}
+
+/** @returns the storage systems when no obstacle is left. */
+async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
+  let systems: StorageSystem[] = [];
+  await waitWhileMoving(step, 'every volume to be available without this node', async () => {
+    systems = (await trustedStorage(step)).systems;
+    const obstacles = find(systems);
+    const lasting = obstacles.filter(({ temporary }) => !temporary);
+    if (lasting.length === 0) return [obstacles.map(describeObstacle), systems];
+    throw new PreconditionFailed(
+      `every volume to stay available while ${step.node.name} is away`,
+      listed(lasting.map(describeObstacle)),
+      `${listed([...new Set(lasting.map(({ remedy }) => remedy))])}; then npx prox-ops roll`,
+    );
+  });
+  return systems;
+}
+
+function describeObstacle({ object, found }: Obstacle): string {
+  return `${object}: ${found}`;
+}
+
+/**
+ * Waits until the copies on the returned node are complete. There is no time limit while they make progress, however
+ * long that takes. @returns the bytes that were copied to the node.
+ */
+export async function waitUntilComplete(step: Step): Promise<number> {
+  const { keeps = [] } = (await requireLease(step)).progress;
+  if (keeps.length === 0) return 0;
+  const progress = new CopiedBytes();
+  await waitWhileMoving(step, `complete copies on ${step.node.name}`, async () => {
+    const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
+    return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
+  });
+  step.report(`all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`);
+  return progress.copied;
+}
+
+/** What copies were missing at most, and what is left of it. */
+class CopiedBytes {
+  private readonly most = new Map<string, number>();
+
+  get copied(): number {
+    return [...this.most.values()].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** @returns what is left, as text. */
+  note(rebuilds: Rebuild[]): string[] {
+    for (const { copy, bytes } of rebuilds) this.most.set(copy, Math.max(bytes, this.most.get(copy) ?? 0));
+    const left = rebuilds.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (left === 0) return rebuilds.map(({ copy, state }) => `${copy}: ${state}`);
+    const percent = Math.floor((100 * (1 - left / this.copied)) / PERCENT_STEP) * PERCENT_STEP;
+    return [`${percent} % of ${gib(this.copied)} copied`, ...rebuilds.map(({ copy }) => copy)];
+  }
+}
+
+/**
+ * Storage that makes no progress for linstorSettleTimeout does not recover without help.
+ * @param look returns what is open, as text, and the systems that work on it. @throws PreconditionFailed after that time.
+ */
+async function waitWhileMoving(
+  step: Step,
+  expected: string,
+  look: () => Promise<[open: string[], systems: StorageSystem[]]>,
+): Promise<void> {
+  let waiting = '';
+  await waitFor<void>(step, {
+    timeout: step.settings.linstorSettleTimeout,
+    every: POLL,
+    endsAfterCtrlC: true,
+    look: async (): Promise<Look<void>> => {
+      const [open, systems] = await look();
+      if (open.length === 0) return { done: undefined };
+      const left = Object.fromEntries(systems.flatMap((system) => Object.entries(system.left?.() ?? {})));
+      waiting = listed(open);
+      return { waiting, left: { ...left, open: open.length } };
+    },
+    onTimeout: ({ seconds }) => {
+      const next = 'repair the storage system, then npx prox-ops roll. A rollback of the node does not help';
+      const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
+      throw new PreconditionFailed(expected, `no progress for ${seconds} s${setting}: ${waiting}`, next);
+    },
+  });
+}

@@ -1,0 +1,146 @@
+import { describe, type Linstor } from '../../clients/linstor/client.js';
+import { LINSTOR_CODES } from '../../clients/linstor/types.js';
+import type { LinstorView } from '../../storage/linstor/placement.js';
+import { placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
+import { lastSnapshots } from '../../storage/linstor/snapshots.js';
+import { guardedPools } from '../../runtime/settings.js';
+import { listed, PreconditionFailed } from '../../runtime/errors.js';
+import type { Look } from '../../runtime/waiting.js';
+import type { Step } from '../../step/step.js';
+import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
+import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
+import { keptSystems } from '../keptStorage.js';
+import { waitForLinstor, LINSTOR_POLL, reach, reachTimeout, refuseEvicted } from './guard.js';
+import { closeToReplicas } from './target.js';
+import { waitUntilSettled } from './join.js';
+import { batchOf } from '../../step/batch.js';
+import { excusedNodes } from '../../node/brokenNodes.js';
+import { otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { refuseBlockers } from '../../runtime/finding.js';
+import { trustedStorage } from '../stepStorage.js';
+import { evacuationFindings, faultFindings } from '../../storage/linstor/findings.js';
+
+/** LINSTOR needs another request when a replica in use stopped the first. */
+const EVACUATE_TRIES = 3;
+/** Seconds for replicas to be released after the drain. */
+const RELEASE_TIMEOUT = 120;
+
+/** Moves the node's guarded replicas to other nodes. Returns when the node has none and LINSTOR reports no fault. */
+export async function evacuateNode(step: Step): Promise<void> {
+  const { linstor } = step.session;
+  const view = (await trustedStorage(step)).systems.find((system) => system instanceof LinstorSystem)?.view;
+  if (!linstor || !view) return;
+  const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
+  if (!node) return step.report('the node is not registered in LINSTOR: no replicas to move');
+  refuseEvicted(node);
+  if ((await keptSystems(step)).includes(LINSTOR)) {
+    // The data disk outlives the VM, so LINSTOR only has to release its replicas.
+    await waitUntilUnused(step, linstor);
+    await recordProgress(step, { places: placeCounts(view.resources) });
+    return step.report('its replicas stay on its data disk: nothing to move');
+  }
+  const { progress } = await requireLease(step);
+  // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
+  if (progress.evacuated) step.report('this rollout already started the evacuation: resuming');
+  else await startEvacuation(step, linstor, view);
+  await waitUntilEvacuated(step, linstor);
+  await waitUntilSettled(step, linstor, 'after the evacuation');
+  if (batchOf(step).length > 0) await assertNothingLeft(step, linstor);
+  step.report(
+    `evacuated: no replica left in ${guardedPools(step.settings).join(', ')}, no last copy in any pool, no faults`,
+  );
+}
+
+/**
+ * Anything left on a deleted machine becomes faulty in LINSTOR. The other members of a batch are deleted at the same
+ * time, and their checks would fail on it. @throws PreconditionFailed when any resource is left, guarded or not.
+ */
+async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
+  const resources = await reach(step, reachTimeout(step), () => linstor.resources());
+  const left = resources.filter(({ node_name }) => sameName(node_name, step.node.name)).map(({ name }) => name);
+  if (left.length === 0) return;
+  const next = `npx prox-ops roll --nodes ${step.node.name}, which replaces it alone`;
+  throw new PreconditionFailed('no LINSTOR resource left on a node that is replaced in a batch', listed(left), next);
+}
+
+async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
+  const away = await otherMembersOut(step);
+  const next = { node: step.node.name, excused: await excusedNodes(step), away, kept: false, begun: false };
+  refuseBlockers(
+    // Do not place replicas on batch members: those are evacuated next.
+    [...faultFindings(view, next), ...evacuationFindings(view, next.node, step.settings, batchOf(step))],
+    'npx prox-ops roll; or npx prox-ops abort to restore the node',
+  );
+  const snapshots = lastSnapshots(view, step.node.name);
+  // Recorded before the request: after a crash this proves that the flag is ours.
+  await recordProgress(step, { evacuated: true, places: placeCounts(view.resources), snapshots });
+  const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
+  if (node) await closeToReplicas(step, linstor, node);
+  await askToEvacuate(step, linstor);
+}
+
+/**
+ * Repeats the request until LINSTOR accepts it. If a replica is in use, LINSTOR answers 'in use' and sets the flag
+ * anyway. Then nothing moves until the next request, even after the replica is released.
+ */
+async function askToEvacuate(step: Step, linstor: Linstor): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    await waitUntilUnused(step, linstor);
+    const entries = await requestEvacuation(step, linstor);
+    if (!entries) return;
+    const errors = entries.filter((entry) => entry.severity === 'error');
+    if (errors.length === 0) return refuseUnplaced(step, linstor, entries);
+    const inUse = errors.every((entry) => entry.number === LINSTOR_CODES.inUse);
+    if (!inUse || attempt === EVACUATE_TRIES)
+      throw new PreconditionFailed('LINSTOR to evacuate the node', describe(errors));
+    step.report(`LINSTOR reports a replica in use: ${describe(errors)}; retrying`);
+    await step.ctx.clock.delay(LINSTOR_POLL, step.ctx.signal);
+  }
+}
+
+/** The warning 'not evacuating' means that a replica stays on the node. That is accepted only for unguarded replicas. */
+async function refuseUnplaced(
+  step: Step,
+  linstor: Linstor,
+  entries: Awaited<ReturnType<Linstor['evacuate']>>,
+): Promise<void> {
+  const staying = entries.filter(
+    (entry) => entry.severity === 'warning' && entry.number === LINSTOR_CODES.notEvacuating,
+  );
+  if (staying.length === 0) return;
+  const [nodes, resources] = await reach(step, reachTimeout(step), () =>
+    Promise.all([linstor.nodes(), linstor.resources()]),
+  );
+  const pools = guardedPools(step.settings);
+  const guarded = replicasToMove({ nodes, resources }, step.node.name, pools).map(({ name }) => name);
+  const unguarded = resources.filter(
+    ({ node_name, name }) => sameName(node_name, step.node.name) && !guarded.includes(name),
+  );
+  const serious = staying.filter((entry) => !unguarded.some(({ name }) => entry.message.includes(`'${name}'`)));
+  if (serious.length > 0) throw new PreconditionFailed('a new place for every replica of the node', describe(serious));
+  step.report(`unguarded replicas stay on the node: ${describe(staying)}`);
+}
+
+async function waitUntilUnused(step: Step, linstor: Linstor): Promise<void> {
+  const timeout = Math.min(RELEASE_TIMEOUT, step.settings.linstorEvacuationTimeout);
+  const look = async (): Promise<Look<void>> => {
+    const used = (await linstor.resources()).filter(
+      (found) => sameName(found.node_name, step.node.name) && found.state?.in_use,
+    );
+    if (used.length === 0) return { done: undefined };
+    return { waiting: `replicas in use on the node: ${listed(used.map(({ name }) => name))}` };
+  };
+  await waitForLinstor(step, { expected: 'no replica of the drained node in use', timeout, look });
+}
+
+async function waitUntilEvacuated(step: Step, linstor: Linstor): Promise<void> {
+  const { progress } = await requireLease(step);
+  const watch = new EvacuationWatch(step, linstor, progress);
+  await waitForLinstor(step, {
+    expected: 'no replica left on the node',
+    setting: 'linstor.evacuationTimeout',
+    timeout: step.settings.linstorEvacuationTimeout,
+    endsAfterCtrlC: true,
+    look: () => watch.look(),
+  });
+}

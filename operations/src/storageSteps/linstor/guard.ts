@@ -1,0 +1,102 @@
+import type { Linstor } from '../../clients/linstor/client.js';
+import { LinstorUnreachable } from '../../clients/linstor/client.js';
+import type { LinstorNode } from '../../clients/linstor/types.js';
+import { hasFlag } from '../../storage/linstor/rules.js';
+import { DEFAULT_SETTINGS } from '../../runtime/settings.js';
+import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { expectWithin, waitFor, type Deadline, type Step } from '../../step/step.js';
+import type { StorageSource } from '../../storage/backend.js';
+import { readView } from '../../storage/linstor/placement.js';
+
+/** LINSTOR has no events for sync progress or satellite connections, so it is polled. Milliseconds. */
+export const LINSTOR_POLL = 1_000;
+
+/** The LINSTOR controller. Undefined when the cluster has none, or, with a line of progress, when the guard is off. */
+export function guardedLinstor(step: Step): Linstor | undefined {
+  const { linstor } = step.session;
+  if (linstor && !step.settings.linstorGuardEnabled)
+    step.report('the LINSTOR guard is switched off (linstor.guardEnabled): skipped');
+  return step.settings.linstorGuardEnabled ? linstor : undefined;
+}
+
+/** See `StorageSource`. @throws PreconditionFailed when the controller does not answer for `seconds`. */
+export async function viewFor(step: Step, seconds = reachTimeout(step)): ReturnType<StorageSource['linstor']> {
+  const linstor = guardedLinstor(step);
+  if (linstor) return await reach(step, seconds, () => readView(linstor));
+  return step.settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
+}
+
+/** Seconds to wait for a controller that does not answer. After that the node counts as unsafe to delete. */
+export function reachTimeout(step: Step): number {
+  return step.settings.linstorReachTimeout ?? DEFAULT_SETTINGS.linstorReachTimeout;
+}
+
+/**
+ * Calls the controller and retries while it does not answer: the drain may have just moved its pod.
+ * @throws PreconditionFailed when it does not answer for `seconds`.
+ */
+export function reach<T>(step: Step, seconds: number, ask: () => Promise<T>): Promise<T> {
+  return waitFor<T>(step, {
+    timeout: seconds,
+    every: LINSTOR_POLL,
+    look: async () => {
+      try {
+        return { done: await ask() };
+      } catch (error) {
+        if (error instanceof LinstorUnreachable) return { waiting: messageOf(error) };
+        throw error;
+      }
+    },
+    onTimeout: ({ waiting }) => {
+      throw unreachable(waiting, seconds);
+    },
+  });
+}
+
+export function unreachable(found: string, seconds: number): PreconditionFailed {
+  return new PreconditionFailed(
+    'an answer from the LINSTOR controller, without which no node is safe to delete',
+    `${found}, for ${seconds} s`,
+  );
+}
+
+/** Polls LINSTOR. It may not answer for a short time. @throws PreconditionFailed after the timeout. */
+export function waitForLinstor<T>(step: Step, { look, ...deadline }: Deadline<T>): Promise<T> {
+  const silence = new Silence(step);
+  return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: () => silence.tolerate(look) });
+}
+
+/** Tolerates a controller that does not answer for a short time, within one wait. */
+export class Silence {
+  private since: number | undefined;
+
+  constructor(private readonly step: Step) {}
+
+  /**
+   * Runs one check. @throws PreconditionFailed when the controller has not answered for longer than the reach timeout.
+   */
+  async tolerate<T>(look: () => Promise<T>): Promise<T | { waiting: string }> {
+    const { clock } = this.step.ctx;
+    try {
+      const found = await look();
+      this.since = undefined;
+      return found;
+    } catch (error) {
+      if (!(error instanceof LinstorUnreachable)) throw error;
+      this.since ??= clock.elapsed();
+      const limit = reachTimeout(this.step);
+      if (clock.elapsed() - this.since >= limit * 1000) throw unreachable(messageOf(error), limit);
+      return { waiting: 'the LINSTOR controller does not answer' };
+    }
+  }
+}
+
+/**
+ * @throws PreconditionFailed for a node that LINSTOR has evicted: its replicas are inactive until an operator restores
+ * it.
+ */
+export function refuseEvicted(node: LinstorNode): void {
+  if (!hasFlag(node, 'EVICTED')) return;
+  const next = `find out why LINSTOR evicted it, then linstor node restore ${node.name}, then npx prox-ops roll`;
+  throw new PreconditionFailed(`LINSTOR node ${node.name} not evicted`, `flags ${node.flags?.join(', ')}`, next);
+}

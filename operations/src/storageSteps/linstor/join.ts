@@ -1,0 +1,148 @@
+import { describe, type Linstor } from '../../clients/linstor/client.js';
+import { readView, wantedPlaces } from '../../storage/linstor/placement.js';
+import { faults, hasFlag, leftToSync, nodeFaults, placeCounts, unsettled } from '../../storage/linstor/rules.js';
+import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import type { Look } from '../../runtime/waiting.js';
+import { StoppedWaiting, type Step } from '../../step/step.js';
+import { waitForLinstor, guardedLinstor, reach, reachTimeout, refuseEvicted } from './guard.js';
+import { LINSTOR } from '../../storage/linstor/linstor.js';
+import { waitForPools } from './pools.js';
+import { openToReplicas } from './target.js';
+import { excusedNodes } from '../../node/brokenNodes.js';
+import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+
+/** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
+const FAULTY_AT_REST = 60_000;
+
+/** Waits until LINSTOR moves no data and reports no fault. @throws PreconditionFailed with what is left. */
+export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
+  const { clock } = step.ctx;
+  const away = [step.node.name, ...(await excusedNodes(step))];
+  const members = await otherMembersOut(step);
+  let restedAt: number | undefined;
+  const look = async (): Promise<Look<void>> => {
+    const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
+    const moving = unsettled(resources, members);
+    if (moving.length > 0) restedAt = undefined;
+    // Without the percentage, which would print a new line of progress at every check.
+    const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
+    if (moving.length > 0)
+      return {
+        waiting: `still moving: ${listed(names, 3)}`,
+        left: { moving: moving.length, ...leftToSync(resources) },
+      };
+    const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
+    if (wrong.length === 0) return { done: undefined };
+    restedAt ??= clock.elapsed();
+    if (clock.elapsed() - restedAt >= FAULTY_AT_REST)
+      throw new PreconditionFailed(`no faults in LINSTOR ${when}`, listed(wrong));
+    return { waiting: `faulty: ${listed(wrong, 3)}` };
+  };
+  const timeout = step.settings.linstorSettleTimeout;
+  const expected = `LINSTOR to finish moving data ${when}`;
+  await waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look, endsAfterCtrlC: true });
+}
+
+/**
+ * Restores the node in LINSTOR: waits for its satellite, cancels the evacuation that this rollout requested, and waits
+ * until all data has moved without a fault. If the node never left (`pendingRestore` is false), nothing is changed.
+ */
+export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
+  const linstor = guardedLinstor(step);
+  if (!linstor) return { linstor: 'not guarded' };
+  if (!(await waitForSatellite(step, linstor))) return { linstor: 'no satellite' };
+  const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
+  if (node) refuseEvicted(node);
+  const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
+  if (!pendingRestore) {
+    if (flagged) step.report('LINSTOR is evacuating it, not for this rollout: left unchanged');
+    return { linstor: 'online' };
+  }
+  const { progress } = await requireLease(step);
+  if (flagged && !progress.evacuated) step.report('LINSTOR is evacuating it, not for this rollout: left unchanged');
+  if (flagged && progress.evacuated) await restoreNode(step, linstor);
+  await waitForPools(step, linstor);
+  await openToReplicas(step, linstor, node);
+  if (progress.keeps?.includes(LINSTOR)) {
+    await assertReplicaCounts(step, linstor, progress.places);
+    step.report('its data disk is back: the replicas receive what has changed');
+    return { linstor: 'online, with its data' };
+  }
+  try {
+    await waitUntilSettled(step, linstor, 'after the node came back');
+  } catch (error) {
+    // The node can get its pods back meanwhile. The health checks keep the lease until LINSTOR has finished.
+    if (error instanceof StoppedWaiting) return { linstor: 'restored, still copying' };
+    throw error;
+  }
+  await assertReplicaCounts(step, linstor, progress.places);
+  step.report('all data in place, no faults');
+  return { linstor: 'restored' };
+}
+
+/** @returns false for a node that has no satellite and needs none. */
+async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> {
+  const { node, settings } = step;
+  const look = async (): Promise<Look<boolean>> => {
+    const found = await linstor.node(node.name);
+    if (!found) return node.satellite === false ? { done: false } : { waiting: 'its satellite to be registered' };
+    if (found.connection_status === 'ONLINE') return { done: true };
+    // An evicted satellite stays offline until an operator restores it.
+    refuseEvicted(found);
+    return { waiting: `its satellite: ${found.connection_status}` };
+  };
+  const timeout = settings.linstorSettleTimeout;
+  const expected = 'the LINSTOR satellite to be ONLINE';
+  return waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look });
+}
+
+/** Cancels the evacuation and checks that the flag is gone. Replicas that already move still finish. */
+export async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
+  const entries = await fenced(step, () => linstor.restore(step.node.name));
+  const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
+  if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
+    const found = `flags ${node.flags?.join(', ')} (LINSTOR answered: ${describe(entries)})`;
+    throw new PreconditionFailed(
+      'the node without EVACUATE after a restore',
+      found,
+      `linstor node restore ${step.node.name}, then npx prox-ops roll`,
+    );
+  }
+  await recordProgress(step, { evacuated: false });
+  step.report('restored in LINSTOR');
+}
+
+/** Reverts a failed evacuation. @returns the state after that, for the operator. */
+export async function undoEvacuation(step: Step): Promise<string> {
+  const { linstor } = step.session;
+  if (!linstor || !step.settings.linstorGuardEnabled) return 'LINSTOR unchanged';
+  const { progress } = await requireLease(step);
+  if (!progress.evacuated) return 'LINSTOR unchanged';
+  const unknown = `LINSTOR node ${step.node.name} may still be flagged EVACUATE`;
+  try {
+    const node = await linstor.node(step.node.name);
+    await openToReplicas(step, linstor, node);
+    if (!node || !hasFlag(node, 'EVACUATE')) {
+      await recordProgress(step, { evacuated: false });
+      return 'LINSTOR node not flagged; replicas that already move will finish';
+    }
+    await restoreNode(step, linstor);
+    return 'LINSTOR node restored; replicas that already move will finish';
+  } catch (error) {
+    return `${unknown} (${messageOf(error)})`;
+  }
+}
+
+/** @throws PreconditionFailed when a resource has fewer replicas than before the replacement. */
+async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
+  if (Object.keys(before).length === 0) return;
+  const view = await reach(step, reachTimeout(step), () => readView(linstor));
+  const now = placeCounts(view.resources);
+  const lost = Object.entries(before).flatMap(([name, count]) => {
+    // Not lost: the resource was deleted meanwhile, or LINSTOR removed replicas beyond the group's count.
+    if (!view.definitions.some((definition) => definition.name === name)) return [];
+    const wanted = Math.min(count, wantedPlaces(view, name) ?? count);
+    return (now[name] ?? 0) < wanted ? [`${name}: ${now[name] ?? 0} of ${wanted} replicas`] : [];
+  });
+  if (lost.length > 0) throw new PreconditionFailed('as many replicas as before', listed(lost));
+}

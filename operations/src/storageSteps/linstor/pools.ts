@@ -1,0 +1,67 @@
+import { describe, type Linstor } from '../../clients/linstor/client.js';
+import type { LinstorPool } from '../../clients/linstor/types.js';
+import { sameName } from '../../storage/linstor/rules.js';
+import { listed, PreconditionFailed } from '../../runtime/errors.js';
+import type { Look, WaitTimeout } from '../../runtime/waiting.js';
+import { waitFor, type Step } from '../../step/step.js';
+import { LINSTOR } from '../../storage/linstor/linstor.js';
+import { LINSTOR_POLL, Silence } from './guard.js';
+import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+
+/**
+ * Waits until the storage pools of a replaced node have capacity. Its new disks are blank, but LINSTOR still lists the
+ * old pools. The Piraeus operator creates a volume group only if LINSTOR has no such pool, so the empty entry of a pool
+ * that it manages is deleted first. On a kept data disk the pool exists: without capacity, the disk is missing.
+ * @throws PreconditionFailed when a pool stays without capacity.
+ */
+export async function waitForPools(step: Step, linstor: Linstor): Promise<void> {
+  const deleted = new Set<string>();
+  const silence = new Silence(step);
+  const look = async (): Promise<Look<void>> => {
+    const pools = (await linstor.pools()).filter(
+      (pool) => sameName(pool.node_name, step.node.name) && pool.provider_kind !== 'DISKLESS',
+    );
+    const empty = pools.filter(({ total_capacity: total }) => total === 0);
+    const { progress } = await requireLease(step);
+    const kept = progress.keeps?.includes(LINSTOR) === true;
+    for (const pool of empty.filter((pool) => !kept && isManaged(pool) && !deleted.has(pool.storage_pool_name))) {
+      deleted.add(pool.storage_pool_name);
+      await deleteEmptyPool(step, linstor, pool.storage_pool_name);
+    }
+    const usable = pools.filter((pool) => !empty.includes(pool)).map((pool) => pool.storage_pool_name);
+    const expected = new Set([...(progress.pools ?? []), ...empty.map((pool) => pool.storage_pool_name)]);
+    const missing = [...expected].filter((name) => !usable.includes(name));
+    return missing.length === 0
+      ? { done: undefined }
+      : { waiting: `storage pools without capacity: ${listed(missing)}` };
+  };
+  const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
+    const { progress } = await requireLease(step);
+    const { name, address } = step.node;
+    const repair =
+      `look at its disks: talosctl --nodes ${address} get disks. Linux can exchange the names /dev/sda and /dev/sdb: then ` +
+      'restart the VM. Otherwise correct source.hostDevices in the LinstorSatelliteConfiguration, or, without the Piraeus ' +
+      'operator, create the pool in LINSTOR. Then npx prox-ops roll';
+    const next = progress.keeps?.includes(LINSTOR)
+      ? `check that the data disk of ${name} is attached to its VM; then npx prox-ops roll`
+      : repair;
+    throw new PreconditionFailed(`storage pools with capacity on ${name} within ${seconds} s`, waiting, next);
+  };
+  const timeout = step.settings.linstorSettleTimeout;
+  await waitFor(step, { timeout, every: LINSTOR_POLL, look: () => silence.tolerate(look), onTimeout });
+}
+
+async function deleteEmptyPool(step: Step, linstor: Linstor, pool: string): Promise<void> {
+  const { progress } = await requireLease(step);
+  // Recorded first: after a crash the pool is missing, and only the lease shows that it should exist.
+  await recordProgress(step, { pools: [...new Set([...(progress.pools ?? []), pool])] });
+  const entries = await fenced(step, () => linstor.deletePool(step.node.name, pool));
+  const errors = entries.filter(({ severity }) => severity === 'error');
+  if (errors.length > 0) step.report(`LINSTOR keeps the empty storage pool ${pool}: ${describe(errors)}`);
+  else step.report(`deleted the empty storage pool ${pool} in LINSTOR, so that the Piraeus operator recreates it`);
+}
+
+/** Whether an operator recreates the pool when it is deleted. */
+function isManaged({ props = {} }: LinstorPool): boolean {
+  return Object.keys(props).some((key) => /^Aux\/[^/]+\/managed-by$/.test(key));
+}

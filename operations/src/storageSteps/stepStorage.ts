@@ -1,0 +1,16 @@
+import type { Step } from '../step/step.js';
+import { refuseBlockers } from '../runtime/finding.js';
+import { readStorage, type StorageSnapshot } from '../storage/guard.js';
+import { viewFor } from './linstor/guard.js';
+
+/** All storage, for a step. @param patience seconds for a system's own API to answer; by default, its setting. */
+export function storageNow(step: Step, patience?: number): Promise<StorageSnapshot> {
+  return readStorage({ kubernetes: step.session.kubernetes, linstor: () => viewFor(step, patience) });
+}
+
+/** The same for a node that leaves. @throws PreconditionFailed if the answers of a system cannot be trusted. */
+export async function trustedStorage(step: Step): Promise<StorageSnapshot> {
+  const storage = await storageNow(step);
+  refuseBlockers(storage.systems.flatMap((system) => system.doubts?.(step.node, step.settings) ?? []));
+  return storage;
+}

@@ -1,0 +1,60 @@
+import { listed, PreconditionFailed } from '../runtime/errors.js';
+import type { Step } from '../step/step.js';
+import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
+import type { LastCopy } from '../storage/backend.js';
+import { mayBeOnDataDisk, sortLastCopies } from '../storage/dataDisk.js';
+import { describeCopy, type StorageSnapshot } from '../storage/guard.js';
+import { keepsDataDisk, keptPlacesOf, keptSystems } from './keptStorage.js';
+import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
+import { batchOf } from '../step/batch.js';
+import { refuseBlockers } from '../runtime/finding.js';
+
+/**
+ * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
+ * @throws PreconditionFailed with every volume whose last copy would be lost, unless the stack file accepts that.
+ */
+export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Promise<void> {
+  const { settings, node } = step;
+  const copies = storage.lastCopies(node.name, await otherMembersOut(step));
+  const kept = keepsDataDisk(step) && copies.length > 0;
+  const sorted = kept ? sortLastCopies(copies, await keptPlacesOf(step)) : { lost: copies, waiting: [] };
+  const lost = sorted.lost.filter((copy) => !isAccepted(copy, settings));
+  if (lost.length === 0) {
+    reportLosses(step, sorted.lost);
+    if (sorted.waiting.length > 0)
+      step.report(`not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`);
+    return;
+  }
+  const isSilent = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
+  throw new PreconditionFailed(
+    `another copy of every volume on ${node.name}, whose disks are deleted with its VM`,
+    lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
+    isSilent ? wayOutOfSilence(lost) : `npx prox-ops roll, after one of these: ${waysOut(lost)}`,
+  );
+}
+
+/**
+ * Usually the evacuation has already moved everything. But a rollback after a failed join runs no evacuation, and
+ * replicas may have been moved back to the node. @throws PreconditionFailed to keep them from being deleted.
+ */
+export async function assertEvacuated(step: Step, { systems, cluster }: StorageSnapshot): Promise<void> {
+  const { name: node } = step.node;
+  for (const system of systems) {
+    if (!system.evacuation || (await keptSystems(step)).includes(system.name)) continue;
+    // Several VMs are deleted at once: a faulty copy could then mean data loss. An offline node without copies cannot.
+    const excused = [...batchOf(step), ...cluster.nodes.map(({ metadata }) => metadata.name)];
+    const absence = { node, excused, away: batchOf(step), kept: false, begun: false };
+    if (batchOf(step).length > 0) refuseBlockers(system.faults?.(absence) ?? []);
+    const left = system.evacuation.left(node, step.settings);
+    const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
+    if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), next);
+  }
+}
+
+function reportLosses({ settings: { expendableVolumes = [] }, report }: Step, copies: readonly LastCopy[]): void {
+  const named = copies.filter((copy) => acceptedBy(copy, { expendableVolumes }) !== undefined);
+  const others = copies.filter((copy) => !named.includes(copy) && copy.dispensable !== undefined);
+  if (named.length > 0)
+    report(`lost with the VM, as rollout.expendableVolumes accepts: ${named.map(describeCopy).join('; ')}`);
+  if (others.length > 0) report(`lost with the VM: ${others.map(describeCopy).join('; ')}`);
+}

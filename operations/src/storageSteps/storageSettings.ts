@@ -1,0 +1,60 @@
+import { storeOf } from '../storage/guard.js';
+import type { HeldSetting, Setting } from '../storage/backend.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import type { Step } from '../step/step.js';
+import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+
+/**
+ * Changes the settings with which storage systems would copy or delete data while the node is away. Their old values are
+ * in the lease before the first change, so that any later run can restore them.
+ */
+export async function holdSettings(step: Step, wanted: readonly Setting[]): Promise<void> {
+  const { progress } = await requireLease(step);
+  const held = [...(progress.held ?? [])];
+  for (const setting of wanted.filter((one) => !held.some((other) => isSame(one, other)))) {
+    const was = await storeOf(setting).readSetting(step.session, setting);
+    if (was !== undefined && !equal(was, setting.away)) held.push({ ...setting, was });
+  }
+  if (held.length === 0) return;
+  await recordProgress(step, { held });
+  for (const setting of held) await change(step, setting, setting.away);
+  const names = [...new Set(held.map(({ system, key, away }) => `${system} ${key}=${away}`))].join(', ');
+  step.report(`${held.length} storage settings changed until its copies are complete again: ${names}`);
+}
+
+/** Restores the old values. A setting that someone has changed since stays as it is. */
+export async function restoreSettings(step: Step): Promise<void> {
+  const { progress } = await requireLease(step);
+  if (!progress.held?.length) return;
+  for (const setting of progress.held) {
+    const now = await storeOf(setting).readSetting(step.session, setting);
+    if (now === undefined || !equal(now, setting.away)) continue;
+    await change(step, setting, setting.was);
+  }
+  await recordProgress(step, { held: [] });
+  step.report(`${progress.held.length} storage settings restored`);
+}
+
+/** LINSTOR may answer with an error although it has made the change, so the value is read again. */
+async function change(step: Step, setting: HeldSetting, value: string | null): Promise<void> {
+  const { readSetting, writeSetting } = storeOf(setting);
+  await fenced(step, () => writeSetting(step.session, setting, value));
+  const now = await readSetting(step.session, setting);
+  if (now === undefined || equal(now, value)) return;
+  const { system, object, key } = setting;
+  const next = 'find out what sets it back, for example a GitOps tool, then npx prox-ops roll';
+  throw new PreconditionFailed(
+    `${system} ${object} to have ${key}=${value ?? 'no value'}`,
+    `${now ?? 'no value'}`,
+    next,
+  );
+}
+
+function isSame(one: Setting, other: Setting): boolean {
+  return one.system === other.system && one.object === other.object && one.key === other.key;
+}
+
+/** LINSTOR writes true and True. */
+function equal(one: string | null, other: string | null): boolean {
+  return one?.toLowerCase() === other?.toLowerCase();
+}

@@ -1,0 +1,117 @@
+import type { Volume, Pod, Claim, Node } from '../clients/kubernetesObjects.js';
+import { hasEnded } from '../clients/podLife.js';
+import { quantity } from '../scheduler/requests.js';
+import { matchesTerms } from '../scheduler/selectors.js';
+
+/** Cluster objects that all backends use. */
+export interface ClusterObjects {
+  nodes: Node[];
+  pods: Pod[];
+  claims: Claim[];
+  volumes: Volume[];
+}
+
+const HOST_NAME = 'kubernetes.io/hostname';
+/** Kubernetes names each run of a CronJob after its time, in minutes. */
+const CRON_JOB = /^(.+)-\d{8}$/;
+
+/** Pods that run on the node, and those that wait for it because they may run nowhere else. */
+export function podsOf(node: string, { pods, nodes }: Pick<ClusterObjects, 'nodes' | 'pods'>): Pod[] {
+  const hostName = nodes.find(({ metadata }) => metadata.name === node)?.metadata.labels?.[HOST_NAME] ?? node;
+  return pods.filter((pod) => {
+    if (hasEnded(pod)) return false;
+    const { nodeName, nodeSelector } = pod.spec ?? {};
+    return nodeName === undefined ? nodeSelector?.[HOST_NAME] === hostName : nodeName === node;
+  });
+}
+
+/** The object that creates the pod. */
+export function ownerOf({ metadata }: Pod) {
+  return metadata.ownerReferences?.find(({ controller }) => controller === true);
+}
+
+/** `Deployment media/plex`: the name that people know a pod by. */
+export function workloadOf(pod: Pod): string {
+  const { namespace = 'default', name, labels = {} } = pod.metadata;
+  const owner = ownerOf(pod);
+  if (!owner) return `pod ${namespace}/${name}`;
+  const schedule = owner.kind === 'Job' ? CRON_JOB.exec(owner.name)?.[1] : undefined;
+  if (schedule !== undefined) return `CronJob ${namespace}/${schedule}`;
+  const ofArgo = labels['rollouts-pod-template-hash'];
+  const hash = ofArgo ?? labels['pod-template-hash'];
+  if (owner.kind !== 'ReplicaSet' || hash === undefined) return `${owner.kind} ${namespace}/${owner.name}`;
+  return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${owner.name.replace(new RegExp(`-${hash}$`), '')}`;
+}
+
+/** Workloads whose pods use a claim, wherever they run. @param claim NAMESPACE/NAME */
+export function usersOf(claim: string, { pods }: ClusterObjects): string[] {
+  return [...new Set(pods.filter((pod) => uses(pod, claim)).map(workloadOf))];
+}
+
+/** No drain evicts it: a static pod, or one of a DaemonSet. */
+export function staysOnNode(pod: Pod): boolean {
+  return ownerOf(pod)?.kind === 'DaemonSet' || pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
+}
+
+/** Workloads that still use a claim on the node after its drain. */
+export function stayingUsers(claim: string, node: string, cluster: ClusterObjects): string[] {
+  return usersOf(claim, { ...cluster, pods: podsOf(node, cluster).filter(staysOnNode) });
+}
+
+/** @param volume the name of a `LastCopy` */
+export function uses({ metadata: { namespace = 'default' }, spec }: Pod, volume: string): boolean {
+  return (spec?.volumes ?? []).some(
+    ({ persistentVolumeClaim: claim, hostPath }) =>
+      (claim && `${namespace}/${claim.claimName}` === volume) ||
+      (hostPath && `${namespace}:${withoutEndSlash(hostPath.path)}` === volume),
+  );
+}
+
+export function withoutEndSlash(path: string): string {
+  return path.replace(/(?<=.)\/+$/, '');
+}
+
+/** NAMESPACE/CLAIM of a volume; persistentVolume:NAME if it has no claim. */
+export function claimOf(volume: Volume): string {
+  const { claimRef } = volume.spec ?? {};
+  return claimRef ? `${claimRef.namespace}/${claimRef.name}` : `persistentVolume:${volume.metadata.name}`;
+}
+
+/** What users know a volume by. */
+export interface Identity {
+  /** The name under which `rollout.expendableVolumes` accepts the loss: NAMESPACE/CLAIM, or NAMESPACE:/PATH. */
+  name: string;
+  /** Workloads that use it, e.g. `StatefulSet data/db`. */
+  usedBy: string[];
+  storageClass?: string;
+}
+
+export function identityOf(volume: Volume, cluster: ClusterObjects): Identity {
+  const name = claimOf(volume);
+  const { storageClassName: storageClass = '' } = volume.spec ?? {};
+  return { name, usedBy: usersOf(name, cluster), ...(storageClass !== '' && { storageClass }) };
+}
+
+/** Kubernetes sets one of these when it binds a volume to a claim. */
+const WAS_BOUND = ['pv.kubernetes.io/provisioned-by', 'pv.kubernetes.io/bound-by-controller'];
+
+/** Whether the volume has data that counts: it is in use, or was kept after its claim was deleted. */
+export function hasData({ metadata, spec, status }: Volume): boolean {
+  if (status?.phase === 'Bound') return true;
+  if (spec?.persistentVolumeReclaimPolicy === 'Delete') return false;
+  if (status?.phase === 'Released' || status?.phase === 'Failed') return true;
+  // A person has removed its claimRef, so that another claim can use the data.
+  return status?.phase === 'Available' && WAS_BOUND.some((key) => metadata.annotations?.[key] !== undefined);
+}
+
+/** Its capacity; 0 if it has none. */
+export function bytesOf({ spec }: Volume): number {
+  const size = spec?.capacity?.storage;
+  return size === undefined ? 0 : quantity('storage', size);
+}
+
+/** The nodes that its affinity admits; undefined if it has none. */
+export function admittedNodes({ spec }: Volume, { nodes }: ClusterObjects): string[] | undefined {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms;
+  return terms && nodes.filter((node) => matchesTerms(terms, node)).map(({ metadata }) => metadata.name);
+}

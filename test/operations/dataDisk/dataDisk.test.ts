@@ -1,0 +1,408 @@
+import assert from 'node:assert/strict';
+import { ProxmoxError } from '../../../operations/src/clients/proxmox/request';
+import { type DataDiskSizeInputs, dataDiskSizeProvider } from '../../../operations/src/lifecycle/dataDiskProviders';
+import { growDataDisk } from '../../../operations/src/dataDisk/grow';
+import { handOver, refuseUsedDisk, takeBack, usesDataDisk } from '../../../operations/src/dataDisk/handOver';
+import { type DataDiskOrder, provideDataDisk, withDataDisk } from '../../../operations/src/dataDisk/holder';
+import { refuseOwnedDisk } from '../../../operations/src/dataDisk/ownedDisk';
+import { dataDiskFindings } from '../../../operations/src/preflight/dataDisks';
+import { PreconditionFailed } from '../../../operations/src/runtime/errors';
+import { Lab } from '../../lab/proxmox/harness';
+import { labApi } from '../support/labApi';
+
+const HOLDER = 1_008_004;
+const VOLUME = `local-lvm:vm-${HOLDER}-disk-0`;
+const ORDER: DataDiskOrder = {
+  cluster: 'home',
+  node: 'k8s-work-1',
+  vmId: 8004,
+  host: 'odin',
+  storage: 'local-lvm',
+  size: 20,
+  description: 'Talos v1.12.4',
+};
+
+describe('the data disk of a node, on the API of Proxmox', () => {
+  let lab: Lab;
+  before(async () => (lab = await Lab.start()));
+  after(() => lab.close());
+  afterEach(() => {
+    const { vms, volumes } = lab.cluster.site;
+    for (const { vmid } of vms.all()) lab.cluster.byHand.remove(vmid);
+    for (const storage of ['vms-ceph', 'local-lvm'])
+      for (const host of ['odin', 'thor']) volumes.list(storage, host).forEach((volume) => volumes.free(volume));
+  });
+
+  const api = labApi(() => lab);
+  const config = async (vmid: number, host = 'odin') =>
+    (await lab.ok('GET', `nodes/${host}/qemu/${vmid}/config`)) as Record<string, unknown>;
+  const provide = (change: Partial<DataDiskOrder> = {}) => provideDataDisk(api, { ...ORDER, ...change });
+
+  it('belongs to a stopped, protected VM, which does not have it attached', async () => {
+    assert.equal(await provide(), VOLUME);
+    const holder = await config(HOLDER);
+    assert.deepEqual(
+      [holder['name'], holder['protection'], holder['onboot'], holder['scsi0'], holder['unused0']],
+      ['k8s-work-1-data', 1, 0, undefined, VOLUME],
+    );
+    const refused = await lab.call('DELETE', `nodes/odin/qemu/${HOLDER}`, { purge: 1 });
+    assert.notEqual(refused.status, 200);
+  });
+
+  it('stops the search for a free id if Proxmox forbids it, or fails', async () => {
+    const answering = (start: string, answer: () => Promise<unknown>) => {
+      const call = <T>(method: string, path: string) =>
+        (path.startsWith(start) ? answer() : api.call(method, path)) as Promise<T>;
+      return provideDataDisk({ ...api, call }, ORDER);
+    };
+    await assert.rejects(
+      answering('/cluster/options', async () => ({ 'next-id': { enforce: 1 } })),
+      /ids from 100 to 999999/,
+    );
+    await assert.rejects(
+      answering(`/cluster/nextid?vmid=${HOLDER}`, () => Promise.reject(new ProxmoxError('busy', 500))),
+      /busy/,
+    );
+  });
+
+  it('is found again after the state was lost, and by a run that was killed before', async () => {
+    await provide();
+    assert.equal(await provide(), VOLUME);
+    // As a run leaves it that was killed right after the creation.
+    await lab.ok('PUT', `nodes/odin/qemu/${HOLDER}/config`, { protection: 0 });
+    await lab.ok('PUT', `nodes/odin/qemu/${HOLDER}/config`, { scsi0: VOLUME });
+    assert.equal(await provide(), VOLUME);
+    const holder = await config(HOLDER);
+    assert.deepEqual([holder['protection'], holder['scsi0'], holder['unused0']], [1, undefined, VOLUME]);
+  });
+
+  it('is known to exist without its node, so that a rebuild does not report its data as lost', async () => {
+    const users = [ORDER, { ...ORDER, node: 'k8s-work-2', vmId: 8005 }];
+    assert.deepEqual(await withDataDisk(api, users), []);
+    await provide();
+    assert.deepEqual(await withDataDisk(api, users), [ORDER.node]);
+    assert.deepEqual(await withDataDisk(api, [{ ...ORDER, host: 'thor' }]), []);
+  });
+
+  it('is not that of a node with the same name in another cluster', async () => {
+    await provide();
+    assert.equal(await provide({ cluster: 'work' }), `local-lvm:vm-${HOLDER + 1}-disk-0`);
+  });
+
+  describe('and a volume of Proxmox CSI', () => {
+    const withVolume = (vmid: number, slot: string): typeof api => ({
+      ...api,
+      call: async <T>(method: string, path: string): Promise<T> => {
+        const found = await api.call<T>(method, path);
+        return path.endsWith(`/${vmid}/config`) ? { ...found, [slot]: 'local-lvm:vm-9999-pvc-1,size=1G' } : found;
+      },
+    });
+
+    it('are not confused if the volume is in its slot', async () => {
+      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options: {}, running: false });
+      const seen = withVolume(8004, 'scsi1');
+      assert.equal(await provideDataDisk(seen, ORDER), VOLUME);
+      assert.equal(await usesDataDisk(seen, ORDER), false);
+      await growDataDisk({ ...seen, task: () => assert.fail('the volume was resized') }, ORDER);
+    });
+
+    it('are not confused if a rescan has given the volume to the holder', async () => {
+      await provide();
+      await assert.rejects(provideDataDisk(withVolume(HOLDER, 'unused0'), ORDER), /Do not delete this VM/);
+    });
+  });
+
+  describe('that the VM of the node owns', () => {
+    const user = { cluster: ORDER.cluster, node: ORDER.node, vmId: ORDER.vmId, host: ORDER.host };
+    const create = (description: string): void => {
+      const options = { scsi0: 'vms-ceph:8', scsi1: 'local-lvm:20', description };
+      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    };
+
+    it('stays with the VM until it is replaced', async () => {
+      create(ORDER.description);
+      assert.equal(await provide(), '');
+      assert.equal(lab.cluster.site.vms.find(HOLDER), undefined);
+    });
+
+    it('moves to its holder before the VM is deleted, and nothing is copied', async () => {
+      create('Talos v1.11.3');
+      const { content } = lab.cluster.hardware(8004)!.disks[1]!;
+      assert.equal(await provide(), VOLUME);
+      assert.equal(await provide(), VOLUME);
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.equal(await provide(), VOLUME);
+      assert.equal(
+        await lab.task('DELETE', 'nodes/odin/qemu/8004', { purge: 1, 'destroy-unreferenced-disks': 1 }),
+        'OK',
+      );
+      const options = { scsi0: 'vms-ceph:8', scsi1: VOLUME };
+      lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options });
+      assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
+    });
+
+    it('moves to a protected holder if the VM is replaced with the same release', async () => {
+      create(ORDER.description);
+      assert.equal(await provideDataDisk(api, ORDER, true), VOLUME);
+      assert.equal(await handOver(api, user), VOLUME);
+      assert.equal((await config(HOLDER))['protection'], 1);
+    });
+
+    it('is not deleted with the VM if the next VM wants it, or if a holder waits for it', async () => {
+      create('Talos v1.11.3');
+      await refuseOwnedDisk(api, user, false);
+      await assert.rejects(refuseOwnedDisk(api, user, true), { found: 'VM 8004 owns it, so Proxmox would delete it' });
+      await provide();
+      await assert.rejects(refuseOwnedDisk(api, user, false), { found: /k8s-work-1-data\) was created to keep it/ });
+      lab.cluster.byHand.snapshot(8004, 'monday');
+      await assert.rejects(refuseOwnedDisk(api, user, true), { next: /qm delsnapshot 8004 monday/ });
+    });
+
+    it('does not replace an earlier data disk of the node, which may still have data', async () => {
+      await provide();
+      create('Talos v1.11.3');
+      const error: unknown = await handOver(api, user).catch((refused: unknown) => refused);
+      assert.ok(error instanceof PreconditionFailed);
+      assert.match(
+        `${error.found}: ${error.next}`,
+        new RegExp(`^${VOLUME}: save what you need of the old disk ${VOLUME}`),
+      );
+      assert.equal(lab.cluster.running(8004), true);
+    });
+
+    it('goes back to a VM that is not deleted, which starts again', async () => {
+      create('Talos v1.11.3');
+      const { content } = lab.cluster.hardware(8004)!.disks[1]!;
+      await provide();
+      await handOver(api, user);
+      await takeBack(api, user);
+      await takeBack(api, user);
+      assert.equal(lab.cluster.running(8004), true);
+      assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
+    });
+  });
+
+  it('must be the one that the new VM has, before the node returns to service', async () => {
+    const scsi1 = await provide();
+    const [name, options] = ['k8s-work-1', { scsi0: 'vms-ceph:8' }];
+    const user = { vmid: 8004, host: 'odin', running: true };
+    lab.cluster.byHand.create({ ...user, name, options: { ...options, scsi1 } });
+    await takeBack(api, ORDER);
+    lab.cluster.byHand.remove(8004);
+    lab.cluster.byHand.create({ ...user, name, options });
+    await assert.rejects(
+      takeBack(api, ORDER),
+      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) as scsi1 .*found no disk/,
+    );
+    lab.cluster.byHand.remove(8004);
+    const foreign = await provide({ node: 'k8s-work-2', vmId: 8005 });
+    lab.cluster.byHand.create({ ...user, name, options: { ...options, scsi1: foreign } });
+    await assert.rejects(takeBack(api, ORDER), /found local-lvm:vm-1008005-disk-0/);
+  });
+
+  it('is not that of a VM whose data is on another disk, or on none', async () => {
+    const vm = { name: 'k8s-work-1', vmid: 8004, host: 'odin', running: true };
+    // As an adopted VM may have it.
+    lab.cluster.byHand.create({ ...vm, options: { virtio0: 'vms-ceph:8', virtio1: 'local-lvm:20' } });
+    const scsi1 = await provide();
+    assert.equal(await usesDataDisk(api, ORDER), false);
+    lab.cluster.byHand.remove(8004);
+    lab.cluster.byHand.create({ ...vm, options: { scsi0: 'vms-ceph:8', scsi1 } });
+    assert.equal(await usesDataDisk(api, ORDER), true);
+  });
+
+  it('is not deleted by what is suggested for an owner that was migrated or lost its tags', async () => {
+    const options = { scsi0: 'vms-ceph:8', scsi1: await provide() };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    const { vms, volumes } = lab.cluster.site;
+    const holder = vms.find(HOLDER)!;
+    const next = async (): Promise<string> => {
+      const error: unknown = await handOver(api, ORDER).catch((refused: unknown) => refused);
+      assert.ok(error instanceof PreconditionFailed);
+      return `${error.found}: ${error.next}`;
+    };
+    holder.host = 'thor';
+    const back = 'mv /etc/pve/nodes/thor/qemu-server/1008004.conf /etc/pve/nodes/odin/qemu-server/';
+    assert.equal(
+      await next(),
+      `VM 1008004 on thor, with an old copy of the disk: on odin: ${back}; then npx prox-ops roll`,
+    );
+    // A directory storage deletes the file although the node's VM still has it open.
+    volumes.free(volumes.get(VOLUME, 'odin'));
+    assert.match(await next(), /old copy of the disk: do not stop VM 8004.*Back up its volumes/);
+    holder.host = 'odin';
+    delete holder.config['tags'];
+    assert.equal(
+      await next(),
+      "VM 1008004 on odin, without its tags: on odin: qm set 1008004 --tags 'prox-ops;home;data-of-k8s-work-1'; then npx prox-ops roll",
+    );
+    holder.config['name'] = 'nas';
+    assert.match(await next(), /^VM 1008004 on odin: correct this in Proxmox/);
+    assert.equal(lab.cluster.running(8004), true);
+  });
+
+  it('is the only disk besides the system disk, because the others are deleted with the VM', async () => {
+    const options = { scsi0: 'vms-ceph:8', scsi1: await provide(), scsi2: 'local-lvm:5' };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    const { config } = lab.cluster.site.vms.find(8004)!;
+    const found = async (...disks: string[]): Promise<void> => {
+      // Proxmox lists them in any order.
+      for (const key of ['scsi0', 'scsi2']) {
+        const drive = config[key]!;
+        delete config[key];
+        config[key] = drive;
+        await assert.rejects(handOver(api, ORDER), new RegExp(`no other disks of VM 8004 .*found ${disks.join(', ')}`));
+      }
+    };
+    await found('scsi2 \\(local-lvm:vm-8004-disk-\\d\\)');
+    config['scsi2'] = '/dev/disk/by-id/ata-1,size=5G';
+    await found('scsi2 \\(/dev/disk/by-id/ata-1\\)');
+    assert.equal(lab.cluster.running(8004), true);
+  });
+
+  it('must not be attached to another VM, because two running VMs destroy its file system', async () => {
+    const scsi1 = await provide();
+    const { byHand } = lab.cluster;
+    byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options: { scsi0: 'vms-ceph:8' } });
+    byHand.create({ name: 'nas', vmid: 300, host: 'odin', options: { virtio1: scsi1 } });
+    const advice = /VM 300 on odin.*shut VM 300 down and detach the disk: qm set 300 --delete virtio1/s;
+    const blocked = async () => {
+      const change = { name: ORDER.node, role: 'worker', vmId: 8004, action: 'replace', host: 'odin' } as const;
+      const planned = {
+        ...change,
+        keepsDataDisk: true,
+        hardware: { cores: 1, memory: 1, disks: [], bridges: [] },
+        pci: [],
+      };
+      return (await dataDiskFindings(api, 'home', [planned as never])).map(
+        ({ found, remedy }) => `${found}: ${remedy}`,
+      );
+    };
+    // Detached from the node's VM, and still attached.
+    await assert.rejects(refuseUsedDisk(api, ORDER), (error: Error) => advice.test(JSON.stringify(error)));
+    assert.match((await blocked()).join(), advice);
+    byHand.edit(8004, { scsi1 });
+    assert.match((await blocked()).join(), advice);
+    await assert.rejects(provide(), advice);
+    byHand.edit(300, { virtio1: undefined });
+    assert.deepEqual(await blocked(), []);
+    await refuseUsedDisk(api, ORDER);
+  });
+
+  it('must be in no snapshot of the VM that is deleted', async () => {
+    const scsi1 = await provide();
+    const options = { scsi0: 'vms-ceph:8', scsi1 };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    lab.cluster.byHand.snapshot(8004, 'before-upgrade');
+    const included = /no snapshot of VM 8004 that includes the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/;
+    await assert.rejects(handOver(api, ORDER), included);
+    assert.equal(lab.cluster.running(8004), true);
+    lab.cluster.byHand.snapshot(8004);
+    assert.equal(await handOver(api, ORDER), VOLUME);
+  });
+
+  it('must belong to its holder before the VM is deleted', async () => {
+    const scsi1 = await provide();
+    const options = { scsi0: 'vms-ceph:8', scsi1 };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    const vm = lab.cluster.site.vms.find(HOLDER)!;
+    delete vm.config['unused0'];
+    const lost =
+      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) to outlive its VM: it as unused0 of VM 1008004; found no disk/;
+    await assert.rejects(handOver(api, ORDER), lost);
+    lab.cluster.byHand.remove(HOLDER);
+    await assert.rejects(handOver(api, ORDER), /VM k8s-work-1-data, which owns it; found no such VM/);
+    await assert.rejects(provide(), /expected the owner of .*\(local-lvm:vm-1008004-disk-0\), found no such VM/);
+    assert.equal(lab.cluster.running(8004), true);
+  });
+
+  it('blocks the plan if it would not outlive the VM', async () => {
+    const findings = async () => {
+      const { node: name, vmId, host: vmHost } = ORDER;
+      const change = { name, vmId, vmHost, role: 'worker', action: 'replace', keepsDataDisk: true } as const;
+      const all = await dataDiskFindings(api, ORDER.cluster, [
+        { ...change, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
+      ]);
+      return all.map(({ severity, node, found, remedy }) => [severity, node, found, remedy].join(' | '));
+    };
+    const create = (scsi1: string) =>
+      lab.cluster.byHand.create({
+        ...{ name: 'k8s-work-1', vmid: 8004, host: 'odin', running: true },
+        options: { scsi0: 'vms-ceph:8', scsi1 },
+      });
+    create('local-lvm:20');
+    // The replacement creates its holder.
+    assert.match((await findings()).join('\n'), /^warning \| k8s-work-1 \| Proxmox backs the disk up with VM 8004/);
+    lab.cluster.byHand.snapshot(8004, 'before-upgrade');
+    assert.match(
+      (await findings()).join('\n'),
+      /^blocker \| k8s-work-1 \| before-upgrade \| delete them on odin: qm delsnapshot/,
+    );
+    lab.cluster.byHand.snapshot(8004);
+    lab.cluster.byHand.remove(8004);
+    create(await provide());
+    assert.deepEqual(await findings(), []);
+    lab.cluster.byHand.remove(HOLDER);
+    assert.match((await findings()).join('\n'), /^blocker \| k8s-work-1 \| no such VM \| on odin: qm create 1008004 /);
+  });
+
+  it('follows the node to another host only on shared storage', async () => {
+    const shared = await provide({ storage: 'vms-ceph' });
+    assert.equal(await provide({ storage: 'vms-ceph', host: 'thor' }), shared);
+    const local = await provide({ node: 'k8s-work-2', vmId: 8005 });
+    const other = await provide({ node: 'k8s-work-2', vmId: 8005, host: 'thor' });
+    assert.notEqual(other, local);
+  });
+
+  it('is not replaced by an empty one if its owner is missing, for example after a host was installed again', async () => {
+    await provide();
+    const { site } = lab.cluster;
+    delete site.vms.find(HOLDER)!.config['unused0'];
+    lab.cluster.byHand.remove(HOLDER);
+    await assert.rejects(
+      provide(),
+      /owner of local-lvm:vm-1008004-disk-0, found no such VM.*qm disk rescan --vmid 1008004/,
+    );
+  });
+
+  it('is not given to another cluster that has the same name', async () => {
+    const scsi1 = await provide();
+    const options = { scsi0: 'vms-ceph:8', scsi1, tags: 'home;prox-ops;worker' };
+    lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
+    assert.equal(await provide(), scsi1);
+    await assert.rejects(
+      provide({ vmId: 9004 }),
+      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\): expected VM 9004 or none to use it, found VM 8004/,
+    );
+  });
+
+  it('is not replaced by an empty one if it is missing', async () => {
+    await provide();
+    const { site } = lab.cluster;
+    delete site.vms.find(HOLDER)!.config['unused0'];
+    await assert.rejects(
+      provide(),
+      /VM 1008004 \(k8s-work-1-data\) on odin: expected the data disk of k8s-work-1, found none/,
+    );
+  });
+
+  it('grows through the VM that it is attached to, and never shrinks', async () => {
+    const scsi1 = await provide();
+    lab.cluster.byHand.create({
+      name: 'k8s-work-1',
+      vmid: 8004,
+      host: 'odin',
+      options: { scsi0: 'vms-ceph:8', scsi1 },
+    });
+    await growDataDisk(api, { vmId: 8004, host: 'odin', size: 30 });
+    assert.match(String((await config(8004))['scsi1']), /size=30G/);
+    await growDataDisk(api, { vmId: 8004, host: 'odin', size: 10 });
+    assert.match(String((await config(8004))['scsi1']), /size=30G/);
+    const size = (size: number) => ({ node: 'k8s-work-1', vm: '8004', size }) as DataDiskSizeInputs;
+    await assert.rejects(dataDiskSizeProvider().diff('', size(30), size(10)), (error: Error) => {
+      assert.match(error.message, /at least 30 GiB, because disks cannot shrink/);
+      return !error.stack?.includes('providers.ts');
+    });
+  });
+});

@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { type Api, provideDataDisk } from '../../../operations/src/dataDisk/holder';
+import { giveDiskBack, type RestoredDisk } from '../../../operations/src/dataDisk/restoredDisk';
+import { diskBackupsCheck } from '../../../operations/src/verify/diskBackups';
+import { Lab } from '../../lab/proxmox/harness';
+import { labApi } from '../support/labApi';
+
+const HOLDER = 1_008_004;
+const VOLUME = `local-lvm:vm-${HOLDER}-disk-0`;
+const DISK: RestoredDisk = {
+  ...{ cluster: 'home', node: 'w1', vmId: 8004, host: 'odin', storage: 'local-lvm', size: 20, description: '' },
+  ...{ from: 900, vmName: 'w1', known: VOLUME, backup: true },
+};
+
+describe("a data disk in Proxmox's backups", function () {
+  this.timeout(60_000);
+  let lab: Lab;
+  const api = labApi(() => lab);
+  before(async () => (lab = await Lab.start()));
+  after(() => lab.close());
+  const config = (vmid: number) => lab.cluster.site.vms.find(vmid)!.config;
+  const volume = (drive = '') => lab.cluster.site.volumes.get(drive.split(',')[0]!, 'odin');
+  const data = (drive?: string) => volume(drive).content.state['data'];
+
+  /** What qmrestore leaves. */
+  function restoreAs(vmid: number, storage = 'local-lvm'): void {
+    const options = { scsi1: `${storage}:10`, onboot: '1', tags: 'prox-ops;home' };
+    lab.cluster.byHand.create({ name: 'w1', vmid, host: 'odin', options });
+    volume(config(vmid).scsi1).content.state['data'] = 'restored';
+  }
+
+  async function reset(): Promise<void> {
+    for (const { vmid } of lab.cluster.site.vms.all()) lab.cluster.byHand.remove(vmid);
+    lab.cluster.byHand.create({
+      name: 'w1',
+      vmid: 8004,
+      host: 'odin',
+      options: { scsi1: await provideDataDisk(api, DISK) },
+    });
+    volume(VOLUME).content.state['data'] = 'earlier';
+    restoreAs(900);
+  }
+  beforeEach(reset);
+
+  const LOSSES: Record<string, { lose: () => void; from?: number; earlier?: string }> = {
+    'a damaged disk': { lose: () => undefined, earlier: 'earlier' },
+    'a deleted disk': { lose: () => lab.cluster.site.volumes.free(volume(VOLUME)) },
+    'a deleted holder': { lose: () => lab.cluster.byHand.remove(HOLDER) },
+    "a restore over the node's VM": {
+      lose: () => {
+        lab.cluster.byHand.remove(8004);
+        restoreAs(8004);
+      },
+      from: 8004,
+      earlier: 'earlier',
+    },
+  };
+
+  for (const [name, { lose, from = 900, earlier }] of Object.entries(LOSSES))
+    it(`returns to its node after ${name}, wherever the first run is killed`, async () => {
+      for (let writes = 1, left = -1; left < 0; writes++) {
+        await reset();
+        lose();
+        left = writes;
+        const killed = () => Promise.reject(new Error('killed'));
+        const dying: Api = {
+          ...api,
+          call: (method, path) => (method !== 'GET' && left-- <= 0 ? killed() : api.call(method, path)),
+          task: (...request) => (left-- <= 0 ? killed() : api.task(...request)),
+        };
+        await giveDiskBack(dying, { ...DISK, from }).catch(({ message }: Error) => assert.equal(message, 'killed'));
+
+        assert.equal(await giveDiskBack(api, { ...DISK, from }), VOLUME);
+
+        const { unused0, protection } = config(HOLDER);
+        assert.deepEqual([unused0, protection, volume(VOLUME).bytes], [VOLUME, '1', 20 * 2 ** 30]);
+        assert.equal(data(config(8004).scsi1), 'restored');
+        assert.equal(config(from).unused0 && data(config(from).unused0), earlier);
+        assert.equal(config(from).onboot, from === 900 ? '0' : '1');
+      }
+    });
+
+  const REFUSALS: [string, () => void, RegExp][] = [
+    ['the node runs', () => lab.cluster.byHand.start(8004), /VM 8004 to be off/],
+    ['the backup is of another node', () => lab.cluster.byHand.edit(900, { name: 'w2' }), /found w2/],
+    ['it is of another cluster', () => lab.cluster.byHand.edit(900, { tags: 'prox-ops;test' }), /w1 of home/],
+    ['it lacks the disk', () => lab.cluster.byHand.edit(900, { scsi1: undefined }), /a restored disk as scsi1/],
+    ['it is on another host', () => lab.cluster.byHand.move(900, 'thor'), /found it on thor/],
+    ['it is on another storage', () => (lab.cluster.byHand.remove(900), restoreAs(900, 'vms-ceph')), /can become/],
+  ];
+  for (const [name, arrange, message] of REFUSALS)
+    it(`is refused if ${name}`, async () => {
+      arrange();
+      await assert.rejects(giveDiskBack(api, DISK), message);
+      assert.equal(data(VOLUME), 'earlier');
+    });
+
+  it('is named by verify unless an enabled job covers it', async () => {
+    const look = async (job: object, backupDataDisks = true) => {
+      lab.cluster.site.memberships.backup = [job as never];
+      const nodes = [{ name: 'w1', vmId: 8004, dataDisks: [{ slot: 1 }] }] as never;
+      const context = { session: { proxmox: { writer: api } } } as never;
+      const result = await diskBackupsCheck({ nodes, backupDataDisks }).run(context);
+      return `${result.outcome}: ${result.outcome === 'skipped' ? result.why : result.found}`;
+    };
+    for (const job of [{ all: 1 }, { vmid: '100,8004', node: 'odin' }]) assert.match(await look(job), /^pass/);
+    for (const gap of [{ enabled: 0 }, { exclude: '8004' }, { node: 'thor' }, { pool: 'other' }, { vmid: `${HOLDER}` }])
+      assert.match(await look({ all: 1, ...gap }), /^fail.*w1 \(no job for VM 8004\)/);
+    lab.cluster.byHand.edit(8004, { scsi1: `${VOLUME},backup=0` });
+    assert.match(await look({ all: 1 }, false), /^skipped.*w1 \(scsi1 has backup=0\)/);
+  });
+});

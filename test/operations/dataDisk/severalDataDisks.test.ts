@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { parseDataDisk } from '../../../operations/src/clients/talosOutput';
+import { handOver, handOverProblem, takeBack } from '../../../operations/src/dataDisk/handOver';
+import { provideDataDisk, withDataDisk, type Api } from '../../../operations/src/dataDisk/holder';
+import { refuseOwnedDisk } from '../../../operations/src/dataDisk/ownedDisk';
+import { Lab } from '../../lab/proxmox/harness';
+import { labApi } from '../support/labApi';
+
+const NODE = { cluster: 'home', node: 'work-1', vmId: 8004, host: 'odin' };
+const BOTH = { ...NODE, slots: [1, 2] };
+
+describe('several data disks of a node', () => {
+  let lab: Lab;
+  beforeEach(async () => (lab = await Lab.start()));
+  afterEach(() => lab.close());
+
+  const api = labApi(() => lab);
+  const provide = (slot: number) =>
+    provideDataDisk(api, { ...NODE, slot, storage: 'local-lvm', size: 20, description: 'next' }, true);
+  const create = (disks: Record<string, string>, vmid = 8004) =>
+    lab.cluster.byHand.create({
+      name: 'work-1',
+      vmid,
+      host: 'odin',
+      options: { scsi0: 'vms-ceph:8', ...disks },
+      running: true,
+    });
+  const dataDisks = () => lab.cluster.hardware(8004)!.disks.slice(1);
+
+  it('move to their holders and return to their slots, also if the run stops between two disks', async () => {
+    create({ scsi1: 'local-lvm:20', scsi2: 'vms-ceph:20' });
+    for (const { slot, content } of dataDisks()) content.state['photos'] = slot;
+    await assert.rejects(refuseOwnedDisk(api, { ...BOTH, slot: 2 }, true), /VM 8004 owns it/);
+    const volumes = [await provide(1), await provide(2)];
+    assert.deepEqual(volumes, ['local-lvm:vm-1008004-disk-0', 'vms-ceph:vm-2008004-disk-0']);
+    const task: Api['task'] = (host, method, path) =>
+      path.includes('disk=scsi2') ? Promise.reject(new Error('killed')) : api.task(host, method, path);
+    await assert.rejects(handOver({ ...api, task }, BOTH), /killed/);
+    assert.equal(await handOver(api, BOTH), volumes.join(', '));
+    await takeBack(api, BOTH);
+    assert.deepEqual(
+      dataDisks().map(({ volid, content }) => [volid, content.state['photos']]),
+      [
+        [volumes[0], 'scsi1'],
+        [volumes[1], 'scsi2'],
+      ],
+    );
+  });
+
+  it('are all checked before the VM is shut down', async () => {
+    create({ scsi1: await provide(1), scsi2: await provide(2) });
+    create({ scsi5: await provide(2) }, 500);
+    await assert.rejects(handOver(api, BOTH), /no other VM to use .*vm-2008004-disk-0/);
+    assert.equal(lab.cluster.running(8004), true);
+  });
+
+  it('stop a replacement whose next VM would lack one of them', async () => {
+    create({ scsi1: await provide(1), scsi2: await provide(2) });
+    assert.equal(await handOverProblem(api, { ...NODE, slots: [1, 2, 3] }), undefined);
+    assert.match((await handOverProblem(api, NODE))?.next ?? '', /qm set 8004 --delete scsi2/);
+    await assert.rejects(handOver(api, NODE), /which the stack file does not have/);
+  });
+
+  it('must all exist for a rebuild, and be attached before the node returns to service', async () => {
+    create({ scsi1: await provide(1) });
+    assert.deepEqual(await withDataDisk(api, [BOTH]), []);
+    await provide(2);
+    assert.deepEqual(await withDataDisk(api, [BOTH]), ['work-1']);
+    await assert.rejects(takeBack(api, BOTH), /as scsi2 of VM 8004.*no disk/);
+  });
+
+  it('are recognised by their contents, unlike volumes of pods in other slots', () => {
+    const ids = ['drive-scsi0', 'data', 'data2', 'drive-scsi3', 'drive-scsi4'];
+    const listed = (spec: (id: string) => object): string =>
+      ids.map((id) => JSON.stringify({ metadata: { id }, spec: spec(id) }, null, 4)).join('\n');
+    const disks = listed((id) => ({ symlinks: [`/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_${id}`] }));
+    assert.deepEqual(
+      parseDataDisk(
+        disks,
+        listed((uuid) => ({ uuid })),
+        [1, 2, 3],
+      ),
+      ['data', 'data2', 'drive-scsi3'],
+    );
+  });
+});

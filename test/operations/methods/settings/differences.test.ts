@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import {
+  documentsOf,
+  kubernetesImages,
+  needsReboot,
+  restartsStaticPods,
+  riskyChanges,
+  withoutBootChanges,
+} from '../../../../operations/src/methods/settings/differences';
+
+describe('the differences of two machine configurations', () => {
+  const changes = (after: string, before = 'machine: {type: worker}') => riskyChanges(before, after);
+
+  it('name each setting and each other document that can hurt', () => {
+    const after = `machine: {type: worker, sysctls: {a: "1"}, kubelet: {extraArgs: {b: c}}}
+cluster: {apiServer: {extraArgs: {v: "2"}}}
+---
+{kind: UserVolumeConfig, name: data}`;
+    assert.deepEqual(changes(after), [
+      'machine.sysctls',
+      'machine.kubelet.extraArgs',
+      'cluster.apiServer',
+      'UserVolumeConfig data',
+    ]);
+    assert.deepEqual(changes('machine: {type: worker}', after), changes(after));
+  });
+
+  it('leave out labels, the installer, taints that evict nothing, and the form of the text', () => {
+    const after =
+      'machine:\n  type: worker # a\n  nodeLabels: {a: b}\n  install: {image: x}\n  registries: {}\n  nodeTaints:';
+    assert.deepEqual(changes(`${after} {a: "b:NoSchedule"}`), []);
+    assert.deepEqual(changes(`${after} {a: "b:NoExecute"}`), ['machine.nodeTaints']);
+    assert.deepEqual(
+      changes('machine: {files: [{permissions: 0644}]}', 'machine: {files: [{permissions: 0o644}]}'),
+      [],
+    );
+  });
+
+  it('need a reboot for what Talos refuses while it runs, and for what it reads only at boot', () => {
+    const atBoot = ['machine.env', 'machine.features.diskQuotaSupport', 'cluster.etcd', 'EnvironmentConfig'];
+    const running = ['machine.sysctls', 'machine.features.hostDNS', 'machine.kubelet.image', 'ResolverConfig'];
+    assert.deepEqual([...atBoot, ...running].filter(needsReboot), atBoot);
+  });
+
+  it('restart the static pods only for their settings', () => {
+    assert.deepEqual(['cluster.etcd', 'cluster.apiServer', 'machine.sysctls'].filter(restartsStaticPods), [
+      'cluster.apiServer',
+    ]);
+  });
+
+  it('can be tried without the settings that need a reboot', () => {
+    const before = 'machine: {udev: {rules: [a]}}\n';
+    const after =
+      'machine: {env: {A: b}, udev: {rules: [b]}, sysctls: {a: "1"}}\n---\nkind: HostnameConfig\nauto: "off"\n';
+    assert.deepEqual(documentsOf(withoutBootChanges(before, after)), [
+      { machine: { udev: { rules: ['a'] }, sysctls: { a: '1' } } },
+      { kind: 'HostnameConfig', auto: 'off' },
+    ]);
+  });
+
+  it('have the images of Kubernetes, also those of a patch', () => {
+    const text = 'machine: {type: controlplane, kubelet: {image: k}}\ncluster: {apiServer: {image: own/api}}';
+    assert.deepEqual(kubernetesImages(text), [
+      { image: 'k', namespace: 'system' },
+      { image: 'own/api', namespace: 'cri' },
+    ]);
+  });
+});

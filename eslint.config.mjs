@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
 import { URL } from 'node:url';
 import js from '@eslint/js';
 import tseslint from 'typescript-eslint';
@@ -27,22 +28,31 @@ const FORBIDDEN_PACKAGES = {
 };
 
 /**
- * Folders of driver/. Each may import only from lines above its own. Folders in the same line must not import each other.
+ * The floors of a folder, from the bottom (CONTRIBUTING.md). A folder may import only from floors below its own, so folders
+ * on the same floor must not import each other.
  */
-const DRIVER_FOLDERS = [
-  ['run'],
-  ['stack'],
-  ['engine'],
-  ['plan'],
-  ['show'],
-  ['policyCheck'],
-  ['rollout'],
-  ['adopt', 'orphans', 'power', 'secrets', 'verify'],
-  ['destroy', 'init'],
-  ['rebuild'],
-  ['backup'],
-  ['cli'],
-];
+const FLOORS = {
+  'operations/src': [
+    ['runtime'],
+    ['clients'],
+    ['cluster', 'manifests', 'scheduler', 'step'],
+    ['workloads'],
+    ['storage'],
+    ['dataDisk', 'lease'],
+    ['node', 'vmOptions'],
+    ['checks'],
+    ['addOns', 'preflight'],
+    ['etcd', 'vm'],
+    ['storageSteps', 'verify'],
+    ['drain'],
+    ['lifecycle'],
+    ['procedure'],
+    ['methods'],
+    ['migrations'],
+  ],
+  driver: [['run'], ['stack'], ['engine'], ['plan'], ['show'], ['policyCheck'], ['rollout'], ['features'], ['cli']],
+  'driver/features': [['adopt', 'orphans', 'power', 'secrets', 'verify'], ['destroy', 'init'], ['rebuild'], ['backup']],
+};
 
 const NOT_LAB = '^@prox-ops/lab';
 
@@ -57,17 +67,33 @@ function outside(folder) {
   return [`^(\\.\\./)+(${FORBIDDEN[folder].join('|')})(/|$)`, FORBIDDEN_PACKAGES[folder] ?? NOT_LAB];
 }
 
+/** Refuses an import of a higher floor. It resolves the path, because a subfolder may have the name of a floor. */
+const floors = {
+  create({ filename, report }) {
+    const check = ({ source }) => {
+      if (!source?.value?.startsWith('.')) return;
+      for (const [root, levels] of Object.entries(FLOORS)) {
+        const folderOf = (file) => relative(join(import.meta.dirname, root), file).split(sep)[0];
+        const [from, to] = [filename, join(dirname(filename), source.value)].map(folderOf);
+        if (from === to || from === '..' || to === '..' || from.endsWith('.ts')) continue;
+        const [own, other] = [from, to].map((folder) => levels.findIndex((level) => level.includes(folder)));
+        if (other < 0 || other >= own)
+          report({ node: source, message: `${root}/${from} may import only from lower floors: CONTRIBUTING.md` });
+      }
+    };
+    return {
+      ImportDeclaration: check,
+      ImportExpression: check,
+      ExportNamedDeclaration: check,
+      ExportAllDeclaration: check,
+    };
+  },
+};
+
 const directions = [
   ...Object.keys(FORBIDDEN).map((folder) => restricted([`${folder}/**/*.ts`], ...outside(folder))),
   // Lifecycle resources use operations/, but no other component and not the stack file.
   restricted(['components/lifecycle/**/*.ts'], '^\\.\\./', ...outside('components')),
-  ...DRIVER_FOLDERS.flatMap((floor, index) =>
-    floor.map((folder) => {
-      const above = DRIVER_FOLDERS.slice(index).flat();
-      const others = above.filter((name) => name !== folder).join('|');
-      return restricted([`driver/${folder}/**/*.ts`], `^(\\.\\./)+(${others})/`, ...outside('driver'));
-    }),
-  ),
 ];
 
 /** Calls of the Automation API that write secrets where other users can read them. */
@@ -78,7 +104,7 @@ const LEAKS = [
   ],
   [
     'setConfig',
-    "it passes the value on the CLI's command line. Use standard input, like driver/secrets/proxmoxToken.ts",
+    "it passes the value on the CLI's command line. Use standard input, like driver/features/secrets/proxmoxToken.ts",
   ],
 ];
 
@@ -131,8 +157,8 @@ export default tseslint.config(
   },
   {
     files: ['**/*.ts'],
-    plugins: { 'prox-ops': { rules: { 'plain-words': plainWords } } },
-    rules: { 'prox-ops/plain-words': 'error' },
+    plugins: { 'prox-ops': { rules: { floors, 'plain-words': plainWords } } },
+    rules: { 'prox-ops/floors': 'error', 'prox-ops/plain-words': 'error' },
   },
   ...directions,
   {

@@ -14,7 +14,7 @@ import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../r
 import { type Recorded, RunLog } from '../run/runLog';
 import { secrets } from '../run/secretFilter';
 import type { Session } from '../run/session';
-import { renewIfDue } from '../secrets/renewal';
+import { renewIfDue } from '../features/secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
 import { Notifier } from '../show/notify/notifier';
 import { targetsFrom } from '../show/notify/targets';

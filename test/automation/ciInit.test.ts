@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { generatedFiles, writeFiles } from '../../driver/cli/ci/init/files';
 import { instructions } from '../../driver/cli/ci/init/instructions';
 import { readSite } from '../../driver/cli/ci/init/site';
-import { saveAccess } from '../../driver/init/save';
+import { saveAccess } from '../../driver/features/init/save';
 import { ensureTools } from '../../tools/index';
 import { git } from '../support/actionsRunner';
 import { AWS, ciProject, MINIO } from '../support/ciProject';

@@ -4,7 +4,7 @@ import { newRunId } from '../../driver/run/actor';
 import type { RunEvent } from '../../driver/run/events';
 import { ExitCode } from '../../driver/run/exit';
 import { RunLog } from '../../driver/run/runLog';
-import { describeCluster, emptyProject } from '../driver/backup/sample';
+import { describeCluster, emptyProject } from '../driver/features/backup/sample';
 
 describe('a scheduled rollout whose merge is reverted', () => {
   const project = emptyProject();

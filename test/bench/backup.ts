@@ -8,7 +8,7 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { EtcdCluster } from '../../lab/talos/etcd/cluster.js';
 import { takeSnapshot } from '../../lab/talos/etcd/snapshot.js';
 import { EventLog } from '../../lab/world/events.js';
-import { SAMPLE } from '../driver/backup/sample';
+import { SAMPLE } from '../driver/features/backup/sample';
 import { ratioTable, type Ratio } from './report';
 
 const MB = 1e6;

@@ -1,10 +1,10 @@
 // One step of the topic `backup`, with the compiled code and without a TypeScript loader. Prints its peak memory in bytes.
 const { createReadStream } = require('node:fs');
 const { join } = require('node:path');
-const { snapshotFrom, unpackArchive } = require('../../build/driver/backup/archive');
-const { decrypt } = require('../../build/driver/backup/encryption');
-const { writeArchive } = require('../../build/driver/backup/save');
-const { findArchive, placeAt, writePrivately } = require('../../build/driver/backup/store');
+const { snapshotFrom, unpackArchive } = require('../../build/driver/features/backup/archive');
+const { decrypt } = require('../../build/driver/features/backup/encryption');
+const { writeArchive } = require('../../build/driver/features/backup/save');
+const { findArchive, placeAt, writePrivately } = require('../../build/driver/features/backup/store');
 
 const { step, folder, archive, key } = JSON.parse(process.argv[2]);
 const place = placeAt('bench.age', folder);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { readCertificate } from '../../driver/init/certificate';
+import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { editStack } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';

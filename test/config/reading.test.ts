@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { pastedToken } from '../../config/secretKeys';
-import { sameFingerprint } from '../../driver/init/certificate';
+import { sameFingerprint } from '../../driver/features/init/certificate';
 import { checkStackText } from '../../driver/stack/stackDocument';
 import { problemLine, readStackFile } from '../../driver/stack/stackFile';
 import { BRIEF, briefWith, configIn, folders, problemsIn } from '../support/typed-stacks';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readStackFile } from '../../driver/stack/stackFile';
-import { describeCluster, emptyProject } from '../driver/backup/sample';
+import { describeCluster, emptyProject } from '../driver/features/backup/sample';
 import { REPOSITORY } from '../support/stack-files';
 
 const PAGE = readFileSync(join(REPOSITORY, 'docs/unattended.md'), 'utf8');

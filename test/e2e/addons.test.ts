@@ -15,7 +15,7 @@ import {
   type V1ResourceQuota,
 } from '@kubernetes/client-node';
 import { parseDocument } from 'yaml';
-import { staleRecords } from '../../driver/orphans/dnsRecords';
+import { staleRecords } from '../../driver/features/orphans/dnsRecords';
 import { storeOf } from '../../operations/src/storage/guard';
 import { toLease } from '../../operations/src/lease/leaseRecord';
 import type { Lease } from '../../operations/src/clients/kubernetesObjects';

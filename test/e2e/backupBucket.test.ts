@@ -3,14 +3,14 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
-import { unpackArchive } from '../../driver/backup/archive';
-import { decrypt } from '../../driver/backup/encryption';
-import { writeArchive } from '../../driver/backup/save';
-import { archiveName, findArchive, placeAt, prune } from '../../driver/backup/store';
+import { unpackArchive } from '../../driver/features/backup/archive';
+import { decrypt } from '../../driver/features/backup/encryption';
+import { writeArchive } from '../../driver/features/backup/save';
+import { archiveName, findArchive, placeAt, prune } from '../../driver/features/backup/store';
 import { freePorts } from '../../lab/kubernetes/ports';
 import { S3_REGION, S3Server } from '../../lab/s3/server';
 import { ensureTools } from '../../tools/index';
-import { emptyProject, SAMPLE, snapshotOf, whole } from '../driver/backup/sample';
+import { emptyProject, SAMPLE, snapshotOf, whole } from '../driver/features/backup/sample';
 
 describe('archives in a real S3 server', function () {
   this.timeout(600_000);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { readCertificate } from '../../driver/init/certificate';
+import { readCertificate } from '../../driver/features/init/certificate';
 import { homeInventory } from '../../lab/inventory/home';
 import type { Inventory } from '../../lab/world/inventory';
 import { EngineLab, type Finished } from '../support/engine-lab';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleText, fingerprint, type SecretsBundle } from '../../driver/secrets/bundle';
+import { bundleText, fingerprint, type SecretsBundle } from '../../driver/features/secrets/bundle';
 import { EngineLab } from '../support/engine-lab';
 import { someSecrets } from '../support/secrets-bundle';
 

@@ -9,7 +9,7 @@ import { freePorts } from '../../lab/kubernetes/ports';
 import { command } from '../../lab/real/command';
 import { ensurePart } from '../../lab/real/parts/cache';
 import { condaPrograms } from '../../lab/real/parts/packages';
-import { emptyProject } from '../driver/backup/sample';
+import { emptyProject } from '../driver/features/backup/sample';
 import { until } from '../support/alertmanager';
 
 describe('notifications in a real ntfy', function () {

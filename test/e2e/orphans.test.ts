@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import type { Leftover } from '../../driver/orphans/leftover';
+import type { Leftover } from '../../driver/features/orphans/leftover';
 import { editStack, registered, waitForOutput } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleText, readBundle } from '../../driver/secrets/bundle';
+import { bundleText, readBundle } from '../../driver/features/secrets/bundle';
 import { clusterVms, powerCut, waitForOutput } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { buildCluster, exportCredentials, assertCredentialsWork, type Credentials } from '../support/rebuilding';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinationV1Api, KubeConfig } from '@kubernetes/client-node';
-import { readBundle } from '../../driver/secrets/bundle';
+import { readBundle } from '../../driver/features/secrets/bundle';
 import { clusterVms, powerCut, waitForOutput } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { snapshotOf } from '../support/foreign-snapshot';

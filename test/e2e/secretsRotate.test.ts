@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import type { SecretAge } from '../../driver/secrets/ages';
+import type { SecretAge } from '../../driver/features/secrets/ages';
 import { editStack, generations, powerCut, release, waitForOutput } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { privateValues } from '../support/state-secrets';

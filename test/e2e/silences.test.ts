@@ -10,7 +10,7 @@ import { NodeSilences } from '../../driver/rollout/silences/nodeSilences';
 import { serviceTransport, urlTransport } from '../../driver/rollout/silences/transport';
 import type { Outcome } from '../../driver/run/events';
 import { RunLog } from '../../driver/run/runLog';
-import { emptyProject } from '../driver/backup/sample';
+import { emptyProject } from '../driver/features/backup/sample';
 import { RealAlertmanager, until } from '../support/alertmanager';
 
 interface Channel {

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse } from 'yaml';
-import { readCertificate } from '../../driver/init/certificate';
+import { readCertificate } from '../../driver/features/init/certificate';
 import { withValue } from '../../driver/stack/yamlEdit';
 import { productionInventory } from '../../lab/inventory/production';
 import { freePorts } from '../../lab/kubernetes/ports';

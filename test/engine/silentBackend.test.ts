@@ -8,7 +8,7 @@ import { version } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { engineCommand } from '../../driver/engine/engineCommand';
 import { ensureTools } from '../../tools/index';
-import { emptyProject } from '../driver/backup/sample';
+import { emptyProject } from '../driver/features/backup/sample';
 
 describe('the Pulumi CLI with a bucket that does not answer', function () {
   this.timeout(120_000);

@@ -13,7 +13,7 @@ import {
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse, parseDocument } from 'yaml';
-import { readCertificate } from '../../driver/init/certificate';
+import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { SHORT_WATCH } from '../../lab/inventory/project';
 import { generations } from '../support/engine-cluster';

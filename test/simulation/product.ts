@@ -10,8 +10,8 @@ interface Product {
   'build/config/marks': typeof import('../../config/marks');
   'build/config/overrides': typeof import('../../config/overrides');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
-  'build/driver/power/cluster': typeof import('../../driver/power/cluster');
-  'build/driver/power/host': typeof import('../../driver/power/host');
+  'build/driver/features/power/cluster': typeof import('../../driver/features/power/cluster');
+  'build/driver/features/power/host': typeof import('../../driver/features/power/host');
   'build/driver/rollout/nodesInProgress': typeof import('../../driver/rollout/nodesInProgress');
   'build/driver/rollout/reboot': typeof import('../../driver/rollout/reboot');
   'build/driver/engine/repairs/reconcile': typeof import('../../driver/engine/repairs/reconcile');

@@ -23,8 +23,8 @@ const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { rebootNode } = product('build/driver/rollout/reboot');
 const { runningNode } = product('build/driver/rollout/runningNode');
 const { abortRollout } = product('build/driver/rollout/nodesInProgress');
-const { drainHost, readHostPlan, resumeHost } = product('build/driver/power/host');
-const { shutDownCluster, startCluster } = product('build/driver/power/cluster');
+const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
+const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
 const { CommandError } = product('build/driver/run/exit');
 const { eventText } = product('build/driver/show/text');
 

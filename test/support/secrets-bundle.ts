@@ -1,5 +1,5 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import type { SecretsBundle } from '../../driver/secrets/bundle';
+import type { SecretsBundle } from '../../driver/features/secrets/bundle';
 import { createAuthority, type AuthorityAlgorithm } from '../../lab/world/certificates';
 
 /** A secrets.yaml as Talos generates it, with new certificate authorities and keys. */

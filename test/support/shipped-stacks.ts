@@ -3,9 +3,9 @@ import { planCluster } from '../../config/plan';
 import type { Release, StackConfig } from '../../config/schema';
 import type { Contract } from '../../config/shapes/talos';
 import { validate } from '../../config/validate';
-import { place } from '../../driver/init/placement';
-import { stackText } from '../../driver/init/stackText';
-import { chooseStorages } from '../../driver/init/storages';
+import { place } from '../../driver/features/init/placement';
+import { stackText } from '../../driver/features/init/stackText';
+import { chooseStorages } from '../../driver/features/init/storages';
 import { rawStack, rawText, REPOSITORY } from './stack-files';
 
 /** A release of each Talos minor. All of them support this Kubernetes release. */

@@ -4,7 +4,7 @@ import { planCluster } from '../../../config/plan';
 import { stackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import { agesOf, type SecretAge } from '../../secrets/ages';
+import { agesOf, type SecretAge } from '../../features/secrets/ages';
 import { checksText } from '../../show/checks';
 import { markdownBlock, markdownText } from '../../show/markdown';
 import { hasOwnPins, knownPins } from '../../stack/pins';

@@ -1,7 +1,7 @@
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { EncryptionKey } from '../../backup/encryption';
-import { configuredKey, saveBackup, savedText } from '../../backup/save';
-import { folderAt, placeAt } from '../../backup/store';
+import type { EncryptionKey } from '../../features/backup/encryption';
+import { configuredKey, saveBackup, savedText } from '../../features/backup/save';
+import { folderAt, placeAt } from '../../features/backup/store';
 import { openStack } from '../../engine/project';
 import { CommandError, ExitCode } from '../../run/exit';
 import { readStackFile } from '../../stack/stackFile';

@@ -1,7 +1,7 @@
 import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations';
 import { planCluster } from '../../../config/plan';
-import { followReleases } from '../../backup/releases';
-import { changeText, openPoints, surveyProxmox } from '../../backup/survey';
+import { followReleases } from '../../features/backup/releases';
+import { changeText, openPoints, surveyProxmox } from '../../features/backup/survey';
 import { proxmoxToken } from '../../engine/access';
 import { openToChange } from '../../engine/project';
 import { restoreState, withMachines } from '../../engine/repairs/restored';

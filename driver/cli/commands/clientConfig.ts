@@ -5,7 +5,7 @@ import { openStack } from '../../engine/project';
 import { decryptedOutputs } from '../../engine/stackSecrets';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
-import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../secrets/clientConfig';
+import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../features/secrets/clientConfig';
 import { writeAtomically } from '../../show/report/files';
 import { projectFrom, type CommonOptions } from './options';
 

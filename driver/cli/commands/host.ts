@@ -1,6 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { openStack, type Project } from '../../engine/project';
-import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../power/host';
+import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
 import { ownNode } from '../../rollout/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
 import { printText } from '../../run/hints';

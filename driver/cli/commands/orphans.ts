@@ -1,9 +1,9 @@
 import type { StackConfig } from '../../../config/schema';
 import { confirmed } from '../ask';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { finishRemoval, interruptedRemoval, removeOrphans } from '../../orphans/remove';
-import { survey } from '../../orphans/survey';
-import { surveyText } from '../../orphans/view';
+import { finishRemoval, interruptedRemoval, removeOrphans } from '../../features/orphans/remove';
+import { survey } from '../../features/orphans/survey';
+import { surveyText } from '../../features/orphans/view';
 import { openStack } from '../../engine/project';
 import { inSession } from '../inSession';
 import { stackConfig } from '../../stack/stackFile';

@@ -1,7 +1,7 @@
 import { provideTalosctl } from '../../engine/programs';
 import { readableStack } from '../../engine/project';
-import { inTime, powerAccess } from '../../power/access';
-import { shutDownCluster, startCluster, type PowerRun } from '../../power/cluster';
+import { inTime, powerAccess } from '../../features/power/access';
+import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';
 import { ownNode } from '../../rollout/ownNode';
 import { actor, holder, newRunId } from '../../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';

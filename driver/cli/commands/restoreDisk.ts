@@ -10,7 +10,7 @@ import { waitForStackLock } from '../../engine/engine';
 import { openToChange } from '../../engine/project';
 import { DATA_DISK_TYPE, readState } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { stateEntries } from '../../secrets/held';
+import { stateEntries } from '../../features/secrets/held';
 import { stackConfig } from '../../stack/stackFile';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';

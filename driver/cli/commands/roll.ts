@@ -1,7 +1,7 @@
 import { confirmed, requireTerminal } from '../ask';
 import type { NodeConfig } from '../../../config/schema';
-import { RunBackups } from '../../backup/automatic';
-import { isTemporaryRun, withMemory } from '../../backup/runMemory';
+import { RunBackups } from '../../features/backup/automatic';
+import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';

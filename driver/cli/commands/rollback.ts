@@ -1,6 +1,6 @@
 import { confirmed, requireTerminal } from '../ask';
-import { RunBackups } from '../../backup/automatic';
-import { forgetFailures, isTemporaryRun, withMemory } from '../../backup/runMemory';
+import { RunBackups } from '../../features/backup/automatic';
+import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
 import { refuseOwnNode } from '../../rollout/ownNode';

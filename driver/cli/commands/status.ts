@@ -1,7 +1,7 @@
 import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 import { listed, type ClusterState, type RolloutLease, type Schematics } from '@prox-ops/operations';
 import type { NodePlan } from '../../../config/plan';
-import { lastBackup, lastBackupText } from '../../backup/lastBackup';
+import { lastBackup, lastBackupText } from '../../features/backup/lastBackup';
 import { ExitCode } from '../../run/exit';
 import { readableStack } from '../../engine/project';
 import { stackStatus } from '../../plan/stackStatus';

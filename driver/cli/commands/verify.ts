@@ -16,7 +16,7 @@ import { openStack, type Project } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { stackConfig } from '../../stack/stackFile';
 import { wantedSchematics } from '../../plan/staleness';
-import { expectedCluster } from '../../verify/expected';
+import { expectedCluster } from '../../features/verify/expected';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
 import { printText } from '../../run/hints';

@@ -10,7 +10,7 @@ import type { Session } from '../../../driver/run/session';
 import { Notifier } from '../../../driver/show/notify/notifier';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { REPOSITORY } from '../../support/stack-files';
-import { describeCluster, emptyProject } from '../backup/sample';
+import { describeCluster, emptyProject } from '../features/backup/sample';
 
 const windows = (cron: string) => `  prox-ops:rollout: { windows: [{ cron: ${cron}, duration: 4h, timeZone: UTC }] }\n`;
 

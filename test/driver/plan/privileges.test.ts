@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { offlineTargets } from '../../../driver/plan/replication';
 import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from '../../../driver/plan/privileges';
-import { CREATE_TOKEN } from '../../../driver/init/checks';
+import { CREATE_TOKEN } from '../../../driver/features/init/checks';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { Access } from '../../../lab/proxmox/access/access';
 import { DOCUMENTED } from '../../../lab/proxmox/access/privileges';

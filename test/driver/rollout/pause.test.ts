@@ -7,7 +7,7 @@ import type { Session } from '../../../driver/run/session';
 import type { Event } from '../../simulation/faults';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
-import { describeCluster, emptyProject } from '../backup/sample';
+import { describeCluster, emptyProject } from '../features/backup/sample';
 
 const { roll } = product('build/driver/rollout/roll');
 

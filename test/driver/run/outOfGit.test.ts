@@ -6,14 +6,14 @@ import { generateX25519Identity } from 'age-encryption';
 import { parseDocument } from 'yaml';
 import { secretFrom } from '../../../driver/cli/ask';
 import { save } from '../../../driver/cli/commands/clientConfig';
-import { saveAccess } from '../../../driver/init/save';
+import { saveAccess } from '../../../driver/features/init/save';
 import { keepOutOfGit, keepSnapshotsOutOfGit } from '../../../driver/run/outOfGit';
-import { bundleText } from '../../../driver/secrets/bundle';
-import { TALOSCONFIG } from '../../../driver/secrets/clientConfig';
-import { readCopy, readIdentities, writeCopy } from '../../../driver/secrets/copy';
+import { bundleText } from '../../../driver/features/secrets/bundle';
+import { TALOSCONFIG } from '../../../driver/features/secrets/clientConfig';
+import { readCopy, readIdentities, writeCopy } from '../../../driver/features/secrets/copy';
 import { someSecrets } from '../../support/secrets-bundle';
 import { REPOSITORY } from '../../support/stack-files';
-import { emptyProject } from '../backup/sample';
+import { emptyProject } from '../features/backup/sample';
 
 describe('a file with secrets', function () {
   this.timeout(30_000);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { scaffold } from '../../../driver/init/scaffold';
+import { scaffold } from '../../../driver/features/init/scaffold';
 import { clientOf } from '../../../lab/cli/context';
 import { command } from '../../../lab/real/command';
 import type { Image, Layer } from '../../../lab/real/images';

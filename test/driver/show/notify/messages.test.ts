@@ -5,7 +5,7 @@ import { SecretFilter } from '../../../../driver/run/secretFilter';
 import { Notifier } from '../../../../driver/show/notify/notifier';
 import { targetsFrom, type Target } from '../../../../driver/show/notify/targets';
 import { started } from '../../../support/events';
-import { emptyProject } from '../../backup/sample';
+import { emptyProject } from '../../features/backup/sample';
 
 const MINUTE = 60_000;
 const kubernetes = { from: 'v1.34.1', to: 'v1.35.0' };

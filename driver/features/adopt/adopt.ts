@@ -1,0 +1,169 @@
+import { KubernetesClient, ProxmoxClient, realClock, secretFile, TalosCli } from '@prox-ops/operations';
+import { nodeImage, templateImage } from '../../../config/adopted';
+import type { Mapping } from '../../../config/reading/values';
+import { inspect } from '../../../config/validate';
+import { Blocked, type CommandError } from '../../run/exit';
+import type { Project } from '../../engine/project';
+import type { Plaintexts } from '../../engine/stackSecrets';
+import { compose, type Composed } from './compose';
+import type { Deployment } from '../../engine/deployment';
+import { describeMachines, type Described } from './describe';
+import { Findings } from './findings';
+import { readNodes, type LiveNode } from './liveCluster';
+import { readLinstor } from './liveLinstor';
+import { readProxmox } from './liveProxmox';
+import { pairNodes, type Pair } from './pairing';
+import { Scratch } from './scratch';
+import { readSecrets } from './secretsYaml';
+import { stackDocument } from './stackDocument';
+import { tryOut, type Entry } from './trial';
+
+export interface AdoptOptions {
+  project: Project;
+  proxmoxEndpoint: string;
+  /** In PEM, unless the system trusts Proxmox. */
+  certificate: string | undefined;
+  /** USER@REALM!ID=UUID */
+  proxmoxToken: string;
+  /** Talosconfig of an administrator (YAML). */
+  talosconfig: string;
+  /** Address of the control plane that creates a kubeconfig. */
+  controlPlane: string;
+  /** Path of the cluster's secrets.yaml; undefined: created from the configuration of a control plane. */
+  secrets: string | undefined;
+  imageFactory: string | undefined;
+  linstorUrl: string | undefined;
+  report: (line: string) => void;
+}
+
+export interface Adoption {
+  /** With placeholders for `plaintexts`. */
+  stackFile: string;
+  plaintexts: Plaintexts;
+  differences: Described['differences'];
+  /** Contains secrets in plain text. Only import it into the stack. */
+  deployment: Deployment;
+  findings: Findings;
+  nodes: string[];
+  templates: string[];
+  /** Resources that the first update will create. */
+  creates: string[];
+}
+
+interface Live extends Described {
+  nodes: LiveNode[];
+  pairs: Pair[];
+  composed: Composed;
+  kubeconfig: string;
+  secrets: string;
+}
+
+/**
+ * Reads a running cluster, and creates a stack file and a state for it, so that the first preview shows no changes of
+ * existing machines. Changes nothing in the cluster, and writes only to a temporary directory.
+ * @throws CommandError with all problems.
+ */
+export async function adopt(options: AdoptOptions): Promise<Adoption> {
+  const findings = new Findings();
+  const live = await readLive(options, findings);
+  const entries = entriesOf(live);
+  const stackFile = (known: Entry[], kept: string[]): string =>
+    stackDocument({ ...live.raw, adopted: adopted(live, known, kept) });
+  options.report('test run: the Pulumi providers read the existing machines');
+  const secrets = await secretFile('secrets.yaml', live.secrets);
+  const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
+  const scratch = await Scratch.open(options.project, stackFile(entries, []), live.plaintexts, environment);
+  try {
+    const { nodes, kubeconfig, plaintexts, differences } = live;
+    const trial = await tryOut({
+      scratch,
+      findings,
+      entries,
+      nodes,
+      kubeconfig,
+      secrets: secrets.path,
+      stackFile,
+    });
+    refuse(findings);
+    const names = nodes.map(({ name }) => name);
+    return {
+      ...trial,
+      plaintexts,
+      differences,
+      findings,
+      nodes: names,
+      templates: [...live.composed.templates.keys()],
+    };
+  } finally {
+    scratch.remove();
+    secrets.remove();
+  }
+}
+
+async function readLive(options: AdoptOptions, findings: Findings): Promise<Live> {
+  const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
+  const talos = new TalosCli(options.talosconfig);
+  const kubeconfig = await talos.kubeconfig(options.controlPlane);
+  const kubernetes = new KubernetesClient(kubeconfig, realClock);
+  options.report('reading Kubernetes and Talos');
+  const nodes = await readNodes(kubernetes, talos);
+  options.report(`reading Proxmox at ${endpoint}`);
+  const proxmox = await readProxmox(new ProxmoxClient(endpoint, proxmoxToken));
+  const linstor = await readLinstor(kubernetes, linstorUrl, findings);
+  const pairs = pairNodes(nodes, proxmox, findings);
+  for (const { name, ready } of nodes)
+    if (!ready) findings.problem(`node ${name}: expected it to be Ready, found it not Ready; fix it first`);
+  const secrets = await readSecrets(options.secrets, nodes, talos, findings);
+  const composed = compose(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);
+  const check = (raw: Mapping): void => {
+    for (const { path, message } of inspect(raw).problems) findings.problem(`${path}: ${message}`);
+    refuse(findings);
+  };
+  return {
+    nodes,
+    pairs,
+    composed,
+    kubeconfig,
+    secrets,
+    ...(await describeMachines(composed.raw, pairs, secrets, check)),
+  };
+}
+
+function refuse(findings: Findings): void {
+  if (findings.problems.length > 0) throw refusal(findings);
+}
+
+function refusal({ problems }: Findings): CommandError {
+  const lines = problems.map((problem) => `  ${problem}`).join('\n');
+  return new Blocked(`${problems.length} problem(s) prevent the adoption. Nothing was changed.\n${lines}`);
+}
+
+/** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */
+function entriesOf({ pairs, composed }: Live): Entry[] {
+  const templates = [...composed.templates.keys()].map((key) => `template-${key}`);
+  return [...pairs.map(({ node }) => `${node.name}-vm`), ...templates].map((resource) => ({
+    resource,
+    keep: ['description'],
+  }));
+}
+
+function adopted({ pairs, composed, config, differences }: Live, entries: Entry[], kept: string[]): object {
+  const keepOf = (resource: string): string[] => entries.find((entry) => entry.resource === resource)?.keep ?? [];
+  const nodes = pairs.map(({ node: { name }, vm }): [string, object] => {
+    const node = config.nodes[name];
+    return [
+      name,
+      {
+        image: node ? nodeImage(config, node) : '',
+        ...(vm.name !== name && { vmName: vm.name }),
+        keep: keepOf(`${name}-vm`),
+        ...(kept.includes(name) && { keepConfiguration: true }),
+        undescribed: differences.filter((one) => one.node === name && one.vanishes).map(({ setting }) => setting),
+      },
+    ];
+  });
+  const templates = [...composed.templates].map(([key, { vmId, variant }]): [string, object] => {
+    return [key, { image: templateImage(config, 'a', variant), vmId, keep: keepOf(`template-${key}`) }];
+  });
+  return { nodes: Object.fromEntries(nodes), templates: Object.fromEntries(templates) };
+}

@@ -1,0 +1,201 @@
+import { canStore } from '@prox-ops/operations';
+import type { LinstorAccess } from '@prox-ops/operations';
+import semver from 'semver';
+import { hasHostnameDocument, newestContract } from '../../../config/contract';
+import type { Mapping } from '../../../config/reading/values';
+import { mainDocument, objects } from '../../plan/machines/documents';
+import { apiAddress, clusterNetwork } from './composeNetwork';
+import { composeNode, overrides, placesOf, roleHardware, type Places } from './composeNodes';
+import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
+import { composeVariants, type Variants } from './composeVariants';
+import type { Findings } from './findings';
+import { at, strings, text } from './liveCluster';
+import type { LiveHost, LiveProxmox } from './liveProxmox';
+import type { Pair } from './pairing';
+import { filled, mostCommon, numbered } from './properties';
+
+export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
+  pools: string[];
+}
+
+export interface ComposeOptions {
+  /** https URL of the Proxmox API. */
+  endpoint: string;
+  /** In PEM, unless the system trusts Proxmox. */
+  certificate?: string | undefined;
+  /** URL of the image factory, if it is not the public one. */
+  imageFactory: string | undefined;
+  linstor: LiveLinstor | undefined;
+}
+
+export interface Composed {
+  /** The sections of the stack file. */
+  raw: Record<string, Mapping>;
+  /** Adopted templates, by the keys that prox-ops uses for them. */
+  templates: Map<string, FoundTemplate>;
+}
+
+/** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
+export function compose(pairs: Pair[], live: LiveProxmox, options: ComposeOptions, findings: Findings): Composed {
+  const { linstor, endpoint, certificate } = options;
+  const releases = composeReleases(pairs, findings);
+  const variants = composeVariants(pairs);
+  const templates = findTemplates(pairs, live, releases.a.talos, variants);
+  const networks: Record<string, Mapping> = {};
+  const roles = { controlplane: roleHardware(pairs, 'controlplane'), worker: roleHardware(pairs, 'worker') };
+  const cluster = composeCluster(pairs, findings);
+  const nodes = pairs.map((pair): [string, Mapping] => {
+    const { name, role, talos } = pair.node;
+    const own = { role: roles[role], places: placesOn(pair.vm.host, pairs), variant: variants.of[name] ?? 'standard' };
+    const release = talos === releases.a.talos ? undefined : 'b';
+    return [name, composeNode(pair, { ...own, clusterName: cluster.name, networks, release })];
+  });
+  const raw = filled({
+    cluster,
+    proxmox: {
+      endpoint,
+      certificate,
+      ...composeProxmox(pairs, live, findings),
+      templateIds: templateIds(live, templates, variants),
+    },
+    talos: composeTalos(pairs, variants, options),
+    releases: { active: 'a', ...releases },
+    roles,
+    networks,
+    nodes: Object.fromEntries(nodes),
+    linstor: linstor && composeLinstor(linstor, findings),
+    // The first update must not write anything to the cluster.
+    addons: { driverAccess: false, nvidiaRuntimeClass: false },
+  });
+  // Drops the keys without a value.
+  return { raw: JSON.parse(JSON.stringify(raw)) as Composed['raw'], templates };
+}
+
+interface RawRelease {
+  talos: string;
+  kubernetes: string;
+}
+
+/** Slot a is the release of most nodes. During an upgrade, the others are in slot b. */
+function composeReleases(pairs: Pair[], findings: Findings): { a: RawRelease; b?: RawRelease } {
+  const counts = [...new Set(pairs.map(({ node }) => node.talos))];
+  const main = mostCommon(pairs.map(({ node }) => node.talos)) ?? '';
+  const others = counts.filter((version) => version !== main);
+  if (others.length > 1)
+    findings.problem(`releases: expected at most two Talos releases at a time, found ${counts.join(', ')}`);
+  const release = (talos: string): RawRelease => ({ talos, kubernetes: kubernetesOf(pairs, talos, findings) });
+  const [other] = others;
+  return { a: release(main), ...(other !== undefined && { b: release(other) }) };
+}
+
+function kubernetesOf(pairs: Pair[], talos: string, findings: Findings): string {
+  const own = pairs.filter(({ node }) => node.talos === talos);
+  const main = mostCommon(own.map(({ node }) => node.kubernetes)) ?? '';
+  for (const { node } of own.filter(({ node: { kubernetes } }) => kubernetes !== main))
+    findings.problem(`nodes.${node.name}: expected kubelet ${main} like the other nodes, found ${node.kubernetes}`);
+  return main;
+}
+
+function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: string } {
+  const { documents = [], node, options } = pairs.find((pair) => pair.node.role === 'controlplane') ?? {};
+  const main = mainDocument(documents);
+  const ofKind = (wanted: string, ...path: string[]): unknown =>
+    at(
+      documents.find(({ kind }) => kind === wanted),
+      ...path,
+    );
+  const firstOf = (...lists: unknown[]): string[] | undefined => lists.map(strings).find(({ length }) => length > 0);
+  return {
+    name: text(at(main, 'cluster', 'clusterName')) ?? '',
+    ...apiAddress(main),
+    ...clusterNetwork(pairs, main, findings),
+    nameservers: firstOf(
+      at(main, 'machine', 'network', 'nameservers'),
+      objects(ofKind('ResolverConfig', 'nameservers')).map(({ address }) => address),
+      node?.nameservers,
+      options?.['nameserver']?.['']?.split(/[ ,;]+/),
+      ['1.1.1.1', '8.8.8.8'],
+    ),
+    timeServers: firstOf(at(main, 'machine', 'time', 'servers'), ofKind('TimeSyncConfig', 'ntp', 'servers'), [
+      'time.cloudflare.com',
+    ]),
+    cni: (at(main, 'cluster', 'network', 'cni', 'name') ?? 'flannel') === 'flannel' ? 'flannel' : 'none',
+    allowSchedulingOnControlPlanes:
+      (at(main, 'cluster', 'allowSchedulingOnControlPlanes') ?? at(main, 'cluster', 'allowSchedulingOnMasters')) ===
+      true,
+  };
+}
+
+/** The bridge and storages of most nodes on a host; without a host, or without a node on it, those of the cluster. */
+function placesOn(host: string | undefined, pairs: Pair[]): Places {
+  const own = pairs.filter(({ vm }) => vm.host === host);
+  const common = (key: keyof Places): string | undefined =>
+    mostCommon((own.length > 0 ? own : pairs).flatMap((pair) => placesOf(pair)[key] ?? []));
+  return {
+    bridge: common('bridge'),
+    storage: common('storage'),
+    dataStorage: common('dataStorage') ?? common('storage'),
+  };
+}
+
+function composeProxmox(pairs: Pair[], live: LiveProxmox, findings: Findings): Mapping {
+  const imageStorage = mostCommon(live.hosts.flatMap(imageStorages)) ?? 'local';
+  const usual = { ...placesOn(undefined, pairs), imageStorage };
+  const hosts = live.hosts.map((host) => {
+    const own = pairs.filter(({ vm }) => vm.host === host.name);
+    const able = imageStorages(host);
+    if (own.length > 0 && able.length === 0)
+      findings.problem(
+        `proxmox.imageStorage: expected a storage on ${host.name} with the content type \`import\`, found none; add it to a ` +
+          'directory storage in Proxmox (Datacenter, Storage)',
+      );
+    const used = (kind: string): string[] =>
+      own.flatMap(({ options }) => numbered(options, kind)).flatMap(({ value }) => value['mapping'] ?? []);
+    const places = { ...placesOn(host.name, pairs), imageStorage: able.includes(imageStorage) ? undefined : able[0] };
+    return filled({
+      ...host,
+      storages: host.storages.map(({ name }) => name),
+      pci: [...used('hostpci'), ...host.pci.filter((name) => !used('hostpci').includes(name))],
+      usb: used('usb'),
+      ...overrides(places, usual),
+    });
+  });
+  const backupDataDisks =
+    pairs.some(({ options }) => numbered(options, 'scsi').some(({ value }) => value['backup'] !== '0')) || undefined;
+  return {
+    hosts,
+    ...usual,
+    backupDataDisks,
+    cpuType: mostCommon(pairs.map(({ options }) => options['cpu']?.['cputype'] ?? 'kvm64')),
+  };
+}
+
+function imageStorages({ storages }: LiveHost): string[] {
+  return storages.filter((one) => canStore(one, 'import')).map(({ name }) => name);
+}
+
+/** A cluster that was upgraded still has the form of its first release. */
+function composeTalos(pairs: Pair[], { extensions, kernelArgs }: Variants, { imageFactory }: ComposeOptions): Mapping {
+  const newest = newestContract(semver.sort(pairs.map(({ node }) => node.talos))[0] ?? 'v1.0.0');
+  const hasOldForm = pairs.some(
+    ({ documents }) => at(mainDocument(documents), 'machine', 'features', 'rbac') !== undefined,
+  );
+  const contract = hasOldForm && hasHostnameDocument(newest) ? 'v1.11' : newest;
+  return filled({ contract, imageFactory, imageFormat: 'qcow2', extensions, kernelArgs });
+}
+
+function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Mapping {
+  const storagePool = mostCommon(pools);
+  const names = [...new Set(pools)].sort();
+  if (names.length > 1) {
+    const count = (name: string): number => pools.filter((pool) => pool === name).length;
+    findings.differs(
+      'linstor.storagePool',
+      names.map((name) => `${name} on ${count(name)} node(s)`).join(', '),
+      `before a node is deleted, moves all replicas in ${storagePool} and last copies in every pool`,
+      'set it to the pool whose volumes must always keep all replicas',
+    );
+  }
+  const secret = clientSecret !== undefined && { clientSecret };
+  return { ...(url !== undefined && { url }), namespace, ...secret, ...(storagePool !== undefined && { storagePool }) };
+}

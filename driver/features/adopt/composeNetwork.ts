@@ -1,0 +1,132 @@
+import { addressText, contains, familyOf, networkOf, parseNetwork, urlHost } from '../../../config/ip';
+import type { Mapping } from '../../../config/reading/values';
+import { INTERFACES, mainDocument, objects } from '../../plan/machines/documents';
+import type { Findings } from './findings';
+import { at, strings, text } from './liveCluster';
+import type { Pair } from './pairing';
+import { mostCommon, numbered } from './properties';
+
+/** A NIC of a VM with its settings in the machine configuration. */
+interface LiveNic {
+  mac: string;
+  bridge: string;
+  vlan: number | undefined;
+  mtu: number | undefined;
+  /** The fixed ones, in CIDR notation. */
+  addresses: string[];
+  /** Of its default routes. */
+  gateways: string[];
+  dhcp: boolean;
+  trunks: number[];
+}
+
+/** NICs in their order. Cloud-init has the addresses that the machine configuration lacks. */
+export function nicsOf({ options, documents }: Pair): LiveNic[] {
+  const interfaces = objects(at(mainDocument(documents), ...INTERFACES));
+  return numbered(options, 'net').map(({ key, value: { macaddr: mac = '', bridge = '', tag, mtu, trunks } }) => {
+    const entry = interfaces.find((one) => at(one, 'deviceSelector', 'hardwareAddr') === mac.toLowerCase());
+    const { ip, ip6, gw, gw6 } = options[key.replace('net', 'ipconfig')] ?? {};
+    const routes = objects(entry?.['routes']).filter(({ network }) => String(network).endsWith('/0'));
+    const addresses = strings([...strings(entry?.['addresses']), ip, ip6]).filter((one) => one.includes('/'));
+    // A snippet of cloud-init cannot be read, and may have a fixed address.
+    const isUnconfigured = !entry && addresses.length === 0 && !options['cicustom']?.['']?.includes('network=');
+    return {
+      mac,
+      bridge,
+      vlan: Number(tag) || undefined,
+      mtu: Number(mtu) || undefined,
+      addresses: [...new Set(addresses)],
+      gateways: strings([...routes.map(({ gateway }) => gateway), gw, gw6]),
+      dhcp: entry?.['dhcp'] === true || ip === 'dhcp' || isUnconfigured,
+      trunks: trunks?.split(';').map(Number) ?? [],
+    };
+  });
+}
+
+/** The keys of `cluster` for the first NIC of every node, and for pods and services. */
+export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings): Mapping {
+  const firsts = pairs.flatMap((pair) => firstNic(pair, findings));
+  const subnet = mostCommon(firsts.map(({ own }) => networkOf(own))) ?? '';
+  const dhcp = firsts.every(({ dhcp: asks, own, addresses }) => asks && !addresses.includes(own));
+  const [vlan, ...otherVlans] = new Set(firsts.map((nic) => nic.vlan));
+  if (otherVlans.length > 0) {
+    const found = [vlan, ...otherVlans].map((one) => one ?? 'none').join(', ');
+    findings.problem(`cluster.vlan: expected the same tag on the first NIC of every VM, found ${found}`);
+  }
+  const ofFamily = (values: string[], family = familyOf(subnet)): string | undefined =>
+    mostCommon(values.filter((one) => familyOf(one) === family));
+  const gateways = firsts.flatMap((nic) => nic.gateways);
+  const gateway = ofFamily(gateways) ?? ofFamily(pairs.flatMap(({ node }) => node.gateways));
+  const [pods = [], services = []] = ['podSubnets', 'serviceSubnets'].map((key) =>
+    strings(at(main, 'cluster', 'network', key)),
+  );
+  const podSubnet = ofFamily(pods, 6);
+  const global = [...firsts, ...pairs.map(({ node }) => node)]
+    .flatMap(({ addresses }) => addresses)
+    .find((one) => /^(?!fe80).*:.*\/64$/.test(one) && !contains(parseNetwork(podSubnet ?? '::/128'), one.slice(0, -3)));
+  const ipv6 = {
+    subnet: global && networkOf(global),
+    gateway: ofFamily(gateways, 6),
+    podSubnet,
+    serviceSubnet: ofFamily(services, 6),
+  };
+  return {
+    subnet,
+    vlan,
+    mtu: new Set(firsts.map(({ mtu }) => mtu)).size === 1 ? firsts[0]?.mtu : undefined,
+    // With DHCP, no node uses this value.
+    gateway: gateway ?? (dhcp && subnet !== '' ? addressText(parseNetwork(subnet).first + 1n, familyOf(subnet)) : ''),
+    dhcp: dhcp || undefined,
+    podSubnets: [ofFamily(pods) ?? '10.244.0.0/16'],
+    serviceSubnets: [ofFamily(services) ?? '10.96.0.0/12'],
+    ipv6: familyOf(subnet) === 4 && ipv6.subnet && ipv6.podSubnet && ipv6.serviceSubnet ? ipv6 : undefined,
+  };
+}
+
+/** A new VM gets the node's address on its first NIC, and must be reachable there before it is configured. */
+function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[] {
+  const { name, address, addresses } = pair.node;
+  const [nic, ...others] = nicsOf(pair);
+  const own = [...(nic?.addresses ?? []), ...addresses].find((one) => one.startsWith(`${address}/`));
+  const links = [
+    at(mainDocument(pair.documents), ...INTERFACES),
+    pair.documents.map((one) => one['addresses']),
+    others,
+  ];
+  const isElsewhere = JSON.stringify(links).includes(`"${own}"`);
+  if (nic && own !== undefined && (nic.addresses.includes(own) || !isElsewhere)) return [{ ...nic, own }];
+  findings.problem(
+    `nodes.${name}.address: expected ${address} on the first NIC of the VM, found it on another NIC, a bond, a bridge or ` +
+      'a VLAN of Talos; move it there, and set the VLAN tag in Proxmox',
+  );
+  return [];
+}
+
+/** The keys `vip` and `endpoint`. The endpoint must not change, because the tokens of service accounts name it. */
+export function apiAddress(main: Mapping): Mapping {
+  const [vip] = strings(objects(at(main, ...INTERFACES)).map((entry) => at(entry, 'vip', 'ip')));
+  const endpoint = text(at(main, 'cluster', 'controlPlane', 'endpoint'))?.replace(/(?<!:\d+\/?)\/?$/, ':443');
+  return { vip, endpoint: endpoint === `https://${urlHost(vip ?? '')}:6443` ? undefined : endpoint };
+}
+
+/** The further NICs of a node. @param networks gets those that it lacks, named after their VLAN or bridge. */
+export function furtherNics(pair: Pair, networks: Record<string, Mapping>): Mapping {
+  const addresses: Record<string, string> = {};
+  const macs: Record<string, string> = {};
+  let trunk: Mapping | undefined;
+  for (const { mac, vlan, bridge, mtu, trunks, addresses: own } of nicsOf(pair).slice(1)) {
+    if (own[0] !== undefined) {
+      const network = { vlan, subnet: networkOf(own[0]), bridge, mtu };
+      let name = vlan === undefined ? bridge.toLowerCase().replaceAll(/[^a-z0-9]/g, '-') : `vlan${vlan}`;
+      if (name in networks && networks[name]?.['subnet'] !== network.subnet) name += `-${Object.keys(networks).length}`;
+      name = Object.keys(networks).find((known) => networks[known]?.['subnet'] === network.subnet) ?? name;
+      networks[name] ??= network;
+      addresses[name] ??= own[0];
+      macs[name] ??= mac;
+    } else if (trunk === undefined && vlan === undefined) {
+      trunk = { trunk: { vlans: trunks, mtu }, trunkBridge: bridge };
+      macs['trunk'] = mac;
+    }
+  }
+  return { networks: addresses, macs, ...trunk };
+}

@@ -1,0 +1,117 @@
+import { isDeepStrictEqual } from 'node:util';
+import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
+import { reservedTags } from '../../../config/plan';
+import { mapping, type Mapping } from '../../../config/reading/values';
+import type { Variant } from '../../../config/schema';
+import { mainDocument, objects } from '../../plan/machines/documents';
+import { furtherNics, nicsOf } from './composeNetwork';
+import { at, text } from './liveCluster';
+import type { Pair } from './pairing';
+import { filled, mostCommon, numbered } from './properties';
+
+const TAG = /^[a-z0-9_][a-z0-9_.+-]*$/;
+/** Talos gives it to every control plane. */
+const OWN_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
+export type Places = Record<'bridge' | 'storage' | 'dataStorage', string | undefined>;
+
+export function placesOf(pair: Pair): Places {
+  const [system, data] = [pair.options['system'], dataDisksOf(pair).find(Boolean)];
+  return { bridge: nicsOf(pair)[0]?.bridge, storage: system?.['storage'], dataStorage: data?.storage };
+}
+
+/** By slot, from scsi1. A physical disk has no storage. */
+function dataDisksOf({ options }: Pair): ({ size: number; storage: string } | undefined)[] {
+  const disks: ReturnType<typeof dataDisksOf> = [];
+  for (const { key, value } of numbered(options, 'scsi')) {
+    const [slot, { size, storage }] = [Number(key.slice('scsi'.length)), value];
+    if (slot > 0 && storage !== undefined) disks[slot - 1] = { size: Number(size), storage };
+  }
+  return [...disks];
+}
+
+function hardwareOf(pair: Pair): Mapping {
+  const { cores, sockets, memory, system } = pair.options;
+  const disks = dataDisksOf(pair).map(
+    (disk) => (disk?.storage === placesOf(pair).dataStorage ? disk?.size : disk) ?? 0,
+  );
+  return {
+    cores: Number(cores?.[''] ?? 1),
+    sockets: Number(sockets?.[''] ?? 1),
+    memory: Number(memory?.[''] ?? 512),
+    disk: Number(system?.['size'] ?? 0),
+    dataDisk: disks.length > 1 ? disks : (disks[0] ?? 0),
+  };
+}
+
+/** The hardware of most nodes with this role. */
+export function roleHardware(pairs: Pair[], role: 'controlplane' | 'worker'): Mapping {
+  const own = pairs.filter(({ node }) => node.role === role);
+  const all = (own.length > 0 ? own : pairs).map(hardwareOf);
+  const common = Object.keys(all[0] ?? {}).map((key): [string, unknown] => [
+    key,
+    mostCommon(all.map((one) => one[key])),
+  ]);
+  return Object.fromEntries(common.filter(([key, value]) => key !== 'dataDisk' || value !== 0));
+}
+
+export interface NodeContext {
+  clusterName: string;
+  role: Mapping;
+  /** Those of its host. */
+  places: Places;
+  networks: Record<string, Mapping>;
+  variant: Variant;
+  release: 'b' | undefined;
+}
+
+/** A node in the stack file. */
+export function composeNode(
+  pair: Pair,
+  { clusterName, role, places, networks, variant, release }: NodeContext,
+): Mapping {
+  const { node, vm, options } = pair;
+  const machine = at(mainDocument(pair.documents), 'machine');
+  const mappings = (kind: string): string[] => numbered(options, kind).flatMap(({ value }) => value['mapping'] ?? []);
+  const ownTags = reservedTags({ cluster: { name: clusterName } }, { role: node.role, variant });
+  const labels = textMap(at(machine, 'nodeLabels'));
+  return filled({
+    role: node.role,
+    vmId: vm.vmId,
+    host: vm.host,
+    address: node.address,
+    uuid: vm.uuid,
+    mac: nicsOf(pair)[0]?.mac,
+    ...furtherNics(pair, networks),
+    ...overrides(placesOf(pair), places),
+    pool: vm.pool,
+    variant: variant === 'standard' ? undefined : variant,
+    pci: mappings('hostpci'),
+    usb: mappings('usb'),
+    hardware: overrides(hardwareOf(pair), { dataDisk: 0, ...role }),
+    bios: options['bios']?.[''],
+    onBoot: options['onboot']?.[''] === '1' ? undefined : false,
+    startup: argumentsFor('startup', options['startup'] ?? {}),
+    tags: Object.keys(options['tags'] ?? {}).filter((tag) => !ownTags.includes(tag) && TAG.test(tag)),
+    labels: overrides(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
+    taints: { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) },
+    release,
+  });
+}
+
+/** A worker can get taints only from its kubelet. */
+function registeredTaints(machine: unknown): Record<string, string> {
+  const taints = objects(at(machine, 'kubelet', 'extraConfig', 'registerWithTaints'));
+  return Object.fromEntries(
+    taints.map(({ key, value, effect }) => [String(key), [text(value), text(effect)].filter(Boolean).join(':')]),
+  );
+}
+
+/** The values that differ from the usual ones. */
+export function overrides(own: Mapping, usual: Mapping): Mapping {
+  return Object.fromEntries(Object.entries(own).filter(([key, value]) => !isDeepStrictEqual(value, usual[key])));
+}
+
+function textMap(value: unknown): Record<string, string> {
+  return Object.fromEntries(Object.entries(mapping(value)).map(([key, inner]) => [key, String(inner)]));
+}

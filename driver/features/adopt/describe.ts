@@ -1,0 +1,46 @@
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { Mapping } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { validate } from '../../../config/validate';
+import { differenceOf } from '../../plan/machines/configuration';
+import { withPlaintexts } from '../../plan/machines/render';
+import type { Plaintexts } from '../../engine/stackSecrets';
+import type { MachineDifference } from '../../plan/machines/report';
+import { compareVm } from '../../plan/machines/vm';
+import { changesOf, withPatches } from './keepConfiguration';
+import { withVmArguments } from './keepVmArguments';
+import { planned, type Pair } from './pairing';
+
+export interface Described {
+  /** The sections of the stack file. */
+  raw: Mapping;
+  plaintexts: Plaintexts;
+  /** As the program gets it. It has secrets. */
+  config: StackConfig;
+  /** What the first replacement of each node changes. */
+  differences: (Difference & MachineDifference)[];
+}
+
+/**
+ * Completes a stack file with all it can say about the machines, and finds what still differs as `plan` does.
+ * @param secrets text of the secrets.yaml. @param check throws for a stack file that is not valid.
+ */
+export async function describeMachines(
+  composed: Mapping,
+  pairs: Pair[],
+  secrets: string,
+  check: (raw: Mapping) => unknown = validate,
+): Promise<Described> {
+  check(composed);
+  const { raw, plaintexts } = await withPatches(withVmArguments(composed, pairs), pairs, secrets);
+  check(raw);
+  const config = withPlaintexts(validate(raw), plaintexts);
+  const differences: Described['differences'] = [];
+  for (const [pair, plan] of planned(config, pairs)) {
+    const node = plan.name;
+    for (const one of compareVm(config, plan, pair.options)) differences.push({ ...one, node, of: 'vm' });
+    for (const change of await changesOf(config, pair, secrets))
+      differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
+  }
+  return { raw, plaintexts, config, differences };
+}

@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs';
+import { valueAt } from '../../../config/reading/values';
+import { yamlValue } from '../../../config/reading/yaml';
+import type { Project } from '../../engine/project';
+import { runPulumi } from '../../engine/pulumiCli';
+import type { Plaintexts } from '../../engine/stackSecrets';
+
+const KEY = 'adoption:secret';
+
+/**
+ * Lets Pulumi encrypt the secrets for a stack. This changes its stack file, which the caller must replace.
+ * @returns a function that puts the results in place of their placeholders.
+ */
+export async function encrypter(
+  { directory, stackName, stackFile }: Project,
+  plaintexts: Plaintexts,
+  environment: NodeJS.ProcessEnv,
+): Promise<(text: string) => string> {
+  const encrypted: [placeholder: string, secure: string][] = [];
+  for (const [placeholder, plaintext] of plaintexts) {
+    // The CLI removes one line end.
+    await runPulumi(['config', 'set', KEY, '--secret', '--stack', stackName], directory, environment, `${plaintext}\n`);
+    const secure = valueAt(yamlValue(readFileSync(stackFile, 'utf8')), ['config', KEY, 'secure']);
+    encrypted.push([placeholder, JSON.stringify(secure)]);
+  }
+  return (text) => encrypted.reduce((result, [placeholder, secure]) => result.replaceAll(placeholder, secure), text);
+}

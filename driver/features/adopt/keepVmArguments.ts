@@ -1,0 +1,33 @@
+import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
+import { inspect, validate } from '../../../config/validate';
+import { argumentsToKeep, compareVm } from '../../plan/machines/vm';
+import { planned, type Pair } from './pairing';
+import { byOwner, nodePath } from './sharing';
+
+/** What a new node of the same role would not have. */
+const OF_ONE_VM = ['hostpcis', 'usbs', 'virtiofs', 'numas', 'smbios'];
+
+/** Adds the provider's arguments (`vm`) with which each next VM is like the live one. @param raw a valid stack file. */
+export function withVmArguments(raw: Mapping, pairs: Pair[]): Mapping {
+  // Some defaults and rules depend on other arguments.
+  return withMoreArguments(withMoreArguments(raw, pairs), pairs);
+}
+
+function withMoreArguments(raw: Mapping, pairs: Pair[]): Mapping {
+  const config = validate(raw);
+  const wanted = planned(config, pairs).map(([{ node, options }, plan]) => {
+    return [node, compareVm(config, plan, options).flatMap((one) => argumentsToKeep(one, options))] as const;
+  });
+  const settings = [...byOwner(new Map(wanted), ([[block = '']]) => OF_ONE_VM.includes(block))].flatMap(
+    ([owner, own]) => {
+      const at = nodePath(owner) ?? (owner === 'cluster' ? ['proxmox'] : ['roles', owner]);
+      return own.map(([path, value]): [string[], unknown] => [[...at, 'vm', ...path], value]);
+    },
+  );
+  const ifValid = (before: Mapping, more: typeof settings): Mapping | undefined => {
+    const changed = more.reduce((all, one) => mapping(withValueAt(all, ...one)), before);
+    return inspect(changed).problems.length === 0 ? changed : undefined;
+  };
+  // What a rule refuses stays a difference.
+  return ifValid(raw, settings) ?? settings.reduce((all, one) => ifValid(all, [one]) ?? all, raw);
+}

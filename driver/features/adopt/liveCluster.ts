@@ -1,0 +1,87 @@
+import { TalosError, type KubernetesNode, type Kubernetes, type TalosCli } from '@prox-ops/operations';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { familyOf } from '../../../config/ip';
+import { valueAt, type Mapping } from '../../../config/reading/values';
+import { mainDocument } from '../../plan/machines/documents';
+import { readImage, type LiveImage } from '../../plan/machines/image';
+
+export interface LiveNode extends LiveImage {
+  name: string;
+  role: 'controlplane' | 'worker';
+  /** The kubelet's address. */
+  address: string;
+  /** Addresses of all interfaces in CIDR notation. */
+  addresses: string[];
+  /** Lower case. */
+  uuid: string;
+  ready: boolean;
+  cordoned: boolean;
+  kubernetes: string;
+  talos: string;
+  /** Those in use, also if they are from DHCP. */
+  gateways: string[];
+  nameservers: string[];
+  /** Secret: the current machine configuration. */
+  configuration: string;
+  /** Secret: the same, parsed. */
+  documents: Mapping[];
+}
+
+/** Reads every node from Kubernetes and Talos. Changes nothing. @throws KubernetesError, TalosError. */
+export async function readNodes(kubernetes: Kubernetes, talos: TalosCli): Promise<LiveNode[]> {
+  const nodes = (await kubernetes.list<KubernetesNode>('/api/v1/nodes')) ?? [];
+  const read: LiveNode[] = [];
+  // Sequential, because each call starts a talosctl process, and a large cluster would need hundreds at once.
+  for (const node of nodes) read.push(await readNode(node, talos));
+  return read;
+}
+
+async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode> {
+  const { status, spec, metadata } = node;
+  const own = (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map((one) => one.address);
+  const address = own.find((one) => familyOf(one) === 4) ?? own[0] ?? '';
+  // Only needed if the machine configuration lacks them.
+  const inUse = (kind: string): Promise<Mapping[]> =>
+    talos.specs(address, kind).catch((error: unknown) => {
+      if (error instanceof TalosError && error.trouble !== 'unreachable') return [];
+      throw error;
+    });
+  const [version, image, configuration, addresses, routes, resolvers] = await Promise.all([
+    talos.version(address),
+    readImage(talos, address),
+    talos.machineConfiguration(address),
+    talos.linkAddresses(address),
+    inUse('routes'),
+    inUse('resolvers'),
+  ]);
+  const documents = documentsOf(configuration);
+  return {
+    name: metadata.name,
+    role: at(mainDocument(documents), 'machine', 'type') === 'worker' ? 'worker' : 'controlplane',
+    address,
+    addresses: addresses.map((found) => found.address),
+    uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '',
+    ready: status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false,
+    cordoned: spec?.unschedulable === true,
+    kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
+    talos: version,
+    ...image,
+    gateways: routes.flatMap(({ dst, table, gateway }) => (!dst && table === 'main' && text(gateway)) || []),
+    nameservers: resolvers.flatMap(({ dnsServers }) => strings(dnsServers)),
+    configuration,
+    documents,
+  };
+}
+
+/** The value at a path of nested objects; undefined if it does not exist. */
+export function at(value: unknown, ...path: string[]): unknown {
+  return valueAt(value, path);
+}
+
+export function strings(value: unknown): string[] {
+  return Array.isArray(value) ? value.filter((item): item is string => typeof item === 'string') : [];
+}
+
+export function text(value: unknown): string | undefined {
+  return typeof value === 'string' && value !== '' ? value : undefined;
+}

@@ -1,0 +1,38 @@
+import { LinstorClient, linstorTransport, type Kubernetes } from '@prox-ops/operations';
+import type { LiveLinstor } from './compose';
+import type { Findings } from './findings';
+import { messageOf } from '../../run/exit';
+
+/** Label of the controller's pod, set by the Piraeus operator and its charts. */
+export const CONTROLLER = 'app.kubernetes.io/component=linstor-controller';
+const DISKLESS = 'DISKLESS';
+const CLIENT_SECRET = 'linstor-client-tls';
+
+/**
+ * Finds the LINSTOR controller in the cluster and reads its pools. Undefined if there is none.
+ * @param url URL of the controller, if it should not be reached through the API server.
+ */
+export async function readLinstor(
+  kubernetes: Kubernetes,
+  url: string | undefined,
+  findings: Findings,
+): Promise<LiveLinstor | undefined> {
+  const pods = (await kubernetes.list('/api/v1/pods', { labelSelector: CONTROLLER })) ?? [];
+  const namespace = pods[0]?.metadata.namespace;
+  if (namespace === undefined && url === undefined) return undefined;
+  const where = namespace ?? 'piraeus-datastore';
+  const access = { namespace: where, selector: CONTROLLER, ...(url !== undefined && { url }) };
+  // The client secret of the Piraeus operator. It exists if the controller has TLS (`apiTLS`).
+  const tls = await kubernetes.get(`/api/v1/namespaces/${where}/secrets/${CLIENT_SECRET}`);
+  const secret = tls ? { clientSecret: CLIENT_SECRET } : {};
+  try {
+    const transport = linstorTransport(kubernetes, { ...access, ...secret });
+    const pools = await new LinstorClient(transport).pools();
+    const named = pools.filter(({ provider_kind }) => provider_kind !== DISKLESS).map((pool) => pool.storage_pool_name);
+    return { namespace: where, pools: named, ...(url !== undefined && { url }), ...secret };
+  } catch (error) {
+    const message = messageOf(error);
+    findings.problem(`linstor: expected an answer from the controller in namespace ${where}, found: ${message}`);
+    return undefined;
+  }
+}

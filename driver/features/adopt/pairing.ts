@@ -1,0 +1,44 @@
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { planCluster, type NodePlan } from '../../../config/plan';
+import type { Mapping } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { macsOf } from '../../plan/machines/compare';
+import { byHardwareAddress } from '../../plan/machines/documents';
+import type { Findings } from './findings';
+import type { LiveNode } from './liveCluster';
+import type { LiveProxmox, LiveVm } from './liveProxmox';
+
+/** A node with its VM. */
+export interface Pair {
+  node: LiveNode;
+  vm: LiveVm;
+  options: VmOptions;
+  /** Secret: the machine configuration, with each NIC selected by its MAC. */
+  documents: Mapping[];
+}
+
+/** Finds the VM of each node by its SMBIOS UUID, the only reliable value that both Kubernetes and Proxmox have. */
+export function pairNodes(nodes: LiveNode[], { vms, offline }: LiveProxmox, findings: Findings): Pair[] {
+  return nodes.flatMap((node) => {
+    const fitting = vms.filter((vm) => !vm.template && vm.uuid !== '' && vm.uuid === node.uuid);
+    const [vm] = fitting;
+    if (vm && fitting.length === 1) return [pairOf(node, vm)];
+    const ids = fitting.map(({ vmId }) => vmId).join(', ');
+    const found = fitting.length > 1 ? `VMs ${ids}` : 'none';
+    const hint = offline.length > 0 ? `; offline hosts: ${offline.join(', ')}` : '';
+    findings.problem(`node ${node.name}: expected one VM with the SMBIOS UUID ${node.uuid}, found ${found}${hint}`);
+    return [];
+  });
+}
+
+function pairOf(node: LiveNode, vm: LiveVm): Pair {
+  const options = liveOptions(vm.config, vm.vmId);
+  return { node, vm, options, documents: byHardwareAddress(node.documents, macsOf(options)) };
+}
+
+/** Each pair with its node in the stack file. */
+export function planned(config: StackConfig, pairs: Pair[]): [Pair, NodePlan][] {
+  return planCluster(config).nodes.flatMap((plan) =>
+    pairs.filter(({ node }) => node.name === plan.name).map((pair): [Pair, NodePlan] => [pair, plan]),
+  );
+}

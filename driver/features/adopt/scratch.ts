@@ -1,0 +1,148 @@
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { runEnvironment } from '@prox-ops/operations';
+import { parseDocument } from 'yaml';
+import { modulesWith, root as packageRoot } from '../../../tools/locations';
+import { enclosingProject, type Project } from '../../engine/project';
+import type { Deployment } from '../../engine/deployment';
+import { parsePlan, type PlannedResource } from '../../engine/enginePlan';
+import { withNeededPlugins } from '../../engine/pluginDownloads';
+import { installPlugins } from '../../engine/programs';
+import { runPulumi } from '../../engine/pulumiCli';
+import { trustStackCertificate } from '../../engine/savedAccess';
+import type { Plaintexts } from '../../engine/stackSecrets';
+import { encrypter } from './encrypt';
+
+/** A resource for `pulumi import`, which its provider then reads. */
+export interface ImportOrder {
+  type: string;
+  name: string;
+  id: string;
+  /** URNs. */
+  parent: string;
+  provider: string;
+}
+
+/**
+ * A temporary copy of the project with its own state. It uses the real engine and providers, so that the real stack is
+ * only written when everything works. Its secrets are encrypted with a random passphrase that is not stored.
+ */
+export class Scratch {
+  private readonly environment: NodeJS.ProcessEnv;
+
+  private constructor(
+    private readonly root: string,
+    private readonly stackName: string,
+    environment: NodeJS.ProcessEnv,
+  ) {
+    this.environment = {
+      ...environment,
+      PULUMI_BACKEND_URL: `file://${join(root, 'state')}`,
+      PULUMI_CONFIG_PASSPHRASE: randomBytes(24).toString('hex'),
+      PULUMI_CONFIG_PASSPHRASE_FILE: undefined,
+      PULUMI_STACK: stackName,
+      // Its first previews would create VMs that already exist.
+      ...runEnvironment({ acceptUsedIds: true, keepsAccessInInputs: true }),
+      PULUMI_DIY_BACKEND_DISABLE_CHECKPOINT_BACKUPS: 'true',
+    };
+  }
+
+  /** @param environment variables for the engine, with access to Proxmox. */
+  static async open(
+    project: Project,
+    stackFile: string,
+    plaintexts: Plaintexts,
+    environment: NodeJS.ProcessEnv,
+  ): Promise<Scratch> {
+    const root = mkdtempSync(join(tmpdir(), 'prox-ops-adopt-'));
+    const scratch = new Scratch(root, project.stackName, environment);
+    try {
+      for (const folder of ['state', 'project']) mkdirSync(join(root, folder), { mode: 0o700 });
+      // A folder becomes a project only after the trial. Until then, the package's program runs instead of its index.ts.
+      const program = enclosingProject(project.directory) ?? packageRoot();
+      const document = parseDocument(readFileSync(join(program, 'Pulumi.yaml'), 'utf8'));
+      const main = document.get('main');
+      document.set('main', resolve(program, typeof main === 'string' ? main : '.'));
+      writeFileSync(join(scratch.directory, 'Pulumi.yaml'), document.toString({ lineWidth: 0 }));
+      const modules = modulesWith('@prox-ops/operations', project.directory) ?? join(program, 'node_modules');
+      symlinkSync(modules, join(scratch.directory, 'node_modules'));
+      await installPlugins(program);
+      await scratch.pulumi(['stack', 'init', project.stackName]);
+      scratch.salt = readFileSync(scratch.stackFile, 'utf8');
+      const copy = { ...project, directory: scratch.directory, stackFile: scratch.stackFile };
+      scratch.encrypted = await encrypter(copy, plaintexts, scratch.environment);
+      scratch.describe(stackFile);
+      trustStackCertificate(copy, scratch.environment);
+      return scratch;
+    } catch (error) {
+      scratch.remove();
+      throw error;
+    }
+  }
+
+  /** Removes everything, secrets included. */
+  remove(): void {
+    rmSync(this.root, { recursive: true, force: true });
+  }
+
+  /** Replaces the stack file. */
+  describe(stackFile: string): void {
+    writeFileSync(this.stackFile, `${this.encrypted(stackFile)}\n${this.salt}`, { mode: 0o600 });
+  }
+
+  /** The planned changes with the inputs of every resource. Secrets are encrypted. */
+  async plan(): Promise<PlannedResource[]> {
+    const file = join(this.root, 'plan.json');
+    const digest = await this.pulumi(['preview', '--json', '--save-plan', file]);
+    return parsePlan(digest, readFileSync(file, 'utf8'));
+  }
+
+  async update(targets: string[]): Promise<void> {
+    await this.pulumi(['up', '--yes', '--skip-preview', ...targets.flatMap((urn) => ['--target', urn])]);
+  }
+
+  /** Imports existing resources into the state. Their providers read them. */
+  async read(orders: ImportOrder[]): Promise<void> {
+    if (orders.length === 0) return;
+    const urns = [...new Set(orders.flatMap(({ parent, provider }) => [parent, provider]))];
+    const names = new Map(urns.map((urn, index) => [urn, `resource${index}`]));
+    const resources = orders.map(({ parent, provider, ...order }) => ({
+      ...order,
+      parent: names.get(parent),
+      provider: names.get(provider),
+    }));
+    const nameTable: Record<string, string> = {};
+    for (const [urn, name] of names) nameTable[name] = urn;
+    const file = join(this.root, 'import.json');
+    writeFileSync(file, JSON.stringify({ nameTable, resources }), { mode: 0o600 });
+    const options = ['--yes', '--skip-preview', '--protect=false', '--generate-code=false'];
+    await this.pulumi(['import', '--file', file, ...options]);
+  }
+
+  /** @param showSecrets returns secrets in plain text. They must not be written to a file. */
+  async export(showSecrets: boolean): Promise<Deployment> {
+    const text = await this.pulumi(['stack', 'export', ...(showSecrets ? ['--show-secrets'] : [])]);
+    return JSON.parse(text) as Deployment;
+  }
+
+  async import(deployment: Deployment): Promise<void> {
+    await this.pulumi(['stack', 'import'], JSON.stringify(deployment));
+  }
+
+  private salt = '';
+  private encrypted = (text: string): string => text;
+
+  private get directory(): string {
+    return join(this.root, 'project');
+  }
+
+  private get stackFile(): string {
+    return join(this.directory, `Pulumi.${this.stackName}.yaml`);
+  }
+
+  private pulumi(args: string[], input?: string): Promise<string> {
+    return withNeededPlugins((more) => runPulumi(args, this.directory, { ...this.environment, ...more }, input));
+  }
+}

@@ -1,0 +1,60 @@
+import { readFile } from 'node:fs/promises';
+import type { TalosCli } from '@prox-ops/operations';
+import { parse } from 'yaml';
+import { mainDocument } from '../../plan/machines/documents';
+import type { Findings } from './findings';
+import { at, type LiveNode } from './liveCluster';
+
+/** Paths of the same values in secrets.yaml and in the machine configuration of a control plane. */
+const SAME = [
+  ['cluster.id', 'cluster.id'],
+  ['cluster.secret', 'cluster.secret'],
+  ['trustdinfo.token', 'machine.token'],
+  ['certs.os.crt', 'machine.ca.crt'],
+  ['certs.k8s.crt', 'cluster.ca.crt'],
+  ['certs.etcd.crt', 'cluster.etcd.ca.crt'],
+] as const;
+
+/**
+ * The cluster's secrets.yaml: from a file, which must match the cluster, or from the configuration of a control plane.
+ * The text is a secret.
+ */
+export async function readSecrets(
+  file: string | undefined,
+  nodes: LiveNode[],
+  talos: TalosCli,
+  findings: Findings,
+): Promise<string> {
+  const controlPlane = nodes.find(({ role }) => role === 'controlplane');
+  if (!controlPlane) return '';
+  if (file === undefined) return talos.secretsOf(controlPlane.configuration);
+  const text = await readFile(file, 'utf8').catch((error: Error) => {
+    findings.problem(`--secrets: expected a readable file, found: ${error.message}`);
+    return '';
+  });
+  if (text !== '') checkSecrets(file, text, controlPlane, findings);
+  return text;
+}
+
+function checkSecrets(file: string, content: string, controlPlane: LiveNode, findings: Findings): void {
+  const secrets = parseOrNothing(content);
+  if (at(secrets, 'sops') !== undefined) {
+    findings.problem(`--secrets: expected a decrypted secrets.yaml, found one encrypted by sops in ${file}`);
+    return;
+  }
+  const main = mainDocument(controlPlane.documents);
+  const differing = SAME.filter(([mine, theirs]) => at(secrets, ...mine.split('.')) !== at(main, ...theirs.split('.')));
+  const wrong = differing.map(([mine]) => mine);
+  if (wrong.length > 0)
+    findings.problem(
+      `--secrets: expected the secrets.yaml of this cluster, found other values than on ${controlPlane.name} for ${wrong.join(', ')}`,
+    );
+}
+
+function parseOrNothing(content: string): unknown {
+  try {
+    return parse(content) as unknown;
+  } catch {
+    return undefined;
+  }
+}

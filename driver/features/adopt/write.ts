@@ -1,0 +1,128 @@
+import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { stringify } from 'yaml';
+import { mapping, type Mapping } from '../../../config/reading/values';
+import { yamlValue } from '../../../config/reading/yaml';
+import type { Deployment } from '../../engine/deployment';
+import { stateWithoutCli } from '../../engine/directRead';
+import { passphraseDecrypter } from '../../engine/passphrase';
+import { openStack, readableStack, type Project } from '../../engine/project';
+import { importState } from '../../engine/pulumiCli';
+import { savedAccess } from '../../engine/savedAccess';
+import { exportState } from '../../engine/stateChange';
+import { CommandError } from '../../run/exit';
+import type { Adoption } from './adopt';
+import { encrypter } from './encrypt';
+import { UNFINISHED } from './stackDocument';
+
+/** Empty for a file that is missing or is not YAML. */
+export function valuesIn(file: string): Mapping {
+  try {
+    return mapping(yamlValue(readFileSync(file, 'utf8')));
+  } catch {
+    return {};
+  }
+}
+
+function textIn(file: string): string {
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
+}
+
+function isUnfinished(stackFile: string): boolean {
+  return textIn(stackFile).startsWith(`#${UNFINISHED}`);
+}
+
+function describesCluster(stackFile: string): boolean {
+  return !isUnfinished(stackFile) && /^\W?config\W?:/m.test(textIn(stackFile));
+}
+
+/** @returns whether an interrupted adoption has left the stack. @throws CommandError if it has a cluster otherwise. */
+export async function refuseExistingStack(project: Project): Promise<boolean> {
+  const { stackFile } = project;
+  if (isUnfinished(stackFile)) return true;
+  if (describesCluster(stackFile))
+    throw new CommandError(`${stackFile}: already exists. Use --overwrite to replace it and the stack's state.`);
+  refuseResources(project, await stateWithoutCli(readableStack(project)));
+  return false;
+}
+
+function refuseResources({ stackName }: Project, state: Deployment | undefined): void {
+  if (state?.deployment.resources?.length)
+    throw new CommandError(`Stack '${stackName}' already has resources in its state. Use --overwrite to replace them.`);
+}
+
+interface WriteOptions {
+  overwrite: boolean;
+  /** Makes the project and saves the access. @returns what it has written. */
+  prepare: () => string[];
+}
+
+/**
+ * Writes the project, the state and the stack file. After an error, all files are as before. After a kill, a marker in the
+ * stack file lets the next run overwrite both. @returns what was written.
+ */
+export async function writeAdoption(
+  project: Project,
+  { stackFile: text, plaintexts, deployment }: Pick<Adoption, 'stackFile' | 'plaintexts' | 'deployment'>,
+  { overwrite, prepare }: WriteOptions,
+): Promise<string[]> {
+  const { directory, stackName, stackFile } = project;
+  const { token, passphrase } = savedAccess(directory, stackName);
+  let copy = `${stackFile}.before-adopt`;
+  while (existsSync(copy)) copy += '~';
+  const ofProject = ['.prox-ops', '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) =>
+    join(directory, name),
+  );
+  const undo = undoOf([stackFile, copy, token, passphrase, dirname(token), ...ofProject]);
+  try {
+    const written = [basename(stackFile), `the state of stack ${stackName}`, ...prepare()];
+    if (describesCluster(stackFile)) {
+      copyFileSync(stackFile, copy);
+      written.push(`the old stack file as ${basename(copy)}`);
+    }
+    const mark = async (): Promise<void> =>
+      replace(stackFile, `#${UNFINISHED}\nconfig: {}\n${await encryption(project)}`);
+    await mark();
+    const stack = await openStack(project, true);
+    const before: Deployment = await exportState(stack);
+    if (!overwrite) refuseResources(project, before);
+    const encrypted = await encrypter(project, plaintexts, process.env);
+    await mark();
+    const { resources } = deployment.deployment;
+    await importState(stack, {
+      ...before,
+      deployment: { ...before.deployment, resources, pending_operations: undefined },
+    });
+    replace(stackFile, encrypted(text) + (await encryption(project)));
+    return written;
+  } catch (error) {
+    undo();
+    throw error;
+  }
+}
+
+/** @returns a function that restores the files, and removes the files and folders that do not exist yet. */
+function undoOf(paths: string[]): () => void {
+  const missing = paths.filter((path) => !existsSync(path));
+  const files = paths.filter((path) => existsSync(path) && statSync(path).isFile());
+  const contents = new Map(files.map((path) => [path, readFileSync(path)]));
+  return () => {
+    for (const [path, content] of contents) if (!content.equals(readFileSync(path))) writeFileSync(path, content);
+    for (const path of missing) rmSync(path, { recursive: true, force: true });
+  };
+}
+
+/** The lines in which the Pulumi CLI stores how secrets are encrypted, without the salt of a passphrase that is lost. */
+async function encryption({ stackFile, directory }: Project): Promise<string> {
+  const settings = valuesIn(stackFile);
+  delete settings['config'];
+  await passphraseDecrypter(String(settings['encryptionsalt']), process.env, directory).catch(() => {
+    delete settings['encryptionsalt'];
+  });
+  return Object.keys(settings).length === 0 ? '' : stringify(settings, { lineWidth: 0 });
+}
+
+function replace(path: string, text: string): void {
+  writeFileSync(`${path}.new`, text);
+  renameSync(`${path}.new`, path);
+}

@@ -1,0 +1,77 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import { requireBackend } from '../../engine/backend';
+import { passphraseIn } from '../../engine/passphrase';
+import type { Project } from '../../engine/project';
+import { readState } from '../../engine/state';
+import { Blocked, messageOf } from '../../run/exit';
+import type { RunLog } from '../../run/runLog';
+import { stackConfig } from '../../stack/stackFile';
+import { configuredKey, saveBackup, savedText, unfinishedWork } from './save';
+import { folderAt, folderInStateBucket } from './store';
+
+/** Archives that stay next to the state. */
+const KEPT_WITH_STATE = 10;
+
+/** The archives that a run saves to backup.destination. Without one, only a temporary run saves one, next to the state. */
+export class RunBackups {
+  private begun = false;
+
+  constructor(
+    private readonly project: Project,
+    private readonly stack: Stack,
+    private readonly log: RunLog,
+    private readonly skips = false,
+    private readonly isTemporary = false,
+  ) {}
+
+  /** Saves one between the confirmation of a rollout and its first change. @returns the answer. @throws Blocked. */
+  async ifConfirmed(answer: Promise<boolean>): Promise<boolean> {
+    if (!(await answer) || this.begun) return answer;
+    await this.save().catch((error: unknown) => {
+      throw new Blocked(`${messageOf(error)}\nNo node was changed. Next: fix this, or pass --skip-backup`);
+    });
+    await this.saveWithState().catch((error: unknown) => this.notice(`none saved: ${messageOf(error)}`));
+    this.begun = true;
+    return true;
+  }
+
+  /** A run with nothing to do saves none: on a schedule, it would push the older ones out. */
+  async afterRollout(): Promise<void> {
+    if (this.begun) await this.after();
+  }
+
+  /** Call after the last change, so that the newest archive has the new machines. Never throws. */
+  async after(): Promise<void> {
+    await this.save().catch((error: unknown) => this.notice(`${messageOf(error)}. Next: prox-ops backup`));
+  }
+
+  private async save(): Promise<void> {
+    const { project, stack, log } = this;
+    const { destination, keep } = (await stackConfig(stack)).backup ?? {};
+    if (destination === undefined || this.skips) return;
+    // The run that began this work has saved one.
+    const unfinished = unfinishedWork(await readState(stack));
+    if (unfinished !== undefined) return this.notice(`none saved, because ${unfinished}`);
+    const key = await configuredKey(stack);
+    if (!key) throw new Blocked('No backup: expected backup.recipients or the secret backupPassphrase, found neither');
+    const place = { store: folderAt(destination, project.directory) };
+    log.progress(savedText(await saveBackup(project, stack, { place, key, keep })));
+  }
+
+  /** The etcd snapshots of a temporary run are gone after it. The archive has one from before the first change. */
+  private async saveWithState(): Promise<void> {
+    const { project, stack, log } = this;
+    if (!this.isTemporary || this.skips || (await stackConfig(stack)).backup?.destination !== undefined) return;
+    const store = folderInStateBucket(requireBackend(project.directory).url, project);
+    if (!store || unfinishedWork(await readState(stack)) !== undefined) return;
+    // With this passphrase, the state already opens the whole cluster.
+    const passphrase = await passphraseIn(process.env, project.directory);
+    const key = (await configuredKey(stack)) ?? (passphrase ? { passphrase } : undefined);
+    if (!key) throw new Error('expected backup.recipients or the secret backupPassphrase, found neither');
+    log.progress(savedText(await saveBackup(project, stack, { place: { store }, key, keep: KEPT_WITH_STATE })));
+  }
+
+  private notice(message: string): void {
+    this.log.emit({ type: 'notice', subject: 'backup', message });
+  }
+}

@@ -1,0 +1,25 @@
+import { z } from 'zod';
+import type { Project } from '../../engine/project';
+import { StackNote } from '../../engine/stackNote';
+import { duration } from '../../run/format';
+import { runnable } from '../../run/hints';
+
+const shape = z.object({ created: z.iso.datetime(), address: z.string() });
+type LastBackup = z.infer<typeof shape>;
+
+const DAY = 86_400_000;
+
+export function lastBackup(project: Project): StackNote<LastBackup> {
+  return new StackNote(project, 'last-backup', shape);
+}
+
+export function ageText(created: string, now = Date.now()): string {
+  const age = Math.max(0, now - Date.parse(created));
+  return `${age < 2 * DAY ? duration(age) : `${Math.floor(age / DAY)} days`} old`;
+}
+
+export function lastBackupText(last: LastBackup | undefined, now = Date.now()): string {
+  return last
+    ? `Backup: ${ageText(last.created, now)}, ${last.address}`
+    : runnable('Backup: none. Next: prox-ops backup FILE');
+}

@@ -1,0 +1,42 @@
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { basename, isAbsolute, join, relative, resolve } from 'node:path';
+import { parse } from 'yaml';
+import type { StackConfig } from '../../../config/schema';
+import { root } from '../../../tools/locations';
+import type { Project } from '../../engine/project';
+import { Blocked } from '../../run/exit';
+import { patchFilesOf } from '../../stack/stackFile';
+import type { ProjectFile } from './archive';
+
+const PROGRAM = /^(Pulumi\.yaml|package(-lock)?\.json|tsconfig\.json|\.gitignore|.*\.[cm]?[jt]s)$/;
+/** An archive in an included folder would double the size of each next one. */
+const NEVER = /^(node_modules|\.git|\.prox-ops|.*\.tar\.gz\.age(\.partial)?)$/;
+
+/** The stack file, the files that it names, and the user's program. @throws Blocked if an included one is missing. */
+export function projectFiles({ directory, stackName, stackFile }: Project, config: StackConfig): ProjectFile[] {
+  const exists = (path: string): boolean => existsSync(resolve(directory, path));
+  const { cilium, backup: { include = [] } = {} } = config;
+  const missing = include.find((path) => !exists(path));
+  if (missing !== undefined) throw new Blocked(`backup.include: expected a file or a folder, found no ${missing}`);
+  const optional = [`Pulumi.${stackName}.policies.json`, ...(cilium ? [cilium.values, cilium.chart] : [])];
+  const paths = [stackFile, ...patchFilesOf(stackFile), ...optional.filter(exists), ...include, ...program(directory)];
+  return [...new Set(paths.flatMap((path) => filesIn(resolve(directory, path))))].map((file) => ({
+    path: relative(directory, file),
+    content: readFileSync(file),
+    executable: (statSync(file).mode & 0o100) !== 0,
+  }));
+}
+
+/** Nothing if the program is that of prox-ops, as in a clone or in the container image. `restore` then makes a project. */
+function program(directory: string): string[] {
+  const { main = '' } = parse(readFileSync(join(directory, 'Pulumi.yaml'), 'utf8')) as { main?: string };
+  if (isAbsolute(main) || realpathSync(directory) === realpathSync(root())) return [];
+  const files = readdirSync(directory).filter((name) => PROGRAM.test(name));
+  return resolve(directory, main) === directory ? files : [...files, main];
+}
+
+function filesIn(path: string): string[] {
+  const found = NEVER.test(basename(path)) ? undefined : statSync(path, { throwIfNoEntry: false });
+  if (found?.isDirectory() === true) return readdirSync(path).flatMap((name) => filesIn(join(path, name)));
+  return found?.isFile() === true ? [path] : [];
+}

@@ -1,0 +1,33 @@
+import semver from 'semver';
+import type { Release } from '../../../config/schema';
+import { type ChangedNode, isSameRelease } from '../../engine/repairs/restored';
+import { readStackFile, setNodeSlot, setOnlyRelease, setRelease } from '../../stack/stackFile';
+
+/**
+ * Writes releases to the stack file that nodes got after the backup. Otherwise the next rollout would downgrade them.
+ * @returns what was written.
+ */
+export async function followReleases(
+  stackFile: string,
+  changed: Pick<ChangedNode, 'node' | 'release'>[],
+): Promise<string[]> {
+  const written: string[] = [];
+  for (const { talos, kubernetes } of changed.map(({ release }) => release).sort(compare)) {
+    const { releases } = await readStackFile(stackFile);
+    const active = releases[releases.active];
+    if (active && compare({ talos, kubernetes }, active) <= 0) continue;
+    // The slots may be only one minor version apart.
+    const isFar = active && semver.minor(kubernetes) - semver.minor(active.kubernetes) > 1;
+    await (isFar ? setOnlyRelease : setRelease)(stackFile, { talos, kubernetes });
+    written.push(`Stack file: set Talos ${talos} and Kubernetes ${kubernetes}, which nodes run.`);
+  }
+  const { releases, nodes } = await readStackFile(stackFile);
+  for (const { node, release } of changed)
+    if (nodes[node]?.release !== undefined && isSameRelease(release, releases[releases.active]))
+      await setNodeSlot(stackFile, node, undefined);
+  return written;
+}
+
+function compare(left: Release, right: Release): number {
+  return semver.compare(left.talos, right.talos) || semver.compare(left.kubernetes, right.kubernetes);
+}

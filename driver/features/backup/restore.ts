@@ -1,0 +1,161 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { ProxmoxClient, ProxmoxError, TalosCli, TalosError } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import { proxmoxToken, savedEtcd, settingsOfSteps } from '../../engine/access';
+import type { Deployment } from '../../engine/deployment';
+import { provideTalosctl } from '../../engine/programs';
+import { openToChange, type Project } from '../../engine/project';
+import { restoreState, withMachines, withoutCluster, withToken } from '../../engine/repairs/restored';
+import { staleFindings } from '../../engine/repairs/staleState';
+import { savedAccess, trustStackCertificate, useSavedAccess } from '../../engine/savedAccess';
+import { StackState } from '../../engine/state';
+import { keychainStep } from '../init/keychain';
+import { RecordFile } from '../rebuild/record';
+import { Blocked, messageOf } from '../../run/exit';
+import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
+import { secrets } from '../../run/secretFilter';
+import { fingerprint } from '../secrets/bundle';
+import { heldSecrets } from '../secrets/held';
+import { stackConfig } from '../../stack/stackFile';
+import type { Archive } from './archive';
+import { followReleases } from './releases';
+import { ReadFailure, writePrivately } from './store';
+import { changeText, openPoints, type Survey, surveyProxmox } from './survey';
+import { checkFolder, otherCluster, writeProject } from './writeProject';
+
+export interface Restored {
+  /** gone: no node has a VM. `rebuild` continues. */
+  machines: 'exist' | 'gone';
+  /** Path of the archive's etcd snapshot. */
+  snapshot: string;
+  /** Nodes that were replaced or upgraded after the backup. */
+  changed: string[];
+  /** What the user must decide before the next rollout. */
+  open: string[];
+}
+
+type Report = (line: string) => void;
+
+/**
+ * Makes a folder control the cluster of an archive. Only reads from Proxmox and Talos. Safe to repeat: it keeps files and a
+ * state that exist, and writes the state last, in one piece. @throws CommandError.
+ */
+export async function restore(project: Project, archive: Archive, report: Report): Promise<Restored> {
+  secrets.addToken(archive.access.proxmoxToken);
+  secrets.addDocument(archive.secrets);
+  await checkFolder(project, archive);
+  const answers = await anyMachineAnswers(archive);
+  const stack = await openProject(project, archive, report);
+  const config = await stackConfig(stack);
+  const keychain = keychainStep(project, config.proxmox.certificate);
+  if (keychain !== undefined) report(keychain);
+  const snapshot = await writeSnapshot(settingsOfSteps(stack, config).snapshotDirectory, archive);
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const compare = ({ deployment }: Deployment): Promise<Survey> =>
+    surveyProxmox(proxmox, config.cluster.name, deployment.resources ?? []).catch((error: unknown) => {
+      throw error instanceof ProxmoxError ? withoutProxmox(project, error) : error;
+    });
+  const sinceBackup = await compare(archive.state);
+  const { changed } = sinceBackup;
+  const result: Restored = { machines: 'exist', snapshot, changed: changed.map(({ node }) => node), open: [] };
+  await restoreState(stack, { report }, async (existing) => {
+    if (existing) report('The stack has a state of this cluster, which is kept.');
+    for (const change of changed) report(changeText(change, 'after the backup'));
+    for (const line of await followReleases(project.stackFile, changed)) report(line);
+    const state = withToken(existing ?? archive.state, archive.access.proxmoxToken, proxmox.token);
+    const survey = existing ? await compare(existing) : sinceBackup;
+    const current = withMachines(state, survey, planCluster(await stackConfig(stack)));
+    const isGone = !answers && survey.added.length === 0 && survey.nodes.every(({ found }) => found === 'gone');
+    // An interrupted replacement of the only control plane has a newer etcd.
+    if (isGone && savedEtcd(stack, config) === undefined) {
+      result.machines = 'gone';
+      prepareRebuild(project, archive, snapshot);
+      return withoutCluster(current);
+    }
+    result.open = openPoints(survey);
+    for (const { found, remedy } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
+      report(`${found}. Next: ${remedy}`);
+    // A write would drop them, and the next run needs them to find half-made VMs.
+    return new StackState(state).pendingOperations().length > 0 ? undefined : current;
+  });
+  return result;
+}
+
+/** @throws Blocked if only machines of another cluster have the addresses. */
+async function anyMachineAnswers(archive: Archive): Promise<boolean> {
+  await provideTalosctl();
+  const state = new StackState(archive.state);
+  const talosconfig = String(state.outputs().talosconfig);
+  secrets.addDocument(talosconfig);
+  const talos = new TalosCli(talosconfig);
+  const addresses = state.joinedNodes().map(({ address }) => address);
+  const troubles = await Promise.all(addresses.map((address) => talos.version(address).then(() => 'none', troubleOf)));
+  if (troubles.some((trouble) => trouble !== 'unreachable' && trouble !== 'foreign')) return true;
+  const foreign = addresses.filter((_, index) => troubles[index] === 'foreign');
+  if (foreign.length === 0) return false;
+  throw otherCluster(archive, `the machines at ${foreign.join(', ')} do not belong to it`, 'shut them down');
+}
+
+/** A machine of this cluster refuses the certificate of an old archive. The next run renews it. */
+function troubleOf(error: unknown): string {
+  return error instanceof TalosError && !error.message.includes('expired') ? error.trouble : 'other';
+}
+
+/** Only a project can read the state in a bucket. If that is another cluster's, the project is removed again. */
+async function openProject(project: Project, archive: Archive, report: Report): Promise<Stack> {
+  const { notes, undo } = writeProject(project, archive, process.env.PROXMOX_VE_API_TOKEN || undefined);
+  try {
+    useSavedAccess(project.directory, project.stackName);
+    trustStackCertificate(project);
+    const stack = await openToChange(project, true);
+    const held = await heldSecrets(stack);
+    const authority = held && fingerprint(held.bundle);
+    if (authority !== undefined && authority !== archive.manifest.authority)
+      throw otherCluster(archive, `the state of stack ${stack.name} has ${authority}`, 'another folder and backend');
+    for (const note of notes) report(note);
+    return stack;
+  } catch (error) {
+    undo();
+    throw error;
+  }
+}
+
+async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Promise<string> {
+  keepSnapshotsOutOfGit(directory);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const file = join(directory, `etcd-${manifest.cluster}-${manifest.created.replaceAll(/[:.]/g, '-')}.db`);
+  await writePrivately(file, etcd.read()).catch((error: unknown) => {
+    throw new Blocked(
+      `The files are restored, but not the state, because the etcd snapshot could not be saved as ${file}: ` +
+        `${messageOf(error instanceof ReadFailure ? error.cause : error)}\nFix this, then run the same command again.`,
+    );
+  });
+  return file;
+}
+
+/** From now on, `up` refuses to start an empty etcd, and `rebuild` uses the snapshot. */
+function prepareRebuild({ directory, stackName }: Project, { manifest, state, etcd }: Archive, file: string): void {
+  const { kubeconfig, talosconfig } = new StackState(state).outputs();
+  new RecordFile(directory, stackName).write({
+    v: 1,
+    authority: manifest.authority,
+    begun: false,
+    since: Date.now(),
+    made: [],
+    kept: [],
+    kubeconfig: String(kubeconfig),
+    talosconfig: String(talosconfig),
+    snapshot: { file, sha256: etcd.sha256 },
+  });
+}
+
+function withoutProxmox({ directory, stackName }: Project, { message }: Error): Blocked {
+  return new Blocked(
+    `The files are restored, but the state must be compared with Proxmox first: ${message}\n` +
+      `Next: if the token has changed, write it to ${savedAccess(directory, stackName).token}, or replace the secret ` +
+      'proxmoxToken if the stack file has it. For a new Proxmox, also ' +
+      'correct proxmox.endpoint and proxmox.certificate in the stack file. Then run the same command again',
+  );
+}

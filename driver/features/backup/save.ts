@@ -1,0 +1,197 @@
+import { createReadStream } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { exportFlux, firstAnswer, keepSnapshot, TalosCli } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { stringify } from 'yaml';
+import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';
+import { requireBackend, shownBackend } from '../../engine/backend';
+import { passphraseIn } from '../../engine/passphrase';
+import type { Project } from '../../engine/project';
+import { decryptedConfig } from '../../engine/stackSecrets';
+import { readState, type StackState } from '../../engine/state';
+import type { Deployment } from '../../engine/deployment';
+import { Blocked, messageOf } from '../../run/exit';
+import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
+import { bytesText } from '../../run/format';
+import { secrets } from '../../run/secretFilter';
+import { bundleText, fingerprint } from '../secrets/bundle';
+import { heldSecrets } from '../secrets/held';
+import { stackConfig } from '../../stack/stackFile';
+import { type Archive, type Bytes, packArchive, type Snapshot, snapshotFrom, unpackArchive } from './archive';
+import { decrypt, encrypt, encrypterFor, type EncryptionKey } from './encryption';
+import { lastBackup } from './lastBackup';
+import { projectFiles } from './projectFiles';
+import { archiveName, type Place, prune, ReadFailure, storedBytes } from './store';
+
+export interface SavedBackup {
+  address: string;
+  created: string;
+  bytes: number;
+  /** Paths of the project's files in it. */
+  files: string[];
+  /** Older archives that were removed. */
+  pruned: string[];
+  /** What failed, although the archive was saved. */
+  warnings: string[];
+}
+
+/** The key that the stack file names, if any. */
+export async function configuredKey(stack: Stack): Promise<EncryptionKey | undefined> {
+  const recipients = (await stackConfig(stack)).backup?.recipients ?? [];
+  if (recipients.length > 0) return { recipients };
+  const passphrase = (await decryptedConfig(stack))['prox-ops:backupPassphrase']?.value.trim();
+  if (!passphrase) return undefined;
+  secrets.add(passphrase);
+  return { passphrase };
+}
+
+/** Why this state must not be saved: restored later, it would take finished machines for half-made ones. */
+export function unfinishedWork(state: StackState): string | undefined {
+  if (!state.isBootstrapped() || !state.hasCredentials()) return 'the cluster is not built';
+  const nodes = state.halfReplacedNodes();
+  if (nodes.length > 0) return `the replacement of ${nodes.join(', ')} is not finished`;
+  return state.pendingOperations().length > 0 ? 'an update is not finished' : undefined;
+}
+
+interface Target {
+  place: Place;
+  key: EncryptionKey;
+  /** How many archives stay in the folder. Undefined: all. */
+  keep: number | undefined;
+}
+
+/** Saves an archive. Changes nothing in the cluster. @throws CommandError; then no archive is left. */
+export async function saveBackup(project: Project, stack: Stack, target: Target): Promise<SavedBackup> {
+  const folder = await scratchFolder(settingsOfSteps(stack, await stackConfig(stack)).snapshotDirectory);
+  try {
+    return await saveCollected(project, stack, await collect(project, stack, folder), target);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function saveCollected(
+  project: Project,
+  stack: Stack,
+  collected: Archive,
+  { place, key, keep }: Target,
+): Promise<SavedBackup> {
+  const warnings: string[] = [];
+  const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
+  // A cluster without an API server needs a backup, too.
+  const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
+  const archive = { ...collected, ...(flux && { flux }) };
+  const { store, name = archiveName(archive.manifest) } = place;
+  const bytes = await writeArchive(archive, { store, name }, key);
+  const last = { address: store.address(name), created: archive.manifest.created };
+  await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
+  const pruned = keep === undefined ? [] : await prune(store, name, keep).catch(warn('Old archives were not removed'));
+  return { ...last, bytes, files: archive.files.map(({ path }) => path), pruned: pruned ?? [], warnings };
+}
+
+export function savedText({ address, bytes, pruned, warnings }: SavedBackup): string {
+  const removed = pruned.length > 0 ? [`Removed ${pruned.length} old archive(s).`] : [];
+  return [`Backup saved and verified: ${address} (${bytesText(bytes)}).`, ...removed, ...warnings].join(' ');
+}
+
+/** Encrypts and writes an archive, reads it back and opens it. @returns its size. @throws CommandError. */
+export async function writeArchive(
+  archive: Archive,
+  { store, name }: Required<Place>,
+  key: EncryptionKey,
+): Promise<number> {
+  const address = store.address(name);
+  const { encrypter, opens } = await encrypterFor(key);
+  const names = await store.list().catch((error: unknown) => {
+    throw new Blocked(`${store.address('')}: expected an existing folder for the archive, found: ${messageOf(error)}`);
+  });
+  if (names.includes(name))
+    throw new Blocked(
+      `${address}: expected a new file, found an existing one. Pass a folder to get a new name each time`,
+    );
+  let size = 0;
+  async function* sealed(): Bytes {
+    for await (const chunk of encrypt(packArchive(archive), encrypter)) {
+      size += chunk.length;
+      yield chunk;
+    }
+  }
+  try {
+    await store.write(name, sealed());
+    const saved = await unpackArchive(() => decrypt(storedBytes({ store, name }), opens, address), address).catch(
+      (error: unknown) => {
+        if (error instanceof ReadFailure) throw error.cause;
+      },
+    );
+    if (saved?.etcd.sha256 !== archive.etcd.sha256) throw new Error('it has other contents when it is read back');
+    return size;
+  } catch (error) {
+    await store.remove(name).catch(() => undefined);
+    throw new Blocked(`${address}: could not save the archive: ${messageOf(error)}`);
+  }
+}
+
+/** @param folder for the snapshot. */
+async function collect(project: Project, stack: Stack, folder: string): Promise<Archive> {
+  const config = await stackConfig(stack);
+  const state = await readState(stack);
+  const held = await heldSecrets(stack);
+  const unfinished = unfinishedWork(state);
+  if (unfinished !== undefined || !held)
+    throw new Blocked(
+      `No backup: ${unfinished ?? 'the state has no Talos secrets'}. Next: let prox-ops up or roll finish, then run this again`,
+    );
+  const cluster = config.cluster.name;
+  return {
+    manifest: {
+      created: new Date().toISOString(),
+      cluster,
+      stack: stack.name,
+      authority: fingerprint(held.bundle),
+      backend: shownBackend(requireBackend(project.directory).url),
+    },
+    access: { proxmoxToken: await proxmoxToken(stack), passphrase: await passphraseIn(process.env, project.directory) },
+    state: state.withoutPending() as Deployment,
+    secrets: bundleText(held.bundle),
+    files: projectFiles(project, config),
+    etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), folder),
+  };
+}
+
+/** Empty if the cluster has no objects of Flux. */
+async function fluxText(stack: Stack): Promise<string> {
+  const objects = await exportFlux(await connectKubernetes(stack, await stackConfig(stack)));
+  return objects.map((object) => `---\n${stringify(object)}`).join('');
+}
+
+/** One healthy member is enough: the rollout that repairs another one needs a backup, too. */
+async function etcdSnapshot(stack: Stack, cluster: string, addresses: string[], folder: string): Promise<Snapshot> {
+  const talos = new TalosCli(await talosAccess(stack));
+  try {
+    return await firstAnswer(addresses, async (address) => {
+      // A member that is cut off from the others has old data.
+      const { leader } = await talos.etcdStatus(address);
+      if (/^0*$/.test(leader)) throw new Error(`etcd at ${address} has no leader`);
+      const file = await keepSnapshot(talos, address, folder, { cluster, node: 'backup', at: Date.now() });
+      return snapshotFrom(() => createReadStream(file));
+    });
+  } catch (error) {
+    throw new Blocked(`No backup: expected an etcd snapshot from a control plane, found: ${messageOf(error)}`);
+  }
+}
+
+const SCRATCH = '.backup-';
+/** Milliseconds. No run needs its folder for that long. */
+const ABANDONED = 3_600_000;
+
+/** Not in /tmp, because a killed run leaves the snapshot there. A later run removes it. */
+async function scratchFolder(directory: string): Promise<string> {
+  keepSnapshotsOutOfGit(directory);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  for (const name of (await readdir(directory)).filter((one) => one.startsWith(SCRATCH))) {
+    const folder = join(directory, name);
+    if (Date.now() - (await stat(folder)).mtimeMs > ABANDONED) await rm(folder, { recursive: true, force: true });
+  }
+  return mkdtemp(join(directory, SCRATCH));
+}

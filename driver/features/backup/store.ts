@@ -1,0 +1,165 @@
+import { createReadStream, statSync } from 'node:fs';
+import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { S3Files } from '../../engine/locks/s3Files';
+import { stateLocation } from '../../engine/locks/location';
+import type { Project } from '../../engine/project';
+import { Blocked, CommandError, messageOf } from '../../run/exit';
+import { keepMatchesOutOfGit, keepOutOfGit } from '../../run/outOfGit';
+import type { Bytes, Manifest } from './archive';
+
+/** A folder with archives, on a disk or in a bucket. */
+export interface Store {
+  /** As `restore` takes it. */
+  address(name: string): string;
+  list(): Promise<string[]>;
+  read(name: string): Bytes;
+  /** No reader sees a part of the file. */
+  write(name: string, content: Bytes): Promise<void>;
+  remove(name: string): Promise<void>;
+}
+
+/** An archive, or without `name` a folder of them. */
+export interface Place {
+  store: Store;
+  name?: string;
+}
+
+const PARTIAL = '.partial';
+const NAME = /^(.+-[0-9a-f]{8})-\d{8}T\d{9}Z\.tar\.gz\.age$/;
+
+/** @param address a path from `from`, or an S3 address as for the state. */
+export function folderAt(address: string, from: string): Store {
+  if (/^(?!s3:)\w+:\/\//.test(address) || (address.startsWith('s3://') && !URL.canParse(address)))
+    throw new CommandError(`Expected a path or s3://BUCKET/FOLDER, found ${address}`);
+  const location = stateLocation(address, from);
+  if (location?.kind !== 's3') return localStore(resolve(from, address.replace(/^~(?=\/|$)/, homedir())));
+  const files = new S3Files(location);
+  return {
+    address: (name) => `s3://${location.bucket}/${location.prefix}${name}${new URL(address).search}`,
+    list: () => files.list(''),
+    read: (name) => files.readStream(name),
+    write: (name, content) => files.writeStream(name, content),
+    remove: (name) => files.remove(name),
+  };
+}
+
+/** The folder for archives next to a state in S3. Undefined for any other backend. */
+export function folderInStateBucket(backend: string, { directory, stackName }: Project): Store | undefined {
+  const location = stateLocation(backend, directory);
+  if (location?.kind !== 's3') return undefined;
+  const folder = `${location.prefix}.pulumi/prox-ops/${stackName}/backups`;
+  return folderAt(`s3://${location.bucket}/${folder}${new URL(backend).search}`, directory);
+}
+
+/** In a bucket, only a name that ends in .age is a file. */
+export function placeAt(address: string, from: string): Place {
+  const store = folderAt(address, from);
+  if (address.startsWith('s3://')) {
+    const [, folder, name, query = ''] = /^(s3:\/\/[^?]+)\/([^/?]+\.age)(\?.*)?$/.exec(address) ?? [];
+    return name === undefined ? { store } : { store: folderAt(`${folder}${query}`, from), name };
+  }
+  const path = store.address('');
+  const isFolder = address.endsWith('/') || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  return isFolder ? { store } : { store: localStore(dirname(path)), name: basename(path) };
+}
+
+/** The folder is never created: it may be on a share that is not mounted. */
+function localStore(folder: string): Store {
+  const address = (name: string): string => join(folder, name);
+  const remove = (name: string): Promise<void> => rm(address(name), { force: true });
+  return {
+    address,
+    remove,
+    list: () => readdir(folder),
+    read: (name) => createReadStream(address(name)),
+    write: (name, content) => {
+      // One line for all the archives that a folder will get.
+      if (NAME.test(name)) keepMatchesOutOfGit(folder, '*.tar.gz.age*');
+      else keepOutOfGit(address(name));
+      return writePrivately(address(name), content);
+    },
+  };
+}
+
+/** Writes a file with mode 0600. It gets its name only when it is complete. */
+export async function writePrivately(file: string, content: Bytes): Promise<void> {
+  try {
+    const handle = await open(file + PARTIAL, 'w', 0o600);
+    try {
+      await writeFile(handle, content);
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await rename(file + PARTIAL, file);
+  } finally {
+    await rm(file + PARTIAL, { force: true });
+  }
+}
+
+/** Names of one cluster sort by their time. */
+export function archiveName({ cluster, authority, created }: Manifest): string {
+  return `${cluster}-${authority.slice(0, 8)}-${created.replaceAll(/[-:.]/g, '')}.tar.gz.age`;
+}
+
+function clusterOf(name: string): string | undefined {
+  return NAME.exec(name)?.[1];
+}
+
+/** Removes the oldest archives of the cluster that has just saved `saved`, and what its killed runs left. @returns them. */
+export async function prune(store: Store, saved: string, keep: number): Promise<string[]> {
+  const older = (await store.list()).filter((name) => name < saved).sort();
+  const isOurs = (name: string): boolean => NAME.test(name) && clusterOf(name) === clusterOf(saved);
+  const surplus = older
+    .filter(isOurs)
+    .reverse()
+    .slice(keep - 1);
+  const unfinished = older.filter((name) => name.endsWith(PARTIAL) && isOurs(name.slice(0, -PARTIAL.length)));
+  for (const name of [...surplus, ...unfinished]) await store.remove(name);
+  return surplus;
+}
+
+/** The disk or the bucket has failed, which says nothing about the archive. */
+export class ReadFailure extends Blocked {
+  constructor(
+    address: string,
+    override readonly cause: unknown,
+  ) {
+    super(`${address}: expected an archive, found: ${messageOf(cause)}. Nothing was written.`);
+  }
+}
+
+/** @throws ReadFailure. */
+export async function* storedBytes({ store, name }: Required<Place>): Bytes {
+  try {
+    yield* store.read(name);
+  } catch (error) {
+    throw new ReadFailure(store.address(name), error);
+  }
+}
+
+/** Finds an archive, or the newest one of a folder. @returns its first bytes, too. @throws ReadFailure. */
+export async function findArchive({
+  store,
+  name,
+}: Place): Promise<{ address: string; start: Buffer; read: () => Bytes }> {
+  const listed = (): Promise<string> =>
+    store
+      .list()
+      .then(newest)
+      .catch((error: unknown) => Promise.reject(new ReadFailure(store.address(''), error)));
+  const place = { store, name: name ?? (await listed()) };
+  let start = Buffer.alloc(0);
+  for await (const chunk of storedBytes(place)) if ((start = Buffer.concat([start, chunk])).length >= 64) break;
+  return { address: store.address(place.name), start, read: () => storedBytes(place) };
+}
+
+function newest(names: string[]): string {
+  const archives = names.filter((name) => NAME.test(name)).sort();
+  const [only, ...others] = new Map(archives.map((name) => [clusterOf(name), name])).values();
+  if (only === undefined) throw new Error('no file that prox-ops backup has named. Pass the file itself');
+  if (others.length > 0) throw new Error(`several clusters. Pass one of ${[only, ...others].join(', ')}`);
+  return only;
+}

@@ -1,0 +1,97 @@
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { projectBackend } from '../../engine/backend';
+import { passphraseIn } from '../../engine/passphrase';
+import type { Project } from '../../engine/project';
+import { savedAccess, useSavedAccess } from '../../engine/savedAccess';
+import { scaffold } from '../init/scaffold';
+import { Blocked } from '../../run/exit';
+import { writeAtomically } from '../../show/report/files';
+import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
+
+/** Has the archive's version of files that exist with other contents, or belong outside of the project. */
+const ASIDE = join('.prox-ops', 'restored');
+
+export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
+  return new Blocked(
+    `The archive is of cluster ${manifest.cluster} (OS authority ${manifest.authority}), but ${found}. ` +
+      `Nothing was written. Next: use another archive, or ${next}`,
+  );
+}
+
+/** Writes nothing. @throws Blocked if the folder or the environment belongs to another stack. */
+export async function checkFolder(project: Project, archive: Archive, environment = process.env): Promise<void> {
+  const { directory, stackName, stackFile } = project;
+  const archived = (path: string) =>
+    parseDocument(archive.files.find((file) => file.path === path)?.content.toString() ?? '');
+  if (existsSync(stackFile)) {
+    const [own, saved] = [parseDocument(readFileSync(stackFile, 'utf8')), archived(basename(stackFile))];
+    const differs = (...keys: string[]) =>
+      own.hasIn(keys) && saved.hasIn(keys) && own.getIn(keys) !== saved.getIn(keys);
+    if (differs('config', 'prox-ops:cluster', 'name') || differs('encryptionsalt'))
+      throw otherCluster(archive, `${stackFile} has another cluster.name or encryptionsalt`);
+  }
+  const variables = { ...environment };
+  useSavedAccess(directory, stackName, variables);
+  const [own, saved] = [await passphraseIn(variables, directory), archive.access.passphrase];
+  if (own !== undefined && saved !== undefined && own !== saved)
+    throw otherCluster(
+      archive,
+      'its state has another passphrase than this folder or this shell',
+      'use an empty folder, without PULUMI_CONFIG_PASSPHRASE and PULUMI_CONFIG_PASSPHRASE_FILE',
+    );
+  const { backend } = archive.manifest;
+  const inProject = existsSync(join(directory, 'Pulumi.yaml'))
+    ? projectBackend(directory) !== undefined
+    : archived('Pulumi.yaml').has('backend');
+  // A second state on this machine would compete with the one that others still use.
+  if (!backend.startsWith('file:') && !environment.PULUMI_BACKEND_URL && !inProject)
+    throw new Blocked(
+      `The state of this cluster is in ${backend}. Nothing was written. Next: set PULUMI_BACKEND_URL to that, or to a new ` +
+        'place if it is lost',
+    );
+}
+
+/**
+ * Writes the files and the access that the folder lacks. Never replaces one of the user's.
+ * @returns what the user should know, and a function that removes what was written.
+ */
+export function writeProject(
+  { directory, stackName }: Project,
+  { files, access }: Archive,
+  token = access.proxmoxToken,
+): { notes: string[]; undo: () => void } {
+  const created: string[] = [];
+  const folder = (path: string): void => {
+    const first = mkdirSync(path, { recursive: true, mode: 0o700 });
+    if (first !== undefined) created.push(first);
+  };
+  const write = (path: string, content: string | Buffer, executable = false): void => {
+    folder(dirname(path));
+    if (!existsSync(path)) created.push(path);
+    writeAtomically(path, content, executable ? 0o700 : 0o600);
+  };
+  const restore = (file: ProjectFile): string[] => {
+    const path = join(directory, file.path);
+    const exists = existsSync(path);
+    if (exists && readFileSync(path).equals(file.content)) return [];
+    const aside = exists || isOutside(file) ? join(ASIDE, entryName(file)) : undefined;
+    write(join(directory, aside ?? file.path), file.content, file.executable);
+    if (aside === undefined) return [];
+    return exists
+      ? [`${file.path}: kept. The archive has another version: ${aside}`]
+      : [`${file.path} is outside of this folder. Copy it there from ${aside}`];
+  };
+  // The project's own .gitignore may be an existing one that does not know this folder.
+  write(join(directory, '.prox-ops', '.gitignore'), '*\n');
+  const notes = files.flatMap(restore);
+  const scaffolded = ['.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) => join(directory, name));
+  created.push(...scaffolded.filter((path) => !existsSync(path)));
+  scaffold(directory);
+  const saved = savedAccess(directory, stackName);
+  if (projectBackend(directory) === undefined && !process.env.PULUMI_BACKEND_URL) folder(saved.state);
+  if (!existsSync(saved.token)) write(saved.token, `${token}\n`);
+  if (!existsSync(saved.passphrase)) write(saved.passphrase, `${access.passphrase ?? ''}\n`);
+  return { notes, undo: () => created.forEach((path) => rmSync(path, { recursive: true, force: true })) };
+}

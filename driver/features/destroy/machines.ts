@@ -1,0 +1,96 @@
+import type { ProxmoxClient, ProxmoxSite } from '@prox-ops/operations';
+import { plain, type StateEntry } from '../../engine/deployment';
+import { VM_TYPE } from '../../engine/state';
+import { messageOf } from '../../run/exit';
+
+/** A VM or template of the state, compared with Proxmox. */
+export interface Machine {
+  urn: string;
+  vmId: number;
+  name: string;
+  /** The host in the state. */
+  host: string;
+  template: boolean;
+  /** It has a data disk that is deleted with it, because it owns the disk. */
+  losesData: boolean;
+  /**
+   * ours: will be deleted. gone: no longer exists. foreign: another machine has its id. moved: ours, but on another
+   * host. unknown: its host does not answer.
+   */
+  found: 'ours' | 'gone' | 'foreign' | 'moved' | 'unknown';
+  /** Why, for the user. */
+  evidence: string;
+}
+
+interface Inputs {
+  vmId?: number;
+  name?: string;
+  nodeName?: string;
+  template?: boolean;
+  smbios?: { uuid?: string };
+  disks?: { pathInDatastore?: string }[];
+}
+
+/** Compares every VM of a state with Proxmox, by id, name and SMBIOS UUID. Reads only. */
+export async function machinesOf(
+  resources: StateEntry[],
+  proxmox: Pick<ProxmoxClient, 'vm' | 'isIdFree'>,
+  site: Pick<ProxmoxSite, 'guests' | 'hosts'>,
+): Promise<Machine[]> {
+  // The engine has already deleted VMs with a pending replacement.
+  const vms = resources.filter(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
+  return Promise.all(vms.map((vm) => machineOf(vm, proxmox, site)));
+}
+
+async function machineOf(
+  resource: StateEntry,
+  proxmox: Pick<ProxmoxClient, 'vm' | 'isIdFree'>,
+  site: Pick<ProxmoxSite, 'guests' | 'hosts'>,
+): Promise<Machine> {
+  const {
+    vmId = 0,
+    name = '',
+    nodeName: host = '',
+    template = false,
+    smbios,
+    disks,
+  } = plain(resource.inputs) as Inputs;
+  const [, ...data] = disks ?? [];
+  const losesData = data.some(({ pathInDatastore: path = '' }) => path === '' || path.includes(`vm-${vmId}-`));
+  const machine = { urn: resource.urn, vmId, name, host, template, losesData };
+  const guest = site.guests.find(({ vmid }) => vmid === vmId);
+  // For a host that is offline, the cluster's list shows the last known VMs.
+  const where = site.hosts.find((known) => known.name === (guest?.host ?? host));
+  if (where?.online !== true)
+    return { ...machine, found: 'unknown', evidence: `${guest?.host ?? host} does not answer` };
+  if (!guest) return { ...machine, ...(await checkMissing(vmId, proxmox)) };
+  const uuid = smbios?.uuid?.toLowerCase();
+  try {
+    const vm = await proxmox.vm(vmId);
+    const found = `${vm?.name ?? guest.name} on ${vm?.host ?? guest.host}`;
+    // An adopted VM may have no UUID in the state. A clone that was never configured has the planned name, but another
+    // UUID, and the state has its error.
+    const halfMade = Array.isArray(resource.initErrors) && resource.initErrors.length > 0;
+    const ours = template ? guest.template : uuid === undefined || halfMade || vm?.uuid === uuid;
+    const same = vm?.name === name && ours;
+    const expected = uuid === undefined ? name : `${name} with SMBIOS UUID ${uuid}`;
+    if (!same) return { ...machine, found: 'foreign', evidence: `expected ${expected}, found ${found}` };
+    if (vm.host !== host) return { ...machine, found: 'moved', evidence: `expected on ${host}, found on ${vm.host}` };
+    return { ...machine, found: 'ours', evidence: 'id, name and SMBIOS UUID match' };
+  } catch (error) {
+    return { ...machine, found: 'unknown', evidence: messageOf(error) };
+  }
+}
+
+/** The list has only guests that the token may see, so also ask whether the id is free. */
+async function checkMissing(
+  vmId: number,
+  proxmox: Pick<ProxmoxClient, 'isIdFree'>,
+): Promise<Pick<Machine, 'found' | 'evidence'>> {
+  try {
+    if (await proxmox.isIdFree(vmId)) return { found: 'gone', evidence: 'its host answers, and the id is free' };
+    return { found: 'foreign', evidence: 'another guest has the id, and the API token may not read it' };
+  } catch (error) {
+    return { found: 'unknown', evidence: messageOf(error) };
+  }
+}

@@ -1,0 +1,63 @@
+import { PreconditionFailed, type ProxmoxClient, ProxmoxError, type VmMemberships } from '@prox-ops/operations';
+import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
+import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
+import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../../plan/privileges';
+import { Blocked } from '../../run/exit';
+import { findingLines } from '../../show/plan';
+
+/** @throws CommandError with every privilege that the API token lacks to delete these VMs. */
+export function refuseUndeletable(token: TokenAccess, vmIds: number[]): void {
+  const needed = vmIds.flatMap((vmId) => [
+    ...on(`/vms/${vmId}`, 'VM.Allocate'),
+    // No VM returns to its pool.
+    ...membershipNeeds(vmId, token.memberships.get(vmId) ?? {}).filter(({ path }) => !path.startsWith('/pool/')),
+  ]);
+  const lines = missingPrivileges(token, needed).flatMap(findingLines);
+  if (lines.length > 0)
+    throw new Blocked(`The API token may not delete the VMs. Nothing was changed.\n${lines.join('\n')}`);
+}
+
+type Wait = Parameters<typeof waitUntilReleased>[3];
+
+/** A backup that runs would stop the teardown half way. @throws CommandError if a lock stays. */
+export async function waitForLocks(proxmox: Pick<ProxmoxClient, 'vm'>, vmIds: number[], wait: Wait): Promise<void> {
+  try {
+    for (const vmId of vmIds) await outwaitVmLock(proxmox, vmId, wait);
+  } catch (error) {
+    if (!(error instanceof ProxmoxError || error instanceof PreconditionFailed)) throw error;
+    throw new Blocked(`No VM was deleted. ${error.message}`);
+  }
+}
+
+/**
+ * Removes the VMs from HA and replication. Otherwise Proxmox powers them off but refuses to delete them.
+ * @throws CommandError if Proxmox refuses. No VM is deleted then.
+ */
+export async function removeMemberships(memberships: VmMemberships, vmIds: number[], wait: Wait): Promise<void> {
+  try {
+    const found = await memberships.readAll(vmIds);
+    for (const [vmId, entries] of found) await memberships.end(vmId, entries);
+    for (const [vmId, entries] of found) await waitUntilReleased(memberships, vmId, entries, wait);
+  } catch (error) {
+    if (!(error instanceof ProxmoxError || error instanceof PreconditionFailed)) throw error;
+    const next = error instanceof PreconditionFailed ? ` Next: ${error.next}` : '';
+    throw new Blocked(`Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.${next}`);
+  }
+}
+
+/** Backup jobs and HA rules that still name deleted VMs. They stay, because `rebuild` uses the same ids. */
+export async function danglingSettings(proxmox: Pick<ProxmoxClient, 'get'>, vmIds: number[]): Promise<string[]> {
+  // The VMs are gone by now, so an error must not fail the command.
+  const read = (path: string): Promise<Record<string, string>[]> =>
+    proxmox.get<Record<string, string>[]>(path).catch(() => []);
+  const [jobs, rules] = await Promise.all([read('/cluster/backup'), read('/cluster/ha/rules')]);
+  const settings = [
+    ...jobs.map(({ id, vmid }) => [`backup job ${id}`, vmid]),
+    ...rules.map(({ rule, resources }) => [`HA rule ${rule}`, resources?.replaceAll('vm:', '')]),
+  ];
+  return settings.flatMap(([setting, members = '']) => {
+    const deleted = members.split(',').filter((id) => vmIds.includes(Number(id)));
+    if (deleted.length === 0) return [];
+    return `The ${setting} still names the deleted VM ${deleted.join(', ')}. Correct it, unless you rebuild the cluster.`;
+  });
+}

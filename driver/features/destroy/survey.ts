@@ -1,0 +1,75 @@
+import { connect, keepSnapshot, realClock, type ClusterAccess, type Session } from '@prox-ops/operations';
+import type { NodePlan } from '../../../config/plan';
+import { messageOf } from '../../run/exit';
+
+/** What a source reports about the cluster, or why it does not answer. */
+export interface SourceReport {
+  source: string;
+  /** If false, `found` is the error. */
+  answered: boolean;
+  found: string;
+}
+
+/** Milliseconds to wait for a source. A teardown must not hang because a part of the cluster is already down. */
+const ANSWER_TIMEOUT = 20_000;
+
+/** Reports which workloads and volumes will be deleted, if Kubernetes and LINSTOR still answer. Never throws. */
+export async function survey(access: ClusterAccess): Promise<SourceReport[]> {
+  const session = () => connect(access, realClock, { patient: false });
+  const reports: Promise<SourceReport>[] = [
+    ask('Kubernetes', async () => podsText(await session())),
+    ...(access.linstor ? [ask('LINSTOR', async () => volumesText(await session()))] : []),
+  ];
+  return Promise.all(reports);
+}
+
+/** Saves a final etcd snapshot from the first control plane that answers. Never throws. */
+export async function lastSnapshot(
+  access: ClusterAccess,
+  controlPlanes: NodePlan[],
+  directory: string,
+): Promise<SourceReport> {
+  const errors: string[] = [];
+  const { talos } = await connect(access, realClock, { patient: false });
+  for (const { name, address } of controlPlanes) {
+    const names = { cluster: access.clusterName, node: name, at: Date.now() };
+    const saved = await ask('etcd', async () => {
+      // Fails early if the machine accepts connections but does not answer. The snapshot has a much longer timeout.
+      await talos.version(address);
+      return `snapshot saved and verified: ${await keepSnapshot(talos, address, directory, names)}`;
+    });
+    if (saved.answered) return saved;
+    errors.push(`${name}: ${saved.found}`);
+  }
+  return { source: 'etcd', answered: false, found: errors.join('; ') };
+}
+
+async function ask(source: string, look: () => Promise<string>): Promise<SourceReport> {
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => {
+      reject(new Error(`no answer within ${ANSWER_TIMEOUT / 1000} s`));
+    }, ANSWER_TIMEOUT);
+  });
+  try {
+    return { source, answered: true, found: await Promise.race([look(), timeout]) };
+  } catch (error) {
+    return { source, answered: false, found: messageOf(error) };
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function podsText({ kubernetes }: Session): Promise<string> {
+  const [claims, pods] = await Promise.all([
+    kubernetes.list('/api/v1/persistentvolumeclaims'),
+    kubernetes.list('/api/v1/pods'),
+  ]);
+  return `${pods?.length ?? 0} pods and ${claims?.length ?? 0} PersistentVolumeClaims will be deleted`;
+}
+
+async function volumesText({ linstor }: Session): Promise<string> {
+  const resources = (await linstor?.resources()) ?? [];
+  const names = new Set(resources.map(({ name }) => name));
+  return `${names.size} volumes with ${resources.length} replicas, of which only those on data disks are kept`;
+}

@@ -1,0 +1,161 @@
+import { ProxmoxClient, ProxmoxError, type ProxmoxSite, realClock } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxToken } from '../../engine/access';
+import { dependenciesOf, plain, type StateEntry } from '../../engine/deployment';
+import { destroy } from '../../engine/engine';
+import { recordDeleted } from '../../engine/repairs/repairs';
+import { SECRETS_TYPE } from '../../engine/stateEntries';
+import { ClusterProgress } from '../../rollout/clusterProgress';
+import { reconcile } from '../../engine/repairs/reconcile';
+import { Blocked } from '../../run/exit';
+import type { RunNode } from '../../run/runLog';
+import type { Session } from '../../run/session';
+import { stateEntries } from '../secrets/held';
+import { type Machine, machinesOf } from './machines';
+import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
+
+export interface TeardownPlan {
+  machines: Machine[];
+  scope: Scope;
+  /** Hosts that do not answer. Resources on them are kept. */
+  silent: string[];
+}
+
+/**
+ * Finds out what a teardown would delete. Reads only.
+ * @throws CommandError if Proxmox does not answer, or another machine has the id of a VM.
+ */
+export async function planTeardown(stack: Stack, config: StackConfig): Promise<TeardownPlan> {
+  const resources = await stateEntries(stack);
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const site = await siteOf(proxmox);
+  const machines = await machinesOf(resources, proxmox, site);
+  refuseForeign(machines);
+  const silent = config.proxmox.hosts
+    .map(({ name }) => name)
+    .filter((name) => !site.hosts.some((host) => host.name === name && host.online));
+  return { machines, silent, scope: selectResources(resources, (resource) => keepReason(resource, machines, silent)) };
+}
+
+async function siteOf(proxmox: ProxmoxClient): Promise<ProxmoxSite> {
+  try {
+    return await proxmox.site();
+  } catch (error) {
+    if (!(error instanceof ProxmoxError)) throw error;
+    throw new Blocked(`Proxmox does not answer, so no VM can be deleted. Nothing was changed.\n${error.message}`);
+  }
+}
+
+function refuseForeign(machines: Machine[]): void {
+  const foreign = machines.filter(({ found }) => found === 'foreign');
+  if (foreign.length === 0) return;
+  const lines = foreign.map(({ vmId, evidence }) => `  VM ${vmId}: ${evidence}`);
+  throw new Blocked(
+    ["Another machine has the id of one of the stack's VMs. Nothing was changed.", ...lines].join('\n'),
+  );
+}
+
+/** Keeps the Talos secrets, protected resources, and resources on hosts that do not answer. */
+function keepReason(resource: StateEntry, machines: Machine[], silent: string[]): string | undefined {
+  if (resource.type === SECRETS_TYPE) return 'the Talos secrets';
+  if (resource.protect === true) return 'protected';
+  const machine = machines.find(({ urn }) => urn === resource.urn);
+  if (machine?.found === 'unknown' || machine?.found === 'moved') return machine.evidence;
+  // Deleting an image or template on a host that does not answer would fail and stop the whole teardown.
+  const { nodeName } = plain(resource.inputs ?? {}) as { nodeName?: unknown };
+  const onSilentHost = resource.type.startsWith('proxmoxve:') && silent.includes(String(nodeName));
+  return onSilentHost ? `${String(nodeName)} does not answer` : undefined;
+}
+
+/**
+ * Deletes the resources that `planTeardown` selects. Safe to repeat.
+ * @throws UpdateError when a step fails. Run it again to continue.
+ */
+export async function tearDown(stack: Stack, config: StackConfig, session: Session): Promise<TeardownPlan> {
+  const { reconciled: report } = session.log;
+  const before = await planTeardown(stack, config);
+  if (before.silent.length === 0) await reconcile({ stack, log: session.log, signal: session.signal, destroys: true });
+  await recordDeletedVms(stack, before.machines, report);
+  const plan = await planTeardown(stack, config);
+  if (plan.scope.deleted.length === 0) return plan;
+  const vmIds = deletedVms(plan);
+  const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const { log, signal } = session;
+  const wait = { clock: realClock, signal, report: log.progress };
+  await waitForLocks(proxmox, vmIds, wait);
+  await removeMemberships(proxmox.memberships, vmIds, wait);
+  const progress = new ClusterProgress(session.log, runNodes(config), 'delete VM');
+  await destroy(
+    stack,
+    {
+      targets: plan.scope.deleted,
+      cluster: config.cluster.name,
+      run: { runId: session.runId },
+      onEvent: (event) => {
+        progress.add(event);
+      },
+      signal: session.signal,
+      message: 'prox-ops destroy',
+    },
+    report,
+  );
+  for (const message of await danglingSettings(proxmox, vmIds))
+    log.emit({ type: 'notice', subject: 'Proxmox', message });
+  return plan;
+}
+
+/** The ids of the VMs and templates that a teardown deletes. */
+export function deletedVms({ machines, scope }: TeardownPlan): number[] {
+  return machines.filter(({ found, urn }) => found === 'ours' && scope.deleted.includes(urn)).map(({ vmId }) => vmId);
+}
+
+/** Removes VMs that no longer exist from the state. The provider would fail to delete them. */
+async function recordDeletedVms(stack: Stack, machines: Machine[], report: (what: string) => void): Promise<void> {
+  const gone = machines.filter(({ found }) => found === 'gone');
+  if (gone.length === 0) return;
+  await recordDeleted(stack, gone, { report });
+  for (const { vmId, name, evidence } of gone) report(`VM ${vmId} (${name}) no longer exists: ${evidence}`);
+}
+
+/** All nodes, as the event log shows them for a teardown. */
+export function runNodes(config: StackConfig): RunNode[] {
+  return planCluster(config).nodes.map(({ name, role, release }) => ({
+    name,
+    role,
+    from: release.talos,
+    to: 'destroyed',
+  }));
+}
+
+/** @returns why a resource must be kept; undefined: it is deleted. */
+type KeepReason = (resource: StateEntry) => string | undefined;
+
+interface Scope {
+  /** URNs of the resources to delete. */
+  deleted: string[];
+  /** Resources to keep, with the reason. Resources that these depend on are not listed. */
+  kept: { urn: string; why: string }[];
+}
+
+/**
+ * Selects the resources to delete. Parents, providers and dependencies of a kept resource are kept too: the engine
+ * refuses to delete them.
+ */
+export function selectResources(resources: StateEntry[], keepReason: KeepReason): Scope {
+  const known = new Map(resources.map((resource) => [resource.urn, resource]));
+  const reasons = resources.flatMap((resource) => {
+    const why = keepReason(resource);
+    return why === undefined ? [] : [{ urn: resource.urn, why }];
+  });
+  const keptUrns = new Set<string>();
+  const keep = (urn: string): void => {
+    if (keptUrns.has(urn)) return;
+    keptUrns.add(urn);
+    const resource = known.get(urn);
+    if (resource) for (const needed of dependenciesOf(resource)) keep(needed);
+  };
+  for (const { urn } of reasons) keep(urn);
+  return { deleted: resources.map(({ urn }) => urn).filter((urn) => !keptUrns.has(urn)), kept: reasons };
+}

@@ -1,0 +1,76 @@
+import { connect, isIPv4 } from 'node:net';
+import { hostAddressProblem } from '../../../config/conditions';
+import { addressNumber, addressText, parseNetwork } from '../../../config/ip';
+import { neighbours } from './neighbours';
+
+/** Milliseconds. A machine in the same network answers within a few. */
+const PATIENCE = 1_500;
+/** Most addresses that are tried at the same time. */
+const TRIED = 254;
+
+/** Whether a machine uses an address. */
+export type Probe = (address: string) => Promise<boolean>;
+
+/**
+ * Finds out without privileges whether a machine uses an address: it accepts or refuses a TCP connection, or, if it drops
+ * the packet, has at least answered the ARP request before it.
+ */
+export const probe: Probe = (address) =>
+  new Promise((resolve) => {
+    const socket = connect({ host: address, port: 22 });
+    const end = (used: boolean): void => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(used);
+    };
+    const timer = setTimeout(() => void neighbours().then((known) => end(known.has(address))), PATIENCE);
+    socket.on('connect', () => end(true));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code === 'ECONNREFUSED' || code === 'ECONNRESET'));
+  });
+
+export interface FreeAddresses {
+  /** Addresses of the part of the subnet that was tried. */
+  tried: string[];
+  used: Set<string>;
+  /** Every address answered, so that an answer means nothing: a router or VPN answers for all of them. */
+  allAnswer: boolean;
+}
+
+/** Tries the last addresses of a subnet, or those near `wanted`. @param known addresses that are used for sure. */
+export async function findUsed(
+  subnet: string,
+  known: ReadonlySet<string>,
+  wanted: string | undefined,
+  isUsed: Probe = probe,
+): Promise<FreeAddresses> {
+  const { first, last } = parseNetwork(subnet);
+  const inside = Number(last - first);
+  const start = wanted === undefined ? inside - TRIED : Number(addressNumber(wanted) - first);
+  const from = Math.max(1, Math.min(start, inside - TRIED));
+  const tried = range(addressText(first + BigInt(from)), Math.min(TRIED, inside - from));
+  const answers = await Promise.all(tried.map(isUsed));
+  const allAnswer = answers.every(Boolean);
+  const used = tried.filter((address, index) => known.has(address) || (!allAnswer && answers[index]));
+  return { tried, used: new Set(used), allAnswer };
+}
+
+/**
+ * The first of `count` free addresses in a row: high ones, because routers mostly give low ones to their clients, and a
+ * round number if possible.
+ */
+export function freeBlock({ tried, used }: FreeAddresses, count: number): string | undefined {
+  const fits = (index: number): boolean =>
+    index + count <= tried.length && tried.slice(index, index + count).every((address) => !used.has(address));
+  const starts = tried.filter((_, index) => fits(index)).reverse();
+  return starts.find((address) => /\.\d*0$/.test(address)) ?? starts[0];
+}
+
+/** Consecutive addresses. */
+export function range(first: string, count: number): string[] {
+  return Array.from({ length: count }, (_, index) => addressText(addressNumber(first) + BigInt(index)));
+}
+
+/** Whether the subnet has `count` addresses for machines from this one on. */
+export function hasRoom(subnet: string, address: string, count: number): boolean {
+  return isIPv4(address) && range(address, count).every((one) => hostAddressProblem(one, subnet) === undefined);
+}

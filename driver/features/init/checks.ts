@@ -1,0 +1,57 @@
+import { ProxmoxError, type ProxmoxClient } from '@prox-ops/operations';
+import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
+import { Blocked, type CommandError } from '../../run/exit';
+import { findingLines } from '../../show/plan';
+
+/** The first release with the privileges that the documented role has. */
+const OLDEST_PROXMOX = 9;
+
+const ROLE =
+  'VM.Allocate VM.Audit VM.Clone VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit VM.Config.Disk VM.Config.HWType ' +
+  'VM.Config.Memory VM.Config.Network VM.Config.Options VM.GuestAgent.Audit VM.Migrate VM.PowerMgmt Datastore.Allocate ' +
+  'Datastore.AllocateSpace Datastore.AllocateTemplate Datastore.Audit Pool.Audit SDN.Use Sys.Audit Sys.Modify Mapping.Use';
+
+/** The commands that create an API token. The last one prints it. */
+export const CREATE_TOKEN = `pveum role add ProxOps --privs "${ROLE}"
+pveum user add prox-ops@pve
+pveum acl modify / --users prox-ops@pve --roles ProxOps
+pveum user token add prox-ops@pve prox-ops --privsep 0`;
+
+/** Without these, Proxmox hides what a proposal needs to know. */
+const READ = [...on('/', 'Sys.Audit'), ...on('/vms', 'VM.Audit'), ...on('/storage', 'Datastore.Audit')];
+
+/** @throws CommandError if Proxmox refuses the token, is too old, or hides hosts, guests or storages from it. */
+export async function checkProxmox(client: ProxmoxClient): Promise<void> {
+  const { endpoint, token } = client;
+  try {
+    await refuseOldProxmox(client);
+    const access = await readTokenAccess(endpoint, token, []);
+    if (missingPrivileges(access, READ).length === 0) return;
+    const findings = missingPrivileges(access, on('/', ROLE));
+    throw refused(findings.flatMap(findingLines).join('\n'));
+  } catch (error) {
+    if (!(error instanceof ProxmoxError)) throw error;
+    if (error.status !== 401) throw refused(`${error.message}.`);
+    const [name = ''] = token.split('=');
+    const [user = '', id = ''] = name.split('!');
+    // Proxmox answers the same for an unknown user, an unknown token and a wrong secret. It shows a secret only once, and
+    // refuses a second token with the same id.
+    throw refused(
+      `${endpoint} does not accept the API token ${name}: ${error.message}\n` +
+        `If you have not created its user yet, run on a Proxmox host:\n${CREATE_TOKEN}\n` +
+        `If ${user} exists, copy the whole secret, or create another token:\npveum user token add ${user} ${id}-2 --privsep 0`,
+    );
+  }
+}
+
+/** @throws CommandError if the release of Proxmox lacks privileges that the documented role has. */
+export async function refuseOldProxmox(client: ProxmoxClient): Promise<void> {
+  const { version } = await client.get<{ version: string }>('/version');
+  if (Number.parseInt(version) >= OLDEST_PROXMOX) return;
+  const expected = `Expected Proxmox VE ${OLDEST_PROXMOX} or newer at ${client.endpoint}`;
+  throw refused(`${expected}, found ${version}. Upgrade it first.`);
+}
+
+function refused(message: string): CommandError {
+  return new Blocked(`${message}\nNothing was written.`);
+}

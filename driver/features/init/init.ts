@@ -1,0 +1,203 @@
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { idProblem, nodeOfHolder, tagsIn, type GitOpsTool } from '@prox-ops/operations';
+import { withoutPrefix, withV } from '../../../config/reading/typed';
+import { counted } from '../../../config/problem';
+import type { Release, StackConfig } from '../../../config/schema';
+import { version } from '../../../config/shapes/scalars';
+import type { Project } from '../../engine/project';
+import { refuseMissingPrivileges } from '../../rollout/blockers';
+import { Blocked } from '../../run/exit';
+import { knownPins } from '../../stack/pins';
+import { checkStackText } from '../../stack/stackDocument';
+import { findUsed, freeBlock, hasRoom, range } from './addresses';
+import { askAccess, type AccessAnswers } from './access';
+import { refused, untilRight, type Dialog } from './dialog';
+import { place, proposeSize, type Size } from './placement';
+import { folderOfCiliumValues } from './scaffold';
+import { nameserversFor, readSite, type Site } from './site';
+import { stackText, type NewStack } from './stackText';
+import { chooseStorages, type Storages } from './storages';
+
+/** Answers that were given as options or variables. Each missing one is asked, or has a default. */
+export interface Answers extends AccessAnswers {
+  controlPlanes?: number;
+  workers?: number;
+  address?: string;
+  storage?: string;
+  cni: 'flannel' | 'cilium';
+  /** Git repository with the applications. */
+  repository?: string;
+  /** Folder in that repository. */
+  repositoryPath?: string;
+  gitops: GitOpsTool;
+  imageFactory?: string;
+  talos?: string;
+  kubernetes?: string;
+}
+
+export interface Proposal {
+  text: string;
+  config: StackConfig;
+  token: string;
+}
+
+/** Reads Proxmox, asks what is missing, and composes a stack file. Writes nothing. @throws CommandError. */
+export async function propose(project: Project, answers: Answers, dialog: Dialog): Promise<Proposal> {
+  const { endpoint, token, certificate, client } = await askAccess(answers, dialog);
+  const site = await readSite(client);
+  refuseKnownName(site, project.stackName);
+  refuseUniqueIds(site);
+  const { network } = site;
+  if (!network)
+    throw refused(
+      `Expected a bridge with an address and a gateway on ${site.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
+        `run prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
+    );
+  const connected = site.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
+  const storages = chooseStorages(connected, answers.storage);
+  for (const line of leftOut(site, network.bridge, storages)) dialog.report(line);
+  const size = await chooseSize(storages, answers, dialog);
+  const stack: NewStack = {
+    ...{ name: project.stackName, endpoint, certificate, network, storages, cni: answers.cni },
+    nameservers: nameserversFor(network, site.nameservers),
+    usedIds: site.usedIds,
+    idRules: site.idRules,
+    placement: place(storages, size),
+    firstAddress: await untilRight(dialog, answers.address, () =>
+      chooseAddress(site, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
+    ),
+    release: releaseOf(answers),
+    imageFactory: answers.imageFactory,
+    gitops: answers.repository === undefined ? undefined : gitopsOf(answers.repository, answers, project),
+  };
+  const text = stackText(stack);
+  const config = configOf(text, project);
+  await refuseMissingPrivileges(token, config);
+  return { text, config, token };
+}
+
+/** MAC addresses, machine UUIDs and the owners of data disks depend on the names of the cluster and its nodes. */
+function refuseKnownName({ vms }: Site, name: string): void {
+  const node = vms.find(({ config }) => {
+    const tags = tagsIn(config['tags']);
+    return tags.includes('prox-ops') && tags.includes(name) && nodeOfHolder(tags, name) === undefined;
+  });
+  if (!node) return;
+  throw refused(
+    `Expected no cluster with the name ${name}, found VM ${node.vmId} (${node.name}). Choose another name: --stack NAME`,
+  );
+}
+
+function refuseUniqueIds({ idRules }: Site): void {
+  const problem = idRules && idProblem(idRules, idRules.lower);
+  if (problem)
+    throw new Blocked(
+      `Expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}\nNothing was written.`,
+    );
+}
+
+/** Why hosts get no node. */
+function leftOut({ hosts, offline }: Site, bridge: string, chosen: Storages): string[] {
+  const lacks = ({ bridges, storages }: Site['hosts'][number]): string => {
+    if (!bridges.includes(bridge)) return `no bridge ${bridge}`;
+    const missing = [chosen.disks, chosen.images].find((name) => !storages.some((one) => one.name === name));
+    return missing === undefined ? 'too little memory, CPU or disk space for a node' : `no storage ${missing}`;
+  };
+  return [
+    ...offline.map((name) => `Host ${name} is left out: it is offline.`),
+    ...hosts
+      .filter((host) => !chosen.hosts.includes(host))
+      .map((host) => `Host ${host.name} is left out: it has ${lacks(host)}.`),
+  ];
+}
+
+function releaseOf(answers: Answers): Release {
+  const of = (part: keyof Release): string => {
+    const pinned = knownPins().release[part];
+    const given = withV(answers[part] ?? pinned);
+    if (version.safeParse(given).success) return given;
+    throw refused(`--${part}: expected a version like ${pinned}, found '${answers[part]}'`);
+  };
+  return { talos: of('talos'), kubernetes: of('kubernetes') };
+}
+
+/** Answers that are only checked as part of the stack file, by the path of the problem there. */
+const OPTIONS: [path: string, option: string][] = [
+  ['prox-ops:cluster.name', '--stack'],
+  ['prox-ops:gitops.repository', '--repository'],
+  ['prox-ops:gitops.path', '--repository-path'],
+  ['prox-ops:nodes', '--control-planes'],
+  ['prox-ops:releases.a.talos', '--talos'],
+  ['prox-ops:releases.a.kubernetes', '--kubernetes'],
+];
+
+/** @throws CommandError with the first problem. The user has not seen the text yet, so it names no line. */
+function configOf(text: string, { directory }: Project): StackConfig {
+  const { config, problems } = checkStackText(text, folderOfCiliumValues(directory));
+  const [problem] = problems;
+  if (config && !problem) return config;
+  const { path = '', expected = 'a valid stack file', found = 'another one' } = problem ?? {};
+  const option = OPTIONS.find(([start]) => path.startsWith(start))?.[1] ?? path;
+  throw refused(`${option}: expected ${expected}, found ${found}`);
+}
+
+function gitopsOf(repository: string, { gitops: tool, repositoryPath }: Answers, { stackName }: Project) {
+  return { tool, repository, path: repositoryPath ?? `clusters/${stackName}` };
+}
+
+async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog): Promise<Size> {
+  const { hosts } = storages;
+  const proposed = proposeSize(storages);
+  const { controlPlanes, workers } = answers;
+  if (controlPlanes !== undefined || workers !== undefined)
+    return { controlPlanes: controlPlanes ?? proposed.controlPlanes, workers: workers ?? proposed.workers };
+  const places = `${counted(hosts.length, 'host')}: ${hosts.map(({ name }) => name).join(', ')}`;
+  if (hosts.length < 3 && proposed.controlPlanes === 3)
+    dialog.report(
+      'Three control planes keep the Kubernetes API running while a node is replaced.\n' +
+        `With ${counted(hosts.length, 'host')}, one host has the majority of them: while it is down, so is the API.`,
+    );
+  return untilRight(dialog, undefined, async () => {
+    const answer = await dialog.ask(`Control planes + workers (${places})`, {
+      default: `${proposed.controlPlanes} + ${proposed.workers}`,
+    });
+    const [, first, second] = /^\s*(\d+)\s*[+, ]\s*(\d+)\s*$/.exec(answer ?? '') ?? [];
+    if (first === undefined) throw refused(`Control planes + workers: expected numbers like 3 + 2, found '${answer}'`);
+    const size = { controlPlanes: Number(first), workers: Number(second) };
+    if (size.controlPlanes % 2 === 0)
+      throw refused(`Expected an odd number of control planes for etcd, found ${first}`);
+    // Refuses a size that does not fit.
+    place(storages, size);
+    return size;
+  });
+}
+
+/** The first of `count` unused addresses. */
+async function chooseAddress(
+  { addresses }: Site,
+  subnet: string,
+  count: number,
+  { address }: Answers,
+  { ask, report }: Dialog,
+): Promise<string> {
+  if (address === undefined) {
+    const found = await findUsed(subnet, addresses, undefined);
+    const proposed = freeBlock(found, count);
+    if (found.allAnswer) report(`Every address in ${subnet} answers, so only those that Proxmox knows are left out.`);
+    const answer = await ask(
+      `First of ${count} addresses in ${subnet} that your router does not give to others`,
+      proposed === undefined ? {} : { default: proposed },
+    );
+    if (answer === proposed && answer !== undefined) return answer;
+    address = answer;
+  }
+  address = withoutPrefix(address?.trim() ?? 'none', subnet);
+  if (!hasRoom(subnet, address, count))
+    throw refused(`--address: expected the first of ${count} free addresses in ${subnet}, found ${address}`);
+  const { used } = await findUsed(subnet, addresses, address);
+  const taken = range(address, count).filter((one) => used.has(one));
+  if (taken.length === 0) return address;
+  throw refused(
+    `--address ${address}: expected ${count} free addresses in a row, found that others use ${taken.join(', ')}`,
+  );
+}

@@ -1,0 +1,98 @@
+import { appendFileSync, copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { modulesWith, root } from '../../../tools/locations';
+import { enclosingProject } from '../../engine/project';
+import { Blocked, messageOf } from '../../run/exit';
+
+const PULUMI_YAML = `# The name is part of the URN of every resource. Do not change it.
+name: prox-ops
+description: A Talos Linux Kubernetes cluster on Proxmox VE
+main: index.ts
+runtime:
+  name: nodejs
+  options:
+    # Compiles index.ts without checking its types in every update.
+    nodeargs: --require prox-ops/register
+`;
+
+const PROGRAM = `import { Cluster } from 'prox-ops';
+
+// The stack file describes the cluster. To add your own resources: ${packagePath('docs/library.md')}
+const cluster = new Cluster();
+
+// The prox-ops command reads these outputs.
+export const { kubeconfig, talosconfig, facts: clusterFacts } = cluster;
+`;
+
+/** .prox-ops/ has the state, its passphrase, the token and etcd snapshots. The others are the manual's names for credentials. */
+const IGNORED = ['node_modules/', '.prox-ops/', '/*token', '/*secrets.yaml', '/kubeconfig*', '/talosconfig*'];
+
+/**
+ * The project that `start` is in; else `start`, where `scaffold` can make one. Writes nothing.
+ * @throws Blocked if a project in that folder would not run.
+ */
+export function projectDirectory(start: string): string {
+  const directory = resolve(start);
+  const existing = enclosingProject(directory);
+  if (existing !== undefined) return existing;
+  if (!existsSync(directory) || modulesWith('prox-ops', directory) === undefined)
+    throw refused(
+      directory,
+      `a folder with prox-ops in node_modules, found none. Run npm install there, with the Git URL or the tarball of prox-ops`,
+    );
+  const program = join(directory, 'index.ts');
+  if (existsSync(program) && !/['"]prox-ops['"]/.test(readFileSync(program, 'utf8')))
+    throw refused(program, 'a program that imports prox-ops, found another one. Use an empty folder');
+  if (manifestIn(directory).type === 'module')
+    throw refused(join(directory, 'package.json'), 'CommonJS, found "type": "module". Remove that line');
+  return directory;
+}
+
+/** Makes a project in a folder that has none, and keeps what its files contain. @returns the names of the written files. */
+export function scaffold(directory: string): string[] {
+  if (existsSync(join(directory, 'Pulumi.yaml'))) return [];
+  ignoreCredentials(join(directory, '.gitignore'));
+  const files = {
+    'package.json': `${JSON.stringify({ private: true, ...manifestIn(directory) }, null, 2)}\n`,
+    ...(!existsSync(join(directory, 'index.ts')) && { 'index.ts': PROGRAM }),
+    // Last, because its existence means that the project is complete.
+    'Pulumi.yaml': PULUMI_YAML,
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  return ['.gitignore', ...Object.keys(files)];
+}
+
+const CILIUM_VALUES = 'cilium.yaml';
+
+/** The project, if it has values for Cilium; else the package, whose values it will get. */
+export function folderOfCiliumValues(directory: string): string {
+  return existsSync(join(directory, CILIUM_VALUES)) ? directory : root();
+}
+
+/** Gives the project values for Cilium, unless it has some. @returns the names of the written files. */
+export function addCiliumValues(directory: string): string[] {
+  const source = folderOfCiliumValues(directory);
+  if (source === directory) return [];
+  copyFileSync(join(source, CILIUM_VALUES), join(directory, CILIUM_VALUES));
+  return [CILIUM_VALUES];
+}
+
+function ignoreCredentials(file: string): void {
+  const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  const missing = IGNORED.filter((line) => !text.split(/\r?\n/).includes(line));
+  if (missing.length > 0) appendFileSync(file, `${/[^\n]$/.test(text) ? '\n' : ''}${missing.join('\n')}\n`);
+}
+
+function manifestIn(directory: string): { type?: unknown } {
+  const file = join(directory, 'package.json');
+  try {
+    return existsSync(file) ? { ...(JSON.parse(readFileSync(file, 'utf8').trim()) as object) } : {};
+  } catch (error) {
+    throw refused(file, `JSON, found an error: ${messageOf(error)}. Fix the file`);
+  }
+}
+
+function refused(path: string, expected: string): Blocked {
+  return new Blocked(`${path}: expected ${expected}. Nothing was written.`);
+}

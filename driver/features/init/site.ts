@@ -1,0 +1,138 @@
+import { isIP, isIPv4 } from 'node:net';
+import { optionParts, type IdRules, type ProxmoxClient } from '@prox-ops/operations';
+import { contains, hostOf, networkOf, parseNetwork } from '../../../config/ip';
+import { readProxmox, type LiveHost, type LiveVm } from '../adopt/liveProxmox';
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+
+/** What a new cluster can use. */
+export interface Site {
+  /** Hosts that are online. */
+  hosts: Host[];
+  offline: string[];
+  /** Ids of all guests. */
+  usedIds: Set<number>;
+  idRules: IdRules | undefined;
+  /** VMs that run on online hosts, or can. */
+  vms: LiveVm[];
+  /** The network that the hosts are in; undefined if no bridge has an address. */
+  network: Network | undefined;
+  nameservers: string[];
+  /** Addresses of hosts and guests, also of those that are off. */
+  addresses: Set<string>;
+}
+
+export interface Host extends Omit<LiveHost, 'storages'> {
+  /** MiB that no guest and no other program uses. */
+  free: number;
+  storages: Storage[];
+}
+
+export interface Storage {
+  name: string;
+  /** The type in Proxmox, like lvmthin or nfs. */
+  kind: string;
+  shared: boolean;
+  content: string[];
+  /** GiB. */
+  free: number;
+}
+
+export interface Network {
+  bridge: string;
+  /** The VLAN on this bridge that has the network. */
+  vlan?: number;
+  /** In CIDR notation. */
+  subnet: string;
+  gateway: string;
+}
+
+/** A row of /nodes/HOST/network. */
+export interface Interface {
+  iface: string;
+  type: string;
+  /** The bridge or NIC under a VLAN. */
+  'vlan-raw-device'?: string;
+  'vlan-id'?: number | string;
+  cidr?: string;
+  gateway?: string;
+}
+
+/** Reads everything that the proposal depends on. Changes nothing. @throws ProxmoxError. */
+export async function readSite(client: ProxmoxClient): Promise<Site> {
+  const [{ hosts, vms, offline }, { hosts: loads, guests, storages, idRules }] = await Promise.all([
+    readProxmox(client),
+    client.site(),
+  ]);
+  const interfaces = await Promise.all(hosts.map(({ name }) => client.get<Interface[]>(`/nodes/${name}/network`)));
+  const own = interfaces.flat().flatMap(({ cidr }) => (cidr === undefined ? [] : [cidr]));
+  const guestAddresses = vms.flatMap(({ config }) =>
+    Object.entries(config).flatMap(([key, value]) =>
+      /^ipconfig\d+$/.test(key) ? [optionParts(value)['ip'] ?? ''] : [],
+    ),
+  );
+  return {
+    hosts: hosts.map((host) => {
+      const load = loads.find(({ name }) => name === host.name);
+      return {
+        ...host,
+        free: Math.floor(((load?.memory ?? 0) - (load?.memoryUsed ?? 0)) / MIB),
+        storages: storages
+          .filter(({ host: place, available }) => place === host.name && available)
+          .map(({ name, kind, shared, content, free = 0 }) => ({
+            name,
+            kind,
+            shared,
+            content,
+            free: Math.floor(free / GIB),
+          })),
+      };
+    }),
+    usedIds: new Set(guests.map(({ vmid }) => vmid)),
+    idRules,
+    offline,
+    vms,
+    network: findNetwork(interfaces.flat(), hostOf(client.endpoint)),
+    nameservers: await readNameservers(client, hosts[0]?.name ?? ''),
+    addresses: new Set([...own, ...guestAddresses].map((cidr) => cidr.split('/')[0] ?? '')),
+  };
+}
+
+/**
+ * The bridge, or a VLAN on one, with the default route; if several have one, that of the Proxmox API's address.
+ * @param interfaces of all hosts. @param api host name or address.
+ */
+export function findNetwork(interfaces: Interface[], api: string): Network | undefined {
+  const isBridge = (name: string): boolean =>
+    interfaces.some(({ iface, type }) => iface === name && /bridge$/i.test(type));
+  const found = interfaces.flatMap((row): Network[] => {
+    const { iface, cidr, gateway } = row;
+    if (cidr === undefined || gateway === undefined) return [];
+    const network = { subnet: networkOf(cidr), gateway };
+    if (isBridge(iface)) return [{ bridge: iface, ...network }];
+    // `vmbr0.10` has the VLAN only in its name.
+    const [under = '', tag] = iface.split('.');
+    const bridge = row['vlan-raw-device'] ?? under;
+    const vlan = Number(row['vlan-id'] ?? tag);
+    return isBridge(bridge) && vlan > 0 ? [{ bridge, vlan, ...network }] : [];
+  });
+  return found.find(({ subnet }) => isIP(api) !== 0 && contains(parseNetwork(subnet), api)) ?? found[0];
+}
+
+/** The name servers of a host. */
+async function readNameservers(client: ProxmoxClient, host: string): Promise<string[]> {
+  const found = await client.get<Record<string, string | undefined>>(`/nodes/${host}/dns`);
+  return ['dns1', 'dns2', 'dns3'].flatMap((key) => found[key] ?? []).filter(isIPv4);
+}
+
+/** Addresses that work only on the host itself: its own resolver, or that of a VPN like Tailscale or NetBird. */
+const HOST_ONLY = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '100.64.0.0/10'].map(parseNetwork);
+
+/** Those of a host's name servers that nodes can reach, or else the gateway. */
+export function nameserversFor({ subnet, gateway }: Network, ofHost: string[]): string[] {
+  const reachable = ofHost.filter(
+    (address) => contains(parseNetwork(subnet), address) || !HOST_ONLY.some((range) => contains(range, address)),
+  );
+  return reachable.length > 0 ? reachable : [gateway];
+}

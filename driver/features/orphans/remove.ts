@@ -1,0 +1,111 @@
+import {
+  releaseOrphanLease,
+  forgetOrphan,
+  ORPHAN_STEP,
+  ProxmoxWriter,
+  realClock,
+  StepError,
+} from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
+import { CommandError, ExitCode } from '../../run/exit';
+import { tryReadLease } from '../../rollout/lease';
+import type { Session } from '../../run/session';
+import { bytesText } from '../../run/format';
+import { isSame, type Leftover, type Machine, type Target } from './leftover';
+import { survey, type Surveyed } from './survey';
+
+type NodeTarget = Extract<Target, { kind: 'node' }>;
+
+/** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
+const LAST = 'Kubernetes node';
+
+/** Deletes the listed orphans. Each is checked again right before it is deleted. */
+export async function removeOrphans(surveyed: Surveyed, listed: Leftover[], session: Session): Promise<ExitCode> {
+  const ordered = [...listed.filter(({ kind }) => kind !== LAST), ...listed.filter(({ kind }) => kind === LAST)];
+  for (const leftover of ordered) {
+    if (session.signal.aborted) return ExitCode.interrupted;
+    const now = await confirmOrphan(surveyed, leftover);
+    await remove(surveyed, now.target, session);
+    const { kind, name, where, size, evidence } = now;
+    const what = `deleted ${name}${where === '' ? '' : ` on ${where}`}${size === undefined ? '' : ` (${bytesText(size)})`}`;
+    session.log.progress(`${what}, ${kind}: ${evidence}`);
+  }
+  return ExitCode.ok;
+}
+
+/** @throws CommandError if it may have an owner now. It is not deleted, and neither are the following ones. */
+async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Leftover & { target: Target }> {
+  const now = (await survey(surveyed, true)).leftovers.find((found) => isSame(found, leftover));
+  if (now?.target !== undefined) return { ...now, target: now.target };
+  const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
+  throw new CommandError(
+    `${leftover.kind} ${leftover.name}: not deleted: ${why}. To list them again: prox-ops orphans`,
+    ExitCode.outOfService,
+  );
+}
+
+async function remove({ stack, config }: Surveyed, target: Target, session: Session): Promise<void> {
+  if (target.kind === 'node') {
+    await forget({ stack, config }, target, session);
+    return;
+  }
+  const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const { host } = target;
+  if (target.kind === 'vm') {
+    // Unreferenced disks are not deleted, because another guest may use them. If not, the next survey lists them.
+    await api.task(host, 'DELETE', `/nodes/${host}/qemu/${target.vmId}?purge=1`);
+    return;
+  }
+  const { storage, volid } = target;
+  await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volid)}`);
+}
+
+/**
+ * Removes the records of a machine under the rollout lease, so that no other run changes the cluster. @throws
+ * CommandError.
+ */
+async function forget(
+  surveyed: Pick<Surveyed, 'stack' | 'config'>,
+  target: NodeTarget,
+  session: Session,
+): Promise<void> {
+  await withCommandError(async () => {
+    await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session));
+  });
+}
+
+/** The machine whose removal was interrupted; undefined if there is none, or if the cluster does not answer. */
+export async function interruptedRemoval(stack: Stack): Promise<Machine | undefined> {
+  const node = (await tryReadLease(stack))?.inProgress[0];
+  return node?.step === ORPHAN_STEP ? { name: node.node, uuid: node.vm, address: '' } : undefined;
+}
+
+/** Releases the lease of an interrupted removal. All records of the machine must be removed. @throws CommandError. */
+export async function finishRemoval(surveyed: Surveyed, machine: Machine, session: Session): Promise<void> {
+  await withCommandError(async () => {
+    await releaseOrphanLease(await inputsOf(surveyed, machine), contextOf(session));
+  });
+  session.log.reconciled(`released the lease that an interrupted run held for ${machine.name}`);
+}
+
+async function withCommandError(act: () => Promise<void>): Promise<void> {
+  try {
+    await act();
+  } catch (error) {
+    if (error instanceof StepError) throw new CommandError(error.message, ExitCode.outOfService);
+    throw error;
+  }
+}
+
+/** Inputs for a machine that no host has, so it has no VM id. */
+async function inputsOf({ stack, config }: Pick<Surveyed, 'stack' | 'config'>, { name, uuid, address }: Machine) {
+  const access = await clusterAccess(stack, config);
+  const settings = { ...settingsOfSteps(stack, config), linstorGuardEnabled: true };
+  const node = { name, uuid, address, role: 'worker' as const, vmId: 0, host: '', satellite: false };
+  return { node, access, settings };
+}
+
+function contextOf({ runId, holder, log, signal }: Session) {
+  return { runId, holder, signal, report: log.progress };
+}

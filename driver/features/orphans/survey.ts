@@ -1,0 +1,63 @@
+import { connect, ProxmoxClient, realClock, type Kubernetes } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { StackConfig } from '../../../config/schema';
+import { clusterAccess, proxmoxToken } from '../../engine/access';
+import { CommandError } from '../../run/exit';
+import { nodesOfRuns } from '../../plan/history';
+import { gatherCluster, type ClusterEvidence } from './clusterEvidence';
+import { goneMachines, staleRecords } from './dnsRecords';
+import { gather } from './gather';
+import { judge } from './judge';
+import { judgeMembers } from './judgeMembers';
+import { byKind, type Survey } from './leftover';
+import { ownOf } from './own';
+import { stalePci } from './pciMappings';
+
+export interface Surveyed {
+  stack: Stack;
+  config: StackConfig;
+  /** Project directory. Its event logs show which nodes existed earlier. */
+  directory: string;
+  /** Shared storages that no other Proxmox cluster uses. */
+  exclusive: readonly string[];
+}
+
+/** Reads Proxmox, the cluster and the run logs. Changes nothing. @throws CommandError if the stack cannot be read. */
+export async function survey(
+  { stack, config, directory, exclusive }: Surveyed,
+  onlyDeletable = false,
+): Promise<Survey> {
+  const own = await ownOf(stack, config, exclusive);
+  const client = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
+  const proxmox = await gather(client);
+  const cluster = await clusterOf(stack, config);
+  const history = await nodesOfRuns(directory, stack.name);
+  const members = judgeMembers({ proxmox, cluster, own, history });
+  const parts = [
+    { leftovers: [...judge(proxmox, own), ...members], unknown: [...proxmox.unknown, ...cluster.unknown] },
+  ];
+  if (!onlyDeletable) {
+    const mappings = [...config.proxmox.hosts, ...Object.values(config.nodes)].flatMap(({ pci }) => pci);
+    const kubernetes = async (): Promise<Kubernetes> =>
+      (await connect(await clusterAccess(stack, config), realClock, { patient: false })).kubernetes;
+    const gone = goneMachines(members, history.keys(), proxmox, own);
+    parts.push(
+      await stalePci(client, proxmox, mappings),
+      await staleRecords(gone, { kubernetes, nameservers: config.cluster.nameservers }),
+    );
+  }
+  return {
+    leftovers: parts.flatMap(({ leftovers }) => leftovers).sort(byKind),
+    unknown: [...new Set(parts.flatMap(({ unknown }) => unknown))],
+  };
+}
+
+/** If the cluster was never finished or does not answer, its members are unknown. */
+async function clusterOf(stack: Stack, config: StackConfig): Promise<ClusterEvidence> {
+  try {
+    return await gatherCluster(await clusterAccess(stack, config));
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return { answering: new Map(), unknown: [error.message] };
+  }
+}

@@ -1,0 +1,29 @@
+import { bytesText } from '../../run/format';
+import type { Leftover, Survey } from './leftover';
+import { textTable } from '../../show/table';
+
+/** The survey as text. */
+export function surveyText({ leftovers, unknown }: Survey, now: Date): string {
+  const lines: string[] = [];
+  if (leftovers.length > 0) lines.push(tableText(leftovers, now));
+  const orphans = leftovers.filter(({ verdict }) => verdict === 'orphan');
+  const size = orphans.reduce((sum, leftover) => sum + (leftover.size ?? 0), 0);
+  lines.push(orphans.length === 0 ? 'No orphans.' : `${orphans.length} orphan(s), ${bytesText(size)}.`);
+  for (const { kind, name, remedy } of leftovers)
+    if (remedy !== undefined) lines.push(`${kind} ${name}: not deleted. Next: ${remedy}`);
+  for (const source of unknown) lines.push(`Could not be read: ${source}`);
+  return lines.join('\n');
+}
+
+function tableText(leftovers: Leftover[], now: Date): string {
+  const rows = leftovers.map(({ verdict, name, kind, where, size, created, evidence }) => {
+    return [verdict, name, kind, where, size === undefined ? '' : bytesText(size), age(created, now), evidence];
+  });
+  return textTable(['', 'what', 'kind', 'where', 'size', 'age', 'evidence'], rows);
+}
+
+function age(created: number | undefined, now: Date): string {
+  if (created === undefined) return '';
+  const days = Math.floor((now.getTime() / 1000 - created) / 86_400);
+  return `${Math.max(days, 0)} d, ${new Date(created * 1000).toISOString().slice(0, 10)}`;
+}

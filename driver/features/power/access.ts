@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterAccess } from '@prox-ops/operations';
+import { isMap, parseDocument } from 'yaml';
+import { linstorAccess } from '../../../config/linstorAccess';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxToken, talosAccess } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
+import { Blocked, CommandError, messageOf } from '../../run/exit';
+import { keepOutOfGit } from '../../run/outOfGit';
+import { secrets } from '../../run/secretFilter';
+
+/** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
+const STATE_ANSWERS = 10_000;
+
+/**
+ * The credentials for `shutdown` and `start`. The state is only the first place to look. What is not found is empty.
+ * @param file `--talosconfig`: then the state is not read. @throws CommandError if there are none at all.
+ */
+export async function powerAccess(
+  stack: ReadableStack,
+  config: StackConfig,
+  file: string | undefined,
+  report: (message: string) => void,
+): Promise<ClusterAccess> {
+  const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
+  const [talosconfig, token] = await Promise.all([
+    given ?? inTime(talosAccess(stack)).catch((error: unknown) => ownTalosconfig(config.cluster.name, error, report)),
+    inTime(proxmoxToken(stack)).catch((error: unknown) => {
+      const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
+      if (fromEnvironment === '') report(`continuing without Proxmox: ${messageOf(error)}`);
+      return fromEnvironment;
+    }),
+  ]);
+  if (talosconfig === '' && token === '')
+    throw new Blocked(
+      'Expected a talosconfig or a Proxmox token, found neither. Nothing was changed. Next: pass --talosconfig FILE',
+    );
+  return {
+    clusterName: config.cluster.name,
+    // A control plane creates one.
+    kubeconfig: '',
+    talosconfig,
+    controlPlanes: planCluster(config).controlPlanes.map(({ address }) => address),
+    proxmoxEndpoint: config.proxmox.endpoint,
+    proxmoxToken: token,
+    ...(config.linstor && { linstor: linstorAccess(config.linstor) }),
+  };
+}
+
+/** Only the context of this cluster: another cluster may have its addresses by now. */
+function ownTalosconfig(cluster: string, stateError: unknown, report: (message: string) => void): string {
+  const file = process.env.TALOSCONFIG || join(homedir(), '.talos', 'config');
+  report(`the state was not read (${messageOf(stateError).split('\n')[0]}): using ${file}`);
+  try {
+    return readTalosconfig(file, cluster, true);
+  } catch (error) {
+    report(`continuing without Talos: ${messageOf(error)}`);
+    return '';
+  }
+}
+
+/** Selects the context of the cluster. @param required otherwise the current one will do. */
+function readTalosconfig(file: string, cluster: string, required: boolean): string {
+  const wrong = (expected: string, found: string): CommandError =>
+    new CommandError(`${file}: expected ${expected}, found ${found}. To save one: prox-ops talosconfig FILE`);
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch (error) {
+    throw wrong('a talosconfig', messageOf(error));
+  }
+  const document = parseDocument(text);
+  if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('a talosconfig', 'another file');
+  secrets.addDocument(text);
+  keepOutOfGit(file);
+  if (document.hasIn(['contexts', cluster])) document.set('context', cluster);
+  else if (required) throw wrong(`a context named ${cluster}`, 'none');
+  return document.toString({ lineWidth: 0 });
+}
+
+/** @throws Error if it takes longer than a power cut allows. */
+export async function inTime<T>(reading: Promise<T>): Promise<T> {
+  const over = new AbortController();
+  const late = sleep(STATE_ANSWERS, undefined, { signal: over.signal }).then(() => {
+    throw new Error(`no answer within ${STATE_ANSWERS / 1000} s`);
+  });
+  try {
+    return await Promise.race([reading, late]);
+  } finally {
+    over.abort();
+  }
+}

@@ -1,0 +1,65 @@
+import type { ClusterAccess } from '@prox-ops/operations';
+import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
+import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
+import { planCluster, targetOf } from '../../../config/plan';
+import { settingsOfSteps } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
+import { clusterPorts } from '../../engine/ports';
+import { PhaseTracker } from '../../rollout/phaseTracker';
+import { Blocked, ExitCode } from '../../run/exit';
+import type { Session } from '../../run/session';
+import { stackConfig } from '../../stack/stackFile';
+import { changeAsUnit, type Unit } from './unit';
+
+/** A run that needs only the stack file and these credentials. Those that are not known are empty. */
+export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
+  stack: ReadableStack;
+  access: ClusterAccess;
+}
+
+/** Stops workers, then control planes. @param seconds until Proxmox cuts the power of those that still run. */
+export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
+  const { method, unit } = await unitOf(run, 'shutdown', seconds);
+  await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
+  run.log.emit({ type: 'notice', subject: run.access.clusterName, message: 'all nodes are off. Next: prox-ops start' });
+  return ExitCode.ok;
+}
+
+/** Starts control planes, then workers, and waits until the cluster is healthy. */
+export async function startCluster(run: PowerRun): Promise<ExitCode> {
+  if (run.access.talosconfig === '' || run.access.proxmoxToken === '')
+    throw new Blocked(
+      `Expected a talosconfig and a Proxmox token, found no ${run.access.talosconfig === '' ? 'talosconfig' : 'token'}. ` +
+        'Nothing was changed. Next: pass --talosconfig FILE, and set PROXMOX_VE_API_TOKEN',
+    );
+  const { method, unit } = await unitOf(run, 'start', 0);
+  await changeAsUnit(run, unit, (one) => returnToService([method], one));
+  return ExitCode.ok;
+}
+
+async function unitOf(
+  { stack, access, log, runId }: PowerRun,
+  command: string,
+  seconds: number,
+): Promise<{ method: ClusterPower; unit: Unit }> {
+  const ports = clusterPorts(stack);
+  const { clock, deps } = ports;
+  const config = await stackConfig(stack);
+  const { nodes } = planCluster(config);
+  const method = new ClusterPower({
+    nodes: nodes.map(targetOf),
+    talos: access.talosconfig === '' ? undefined : ports.talos(access.talosconfig),
+    proxmox: access.proxmoxToken === '' ? undefined : ports.proxmox(access.proxmoxEndpoint, access.proxmoxToken),
+    clock,
+    report: log.progress,
+    deadline: clock.elapsed() + seconds * 1000,
+    inputs: { access, settings: settingsOfSteps(stack, config) },
+    stepOptions: (node) => {
+      const tracker = new PhaseTracker(node, log);
+      const report = (line: string): void => log.progress(line.replace(/^\[[^\]]+\] /, ''), node);
+      return { deps, ctx: { runId, clock, report }, onPhase: (phase, state) => tracker.note({ phase, state }) };
+    },
+  });
+  const shown = nodes.map(({ name, role, release }) => ({ name, role, talos: release.talos }));
+  return { method, unit: { command, stack: stack.name, nodes: shown } };
+}

@@ -1,0 +1,143 @@
+import { readLeaseRecord, type Finding } from '@prox-ops/operations';
+import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
+import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
+import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster, targetOf } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { connectCluster } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { preflightRequest } from '../../plan/preflightRequest';
+import { readSnapshot } from '../../plan/rolloutContext';
+import { refuseDrainedHost } from '../../rollout/drainedHost';
+import { cleanUpAfterCrash } from '../../rollout/endRollout';
+import { isActive, tryReadLease } from '../../rollout/lease';
+import { stepOptions } from '../../rollout/procedureRun';
+import { nodeInputs } from '../../rollout/runningNode';
+import type { ReplacementOptions } from '../../rollout/update';
+import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { findingLines } from '../../show/plan';
+import { stackConfig } from '../../stack/stackFile';
+import { changeAsUnit, type Unit } from './unit';
+
+/** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
+export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
+  const config = await stackConfig(stack);
+  refuseUnknownHost(config, host);
+  const snapshot = await readSnapshot(stack, config);
+  if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
+  const { deps } = clusterPorts(stack);
+  return planHostDrain(snapshot, {
+    ...preflightRequest({ nodes: [], prepare: [] }, config),
+    host,
+    nodes: planCluster(config).nodes.map(targetOf),
+    gone: (holder) => deps.processes.gone(holder),
+  });
+}
+
+export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warnings', Finding[]> {
+  return {
+    blockers: findings.filter(({ severity }) => severity === 'blocker'),
+    warnings: findings.filter(({ severity }) => severity === 'warning'),
+  };
+}
+
+export function hostPlanText(host: string, plan: HostPlan): string {
+  const { blockers, warnings } = bySeverity(plan);
+  const nodes = plan.nodes.map(({ name, role }) => `${name} (${role})`).join(', ');
+  const lines = nodes === '' ? [] : [`Host ${host}: drain and shut down ${nodes}.`];
+  if (warnings.length > 0) lines.push('', `${warnings.length} warning(s):`, ...warnings.flatMap(findingLines));
+  if (blockers.length > 0) lines.push('', `BLOCKED by ${blockers.length}:`, ...blockers.flatMap(findingLines));
+  else if (nodes === '') lines.push(`No node runs on ${host}.`);
+  else
+    lines.push(
+      '',
+      `Ready: etcd, volumes and workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`,
+    );
+  return `${lines.join('\n').trimStart()}\n`;
+}
+
+/** Drains the nodes of the plan and shuts them down. The rollout lease names them until `resumeHost`. */
+export async function drainHost(run: ReplacementOptions, host: string, plan: HostPlan): Promise<ExitCode> {
+  const { blockers } = bySeverity(plan);
+  if (blockers.length > 0)
+    throw new CommandError(
+      `${blockers.length} blocker(s), nothing was changed:\n${blockers.flatMap(findingLines).join('\n')}`,
+      blockers.every(({ topic }) => topic === 'lock') ? ExitCode.held : ExitCode.blocked,
+    );
+  if (plan.nodes.length === 0) return ExitCode.ok;
+  const names = plan.nodes.map(({ name }) => name);
+  const { method, unit } = await unitOf(run, 'host drain', host, names);
+  try {
+    await changeAsUnit(run, { ...unit, signal: run.signal }, (one) => takeOutOfService([method], one));
+  } finally {
+    await cleanUpAfterCrash(run, await stackConfig(run.stack));
+  }
+  const message = `drained. You can reboot or shut it down now. Afterwards: prox-ops host resume ${host}`;
+  run.log.emit({ type: 'notice', subject: host, message });
+  return ExitCode.ok;
+}
+
+/** Starts the nodes of a drained host, and returns them to service. @param givesUp only ends the drain. */
+export async function resumeHost(run: ReplacementOptions, host: string, givesUp = false): Promise<ExitCode> {
+  const config = await stackConfig(run.stack);
+  const { kubernetes, proxmox } = await connectCluster(run.stack, config);
+  const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
+    throw new Blocked(`${messageOf(error)}\nNothing was changed. If control planes are off: prox-ops start`);
+  });
+  if (lease?.host !== host) {
+    refuseUnknownHost(config, host);
+    refuseDrainedHost(lease);
+    run.log.progress(`${host} is not drained: nothing to do`);
+    return ExitCode.ok;
+  }
+  if (isActive(run.stack, lease))
+    throw new CommandError(`${lease.holder} is working on ${host}. Wait until it has finished.`, ExitCode.held);
+  const names = lease.inProgress.map(({ node }) => node);
+  const { method, unit } = await unitOf(run, 'host resume', host, names);
+  if (givesUp) return giveUp(run, method);
+  const state = await proxmox.hostState(host).catch(messageOf);
+  if (state !== 'online')
+    throw new Blocked(
+      `Expected ${host} online in Proxmox, found: ${state}. Nothing was changed. Next: when it is, run the same command ` +
+        'again. If it never returns, add --give-up',
+    );
+  await changeAsUnit(run, unit, (one) => returnToService([method], one));
+  await cleanUpAfterCrash(run, config);
+  return ExitCode.ok;
+}
+
+async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<ExitCode> {
+  await method.giveUp().catch((error: unknown) => {
+    throw new CommandError(messageOf(error), ExitCode.outOfService);
+  });
+  const message = 'not drained any more. To replace a node that does not return: prox-ops roll --replace NODE';
+  log.emit({ type: 'notice', subject: method.name, message });
+  return ExitCode.ok;
+}
+
+function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): void {
+  const names = hosts.map(({ name }) => name);
+  if (!names.includes(host))
+    throw new CommandError(`Expected a host of the stack (${names.join(', ')}), found ${host}.`);
+}
+
+async function unitOf(
+  run: ReplacementOptions,
+  command: string,
+  host: string,
+  names: string[],
+): Promise<{ method: HostDrain; unit: Unit }> {
+  const { stack, runId } = run;
+  const known = await Promise.all(names.map((name) => nodeInputs(stack, name)));
+  const method = new HostDrain(
+    host,
+    known.map(({ inputs }) => ({ inputs, options: stepOptions(run, inputs.node.name) })),
+  );
+  const nodes = known.map(({ planned: { name, role, release } }) => ({ name, role, talos: release.talos }));
+  const isLocked = async (): Promise<boolean> => {
+    const lease = await tryReadLease(stack);
+    return lease?.run !== runId && isActive(stack, lease);
+  };
+  return { method, unit: { command, stack: stack.name, nodes, isLocked } };
+}

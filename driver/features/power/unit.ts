@@ -1,0 +1,48 @@
+import type { NodeTarget } from '@prox-ops/operations';
+import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
+import { exitCodeOf } from '../../rollout/outcome';
+import { CommandError } from '../../run/exit';
+import type { Session } from '../../run/session';
+
+/** A node with the Talos release of the stack file, for the event log. */
+export interface UnitNode extends Pick<NodeTarget, 'name' | 'role'> {
+  talos: string;
+}
+
+export interface Unit {
+  command: string;
+  stack: string;
+  nodes: UnitNode[];
+  /** Ctrl-C, if it may undo the change. */
+  signal?: AbortSignal;
+  isLocked?: () => Promise<boolean>;
+}
+
+/**
+ * Runs a half of the procedure on a host or on the whole cluster, and logs it for each of the nodes.
+ * @throws CommandError with the exit code of its ending, unless it succeeds.
+ */
+export async function changeAsUnit(
+  { log, runId, holder }: Pick<Session, 'log' | 'runId' | 'holder'>,
+  { command, stack, nodes, signal, isLocked }: Unit,
+  half: (run: Run) => Promise<Ending | undefined>,
+): Promise<void> {
+  const planned = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));
+  log.emit({ type: 'run.started', runId, command, stack, holder, nodes: planned });
+  for (const [index, { name: node, from, to }] of planned.entries())
+    log.emit({ type: 'node.started', node, index, of: planned.length, from, to });
+  const started = Date.now();
+  let why = '';
+  const ending =
+    (await half({
+      signal,
+      ...(isLocked && { isLocked }),
+      report: (message, name) => log.progress(`${name}: ${message}`),
+      ended: (_name, _ending, message = '') => void (why = message),
+    })) ?? 'changed';
+  const outcome = ending === 'changed' ? 'finished' : ending;
+  for (const { name: node } of nodes) log.emit({ type: 'node.finished', node, outcome, ms: Date.now() - started });
+  if (ending === 'changed') return;
+  const restored = ending === 'restored' ? '\nAll nodes are in service again.' : '';
+  throw new CommandError(`${why}${restored}`, exitCodeOf(ending, signal));
+}

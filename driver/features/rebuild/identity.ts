@@ -1,0 +1,56 @@
+import { KubernetesClient, realClock, TalosCli, type ClusterAccess } from '@prox-ops/operations';
+import type { SecretsBundle } from '../secrets/bundle';
+import { messageOf } from '../../run/exit';
+import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
+
+/** Credentials from before the cluster was destroyed. Secrets. */
+export interface OldAccess {
+  kubeconfig?: string | undefined;
+  talosconfig?: string | undefined;
+}
+
+/** The result of one check that the rebuilt cluster has the old identity. */
+export interface IdentityCheck {
+  what: string;
+  ok: boolean;
+  found: string;
+}
+
+/** Checks that a rebuilt cluster has the old CAs and endpoint, and accepts the old credentials. Never throws. */
+export async function identityChecks(
+  bundle: SecretsBundle,
+  endpoint: string,
+  now: ClusterAccess,
+  old: OldAccess,
+  controlPlane: string,
+): Promise<IdentityCheck[]> {
+  const { host, caCertificate } = kubeconfigClient(now.kubeconfig).client;
+  return [
+    compared('Kubernetes CA', caCertificate, bundle.certs.k8s.crt),
+    compared('Talos CA', talosClient(now.talosconfig).caCertificate, bundle.certs.os.crt),
+    { what: 'endpoint', ok: host === endpoint, found: host },
+    ...(old.kubeconfig === undefined ? [] : [await attempt('old kubeconfig', () => countNodes(old.kubeconfig ?? ''))]),
+    ...(old.talosconfig === undefined
+      ? []
+      : [await attempt('old talosconfig', () => new TalosCli(old.talosconfig ?? '').version(controlPlane))]),
+  ];
+}
+
+/** Compares two certificates. The result does not repeat them. */
+function compared(what: string, found: string | undefined, expected: string): IdentityCheck {
+  const ok = found?.trim() === expected.trim();
+  return { what, ok, found: ok ? 'matches the secrets' : 'differs from the secrets' };
+}
+
+async function countNodes(kubeconfig: string): Promise<string> {
+  const nodes = await new KubernetesClient(kubeconfig, realClock).list('/api/v1/nodes');
+  return `${nodes?.length ?? 0} nodes`;
+}
+
+async function attempt(what: string, use: () => Promise<string>): Promise<IdentityCheck> {
+  try {
+    return { what, ok: true, found: `works: ${await use()}` };
+  } catch (error) {
+    return { what, ok: false, found: messageOf(error) };
+  }
+}

@@ -1,0 +1,216 @@
+import {
+  type ClusterAccess,
+  KubernetesClient,
+  LOST_STATE,
+  missingOfSnapshot,
+  ProxmoxWriter,
+  realClock,
+  TalosCli,
+  withDataDisk,
+} from '@prox-ops/operations';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { type ClusterPlan, planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { clusterAccess, proxmoxToken, talosAccess } from '../../engine/access';
+import { ClusterProgress } from '../../rollout/clusterProgress';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { update } from '../../engine/engine';
+import { contextOf } from '../../rollout/update';
+import { reconcile } from '../../engine/repairs/reconcile';
+import type { RunNode } from '../../run/runLog';
+import { forgetOutputs } from '../../engine/stackSecrets';
+import { type Session, stage } from '../../run/session';
+import { CONFIGURATION_TYPE, HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state';
+import { fingerprint } from '../secrets/bundle';
+import type { HeldSecrets } from '../secrets/held';
+import { type IdentityCheck, identityChecks, type OldAccess } from './identity';
+import type { RebuildRecord, RecordFile } from './record';
+import { recordBootstrap } from '../../engine/repairs/repairs';
+import { recoverCluster } from './recovery';
+import { type ChosenSnapshot, describeSnapshot } from './snapshot';
+import { awaitWorkloads, reportStorage } from './workloads';
+
+export interface RebuildOptions {
+  stack: Stack;
+  config: StackConfig;
+  held: HeldSecrets;
+  policyPacks: string[];
+  record: RecordFile;
+  /** Snapshot to restore etcd from. Without one, etcd starts empty. */
+  snapshot?: ChosenSnapshot | undefined;
+}
+
+/** Nodes that are missing or incomplete in the state. */
+export function missingNodes(state: StackState, plan: ClusterPlan): RunNode[] {
+  const isComplete = (node: string) =>
+    state.ofNode(node).some(({ type, urn }) => type === HEALTH_GATE_TYPE && state.exists(urn));
+  return plan.nodes
+    .filter(({ name }) => !isComplete(name) || !state.hasVm(name))
+    .map(({ name, role, release }) => ({ name, role, to: release.talos }));
+}
+
+/** The credentials of the destroyed cluster. A teardown leaves them in the outputs of the stack. */
+export async function oldAccess(stack: Stack): Promise<OldAccess> {
+  const outputs = await stack.outputs();
+  const text = (name: string) => {
+    const value = outputs[name]?.value as unknown;
+    return typeof value === 'string' ? value : undefined;
+  };
+  return { kubeconfig: text('kubeconfig'), talosconfig: text('talosconfig') };
+}
+
+/**
+ * Refuses to build a second cluster next to one that an unfinished teardown left running: both would have the same
+ * name, CAs and addresses.
+ * @throws CommandError that names the machines with an etcd member.
+ */
+export async function refuseOldMembers(state: StackState, plan: ClusterPlan, old: OldAccess): Promise<void> {
+  if (old.talosconfig === undefined || state.isBootstrapped()) return;
+  const talos = new TalosCli(old.talosconfig);
+  const answers = await Promise.all(
+    plan.controlPlanes.map(async ({ name, address }) => {
+      const members = await talos.etcdMembers(address).catch(() => []);
+      return members.length > 0 ? [name] : [];
+    }),
+  );
+  const running = answers.flat();
+  if (running.length === 0) return;
+  throw new Blocked(
+    `etcd of this cluster still runs on ${running.join(', ')}. Nothing was changed. If the cluster is in use and only its ` +
+      `state was lost: ${LOST_STATE}. If a destroy was interrupted: prox-ops destroy`,
+  );
+}
+
+/** Builds the missing nodes with the existing secrets. Resumes an interrupted run. */
+export async function rebuild(options: RebuildOptions, session: Session): Promise<ExitCode> {
+  const { stack, config, record } = options;
+  const { log, runId, holder, signal } = session;
+  const plan = planCluster(config);
+  await reconcile({ stack, log, signal });
+  const state = await readState(stack, ExitCode.blocked);
+  const nodes = missingNodes(state, plan);
+  const saved = await saveRecord(options, state, nodes);
+  log.emit({ type: 'run.started', runId, command: 'rebuild', stack: stack.name, holder, nodes });
+  if (options.snapshot) log.progress(`restoring etcd from ${describeSnapshot(options.snapshot)}`);
+  try {
+    await build(options, nodes, session);
+    const ok = await checkRebuilt(options, saved, session);
+    // The old credentials are no longer needed. The event log has the checks that failed.
+    record.remove();
+    return ok ? ExitCode.ok : ExitCode.outOfService;
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw new CommandError('Stopped. To continue, run the same command again: prox-ops rebuild', ExitCode.interrupted);
+  }
+}
+
+/** Saves the old credentials before the first update overwrites them, and what is needed to resume this run. */
+async function saveRecord(options: RebuildOptions, state: StackState, nodes: RunNode[]): Promise<RebuildRecord> {
+  const { stack, config, held, record, snapshot } = options;
+  const authority = fingerprint(held.bundle);
+  const known = record.read(authority);
+  const { kubeconfig, talosconfig } = known ?? (await oldAccess(stack));
+  // etcd may already run from an interrupted rebuild, before the state has its bootstrap.
+  const resumes = known?.begun === true;
+  if (!resumes) await refuseOldMembers(state, planCluster(config), { talosconfig });
+  const made = known?.made ?? [];
+  const added = nodes.map(({ name }) => name).filter((name) => !made.includes(name));
+  const saved: RebuildRecord = {
+    v: 1,
+    authority,
+    begun: true,
+    since: resumes ? known.since : Date.now(),
+    made: [...made, ...added],
+    kept: [...(known?.kept ?? []), ...(await keptDataDisks(stack, config, added))],
+    kubeconfig,
+    talosconfig,
+    ...(snapshot && { snapshot: { file: snapshot.file, sha256: snapshot.contents.sha256 } }),
+  };
+  record.write(saved);
+  return saved;
+}
+
+/** Those of the nodes whose data disks exist. Ask before their VMs are created: a new disk looks the same. */
+export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[]): Promise<string[]> {
+  const { cluster, proxmox } = config;
+  const api = new ProxmoxWriter(proxmox.endpoint, await proxmoxToken(stack), realClock);
+  const users = planCluster(config)
+    .nodes.filter(({ name, hardware }) => nodes.includes(name) && hardware.dataDisk !== undefined)
+    .map(({ name: node, vmId, host, dataDisks }) => ({
+      cluster: cluster.name,
+      node,
+      vmId,
+      host,
+      slots: dataDisks.map(({ slot }) => slot),
+    }));
+  return withDataDisk(api, users);
+}
+
+async function build(options: RebuildOptions, nodes: RunNode[], session: Session): Promise<void> {
+  const { stack, config, policyPacks, snapshot } = options;
+  const { log, signal } = session;
+  const progress = new ClusterProgress(log, nodes, 'health');
+  const onEvent = (event: EngineEvent) => {
+    progress.add(event);
+  };
+  if (snapshot && nodes.length > 0)
+    await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, onEvent }, session);
+  else await adoptBootstrap(options, log.reconciled);
+  const run = contextOf(session);
+  const what = { run, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
+  await stage(log, 'cluster', () => update(stack, what, log.reconciled));
+}
+
+/**
+ * If a run was killed right after it bootstrapped etcd, the state has no bootstrap, and the provider would try again
+ * and fail. This adds the bootstrap to the state.
+ */
+async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: string) => void): Promise<void> {
+  const state = await readState(stack, ExitCode.blocked);
+  const { first } = planCluster(config);
+  const configured = state.ofNode(first.name).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
+  if (state.isBootstrapped() || !configured) return;
+  const members = await new TalosCli(await talosAccess(stack)).etcdMembers(first.address).catch(() => []);
+  if (members.length === 0) return;
+  report(`a killed run already bootstrapped etcd on ${first.name}: added to the state`);
+  await recordBootstrap(stack, first, { report: report });
+}
+
+/** Checks the identity, health and volumes of the rebuilt cluster. Runs all checks, also after a failure. */
+async function checkRebuilt(options: RebuildOptions, saved: RebuildRecord, session: Session): Promise<boolean> {
+  const { stack, config } = options;
+  const { log } = session;
+  forgetOutputs(stack);
+  const access = await clusterAccess(stack, config);
+  const sameIdentity = await stage(log, 'identity', () => checkIdentity(options, access, saved, session));
+  const healthy = await stage(log, 'workloads', () => awaitWorkloads(access, config, session));
+  const volumesComplete = await reportStorage(access, config, saved, session);
+  return sameIdentity && healthy && volumesComplete;
+}
+
+async function checkIdentity(
+  { config, held, snapshot }: RebuildOptions,
+  now: ClusterAccess,
+  old: OldAccess,
+  { log }: Session,
+): Promise<boolean> {
+  const { endpoint, first } = planCluster(config);
+  const found = await identityChecks(held.bundle, endpoint, now, old, first.address);
+  const restored = snapshot ? [await checkRestored(now.kubeconfig, snapshot)] : [];
+  for (const { what, ok, found: text } of [...found, ...restored])
+    log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${text}` });
+  for (const missing of ['kubeconfig', 'talosconfig'] as const)
+    if (old[missing] === undefined) log.progress(`old ${missing}: not available, not tested`);
+  return [...found, ...restored].every(({ ok }) => ok);
+}
+
+/** Checks that objects of the snapshot exist again. */
+async function checkRestored(kubeconfig: string, { contents }: ChosenSnapshot): Promise<IdentityCheck> {
+  const missing = await missingOfSnapshot(new KubernetesClient(kubeconfig, realClock), contents);
+  if (missing.length > 0) return { what: 'snapshot', ok: false, found: `missing: ${missing.join(', ')}` };
+  return {
+    what: 'snapshot',
+    ok: true,
+    found: `restored: kube-system has its old UID, and all ${contents.namespaces.length} namespaces exist`,
+  };
+}

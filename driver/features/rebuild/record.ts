@@ -1,0 +1,99 @@
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { CommandError } from '../../run/exit';
+import { secrets } from '../../run/secretFilter';
+import { writeAtomically } from '../../show/report/files';
+
+const shape = z.strictObject({
+  v: z.literal(1),
+  /** Fingerprint of the Talos secrets. */
+  authority: z.string(),
+  /** Whether a rebuild has started since the last teardown. If so, a running etcd belongs to it. */
+  begun: z.boolean(),
+  /** Start of the rebuild, in milliseconds since the epoch. */
+  since: z.number(),
+  /** Nodes whose VMs were recreated since then. */
+  made: z.array(z.string()),
+  /** Those whose data disk existed before, so that their new VM has its data. */
+  kept: z.array(z.string()).default([]),
+  kubeconfig: z.string().optional(),
+  talosconfig: z.string().optional(),
+  /** Snapshot to restore etcd from. */
+  snapshot: z.strictObject({ file: z.string(), sha256: z.string() }).optional(),
+});
+
+/**
+ * What an interrupted rebuild needs to resume: the old credentials, because the first update removes them from the
+ * outputs of the stack, and the snapshot. Contains secrets.
+ */
+export type RebuildRecord = z.infer<typeof shape>;
+
+/** The file with the record of an unfinished rebuild. Only its owner can read it. Removed after the rebuild. */
+export class RecordFile {
+  readonly path: string;
+
+  constructor(project: string, stack: string) {
+    this.path = join(project, '.prox-ops', 'rebuild', `${stack}.json`);
+  }
+
+  /**
+   * The snapshot of an unfinished rebuild. Until that rebuild is finished, nothing else may bootstrap etcd.
+   * @returns its path. @throws CommandError if the record cannot be read.
+   */
+  pendingSnapshot(): string | undefined {
+    return this.load()?.snapshot?.file;
+  }
+
+  /**
+   * @param authority fingerprint of the secrets in the state. Records of other clusters are ignored.
+   * @returns undefined if there is no unfinished rebuild. @throws CommandError if the record cannot be read.
+   */
+  read(authority: string): RebuildRecord | undefined {
+    const record = this.load();
+    if (record?.authority !== authority) return undefined;
+    redactCredentials(record);
+    return record;
+  }
+
+  write(record: RebuildRecord): void {
+    redactCredentials(record);
+    const folder = dirname(this.path);
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    chmodSync(folder, 0o700);
+    writeAtomically(this.path, JSON.stringify(record), 0o600);
+  }
+
+  /** Resets the record at the start of a teardown, but keeps the credentials for the next rebuild. */
+  reset(): void {
+    const record = this.tryLoad();
+    if (!record) return this.remove();
+    delete record.snapshot;
+    this.write({ ...record, begun: false, made: [], kept: [] });
+  }
+
+  remove(): void {
+    rmSync(this.path, { force: true });
+  }
+
+  private load(): RebuildRecord | undefined {
+    const record = this.tryLoad();
+    if (record || !existsSync(this.path)) return record;
+    throw new CommandError(
+      `${this.path}: the record of the unfinished rebuild is damaged. To continue without it, delete the file. Then the ` +
+        'old credentials are not tested, and you have to pass --snapshot again.',
+    );
+  }
+
+  private tryLoad(): RebuildRecord | undefined {
+    try {
+      return shape.parse(JSON.parse(readFileSync(this.path, 'utf8')));
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+function redactCredentials({ kubeconfig, talosconfig }: RebuildRecord): void {
+  for (const document of [kubeconfig, talosconfig]) if (document !== undefined) secrets.addDocument(document);
+}

@@ -1,0 +1,134 @@
+import {
+  endRestoredRollout,
+  KubernetesClient,
+  KubernetesError,
+  KubernetesUnreachable,
+  type Leftovers,
+  type Look,
+  PreconditionFailed,
+  realClock,
+  recoverEtcd,
+  stepSettings,
+  TalosCli,
+  TalosError,
+  until,
+  WaitTimeout,
+} from '@prox-ops/operations';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { talosAccess } from '../../engine/access';
+import { preview, update } from '../../engine/engine';
+import { NODE_READY_TYPE, readState } from '../../engine/state';
+import { recordBootstrap } from '../../engine/repairs/repairs';
+import { contextOf } from '../../rollout/update';
+import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { CLUSTER_TARGETS } from '../../run/urn';
+import { type Session, stage } from '../../run/session';
+
+export interface RecoveryOptions {
+  stack: Stack;
+  config: StackConfig;
+  policyPacks: string[];
+  /** Path of the snapshot. */
+  snapshot: string;
+  onEvent: (event: EngineEvent) => void;
+}
+
+const RETRY = 'To continue, run the same command again: prox-ops rebuild';
+
+/**
+ * Builds the machines, restores etcd from a snapshot on the first control plane, adds the bootstrap to the state, and
+ * cleans up operations that were in progress when the snapshot was taken. Safe to repeat.
+ * @throws CommandError if etcd does not start from the snapshot. It never bootstraps an empty etcd instead.
+ */
+export async function recoverCluster(options: RecoveryOptions, session: Session): Promise<void> {
+  const { stack } = options;
+  const { log } = session;
+  if (!(await readState(stack, ExitCode.blocked)).isBootstrapped()) {
+    await stage(log, 'machines', () => buildMachines(options, session));
+    await stage(log, 'etcd from the snapshot', () => restoreEtcd(options, session));
+    await recordBootstrap(stack, planCluster(options.config).first, { report: log.reconciled });
+  }
+  await stage(log, 'clean-up of restored objects', () => cleanUpRestored(options, session));
+}
+
+/**
+ * Builds everything below Kubernetes. Policies check the whole cluster first: a partial one would violate some of them.
+ */
+async function buildMachines(options: RecoveryOptions, session: Session): Promise<void> {
+  const { stack, policyPacks, onEvent } = options;
+  const { signal } = session;
+  const state = await readState(stack, ExitCode.blocked);
+  // This update would delete existing nodes, because it leaves them out.
+  if (state.resources().some(({ type }) => type === NODE_READY_TYPE))
+    throw new Blocked(
+      'The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: prox-ops destroy',
+    );
+  // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
+  await preview(stack, { run: { ...contextOf(session), planOnly: true }, policyPacks, signal });
+  const run = { ...contextOf(session), beforeKubernetes: true };
+  // The user's own resources may need Kubernetes.
+  await update(
+    stack,
+    { targets: CLUSTER_TARGETS, run, onEvent, signal, message: 'prox-ops rebuild: machines' },
+    session.log.reconciled,
+  );
+}
+
+async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, signal }: Session): Promise<void> {
+  const { first } = planCluster(config);
+  const talos = new TalosCli(await talosAccess(stack));
+  const { etcdTimeout, nodeReadyTimeout } = stepSettings(config);
+  try {
+    const { name, address } = first;
+    const timeout = Math.max(etcdTimeout, nodeReadyTimeout);
+    await recoverEtcd({ talos, name, address, snapshot, timeout, clock: realClock, signal, report: log.progress });
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    throw new CommandError(
+      `${error.message}. No empty etcd was bootstrapped. ${error.next === undefined ? RETRY : `Next: ${error.next}`}`,
+      ExitCode.outOfService,
+    );
+  }
+}
+
+/**
+ * Waits for the API server. Reads the kubeconfig from the machine: one from the environment may be of another cluster.
+ */
+async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal }: Session): Promise<void> {
+  const { leaseNamespace, nodeReadyTimeout } = stepSettings(config);
+  const { nodes, first } = planCluster(config);
+  const talos = new TalosCli(await talosAccess(stack));
+  const expected = { nodes: nodes.map(({ name }) => name), leaseNamespace };
+  const look = async (): Promise<Look<Leftovers>> => {
+    try {
+      const kubernetes = new KubernetesClient(await talos.kubeconfig(first.address), realClock, 0);
+      return { done: await endRestoredRollout(kubernetes, expected) };
+    } catch (error) {
+      if ([KubernetesError, KubernetesUnreachable, TalosError].some((kind) => error instanceof kind))
+        return { waiting: messageOf(error) };
+      throw error;
+    }
+  };
+  const onWaiting = (message: string) => log.progress(`waiting for the Kubernetes API: ${message}`);
+  const timeout = nodeReadyTimeout * 1000;
+  const { cleaned, toDecide } = await until({
+    clock: realClock,
+    signal,
+    timeout,
+    every: 2_000,
+    look,
+    onWaiting,
+  }).catch(failWithRetry);
+  cleaned.forEach(log.reconciled);
+  for (const message of toDecide) log.emit({ type: 'notice', subject: 'snapshot', message });
+}
+
+function failWithRetry(error: unknown): never {
+  if (!(error instanceof WaitTimeout)) throw error;
+  throw new CommandError(
+    `Kubernetes does not start on the restored etcd: ${error.message}. ${RETRY}`,
+    ExitCode.outOfService,
+  );
+}

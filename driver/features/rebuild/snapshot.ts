@@ -1,0 +1,105 @@
+import { createHash, X509Certificate } from 'node:crypto';
+import { resolve } from 'node:path';
+import { readSnapshot, PreconditionFailed, type SnapshotContents } from '@prox-ops/operations';
+import semver from 'semver';
+import { etcdOf } from '../../../config/etcd';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { Blocked } from '../../run/exit';
+import { keepOutOfGit } from '../../run/outOfGit';
+import type { SecretsBundle } from '../secrets/bundle';
+
+/** A verified snapshot of this cluster that the planned releases can read. */
+export interface ChosenSnapshot {
+  /** Absolute path. */
+  file: string;
+  contents: SnapshotContents;
+}
+
+/** Checks a snapshot. @throws CommandError that lists all problems. */
+export async function chooseSnapshot(
+  name: string,
+  cluster: { name: string; bundle: SecretsBundle; config: StackConfig },
+): Promise<ChosenSnapshot> {
+  const file = resolve(name);
+  const contents = await readWholeSnapshot(file);
+  keepOutOfGit(file);
+  const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
+  if (problems.length === 0) return { file, contents };
+  throw new Blocked(problems.map((problem) => `${file}: ${problem}. Nothing was changed.`).join('\n'));
+}
+
+async function readWholeSnapshot(file: string): Promise<SnapshotContents> {
+  try {
+    return await readSnapshot(file);
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    throw new Blocked(`${file}: ${error.message}. Nothing was changed.`);
+  }
+}
+
+/** Compares the Kubernetes CA: with the secrets of another cluster, the data could not be decrypted. */
+function otherCluster(
+  { authority, members, nodes }: SnapshotContents,
+  { name, bundle }: { name: string; bundle: SecretsBundle },
+): string[] {
+  const own = fingerprintOf(Buffer.from(bundle.certs.k8s.crt, 'base64').toString());
+  const expected = `expected a snapshot of cluster ${name} (Kubernetes CA ${own})`;
+  const contents = `members ${members.map((member) => member.name).join(', ')}; nodes ${nodes.join(', ') || 'none'}`;
+  if (authority === undefined) return [`${expected}, found one without a Kubernetes CA (${contents})`];
+  const other = fingerprintOf(authority);
+  return other === own ? [] : [`${expected}, found one of another cluster (Kubernetes CA ${other}; ${contents})`];
+}
+
+/** First half of the certificate's SHA-256. */
+function fingerprintOf(pem: string): string {
+  try {
+    return createHash('sha256').update(new X509Certificate(pem).raw).digest('hex').slice(0, 16);
+  } catch {
+    return 'unreadable';
+  }
+}
+
+/**
+ * Kubernetes can read data of the same and the previous minor version, as in an upgrade. The newest kubelet shows the
+ * minimum version of the API server that wrote the snapshot. etcd cannot read data of a newer minor version.
+ */
+function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig): string[] {
+  const { controlPlanes, first } = planCluster(config);
+  const planned = controlPlanes.map(({ release }) => release.kubernetes).sort(semver.compare)[0] ?? '';
+  const written = [...kubelets].sort(semver.compare).at(-1);
+  const difference = written === undefined ? undefined : minors(written, planned);
+  const newestEtcd = etcdOf(config, first.name, first.release.talos);
+  return [
+    ...(difference === 0 || difference === 1
+      ? []
+      : [
+          `expected a snapshot of Kubernetes v${minorOf(planned)} or the minor version before, ` +
+            `found ${written ?? 'no node with a version'}; ` +
+            'set a matching release first: prox-ops release',
+        ]),
+    ...(etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`)
+      ? [
+          `expected data of etcd ${newestEtcd} or older, because ${first.name} runs that version with Talos ${first.release.talos}, found ${etcd || 'no version'}`,
+        ]
+      : []),
+  ];
+}
+
+/** Number of minor versions between two releases. */
+function minors(from: string, to: string): number {
+  return (semver.major(to) - semver.major(from)) * 1000 + semver.minor(to) - semver.minor(from);
+}
+
+function minorOf(release: string): string {
+  return `${semver.major(release)}.${semver.minor(release)}`;
+}
+
+export function describeSnapshot({ file, contents }: ChosenSnapshot): string {
+  const { keys, namespaces, nodes, kubelets, etcd, sha256 } = contents;
+  const releases = kubelets.length > 0 ? `, kubelet ${kubelets.join(', ')}` : '';
+  return (
+    `${file}: ${keys} keys, ${namespaces.length} namespaces, ${nodes.length} nodes${releases}, etcd ${etcd}; ` +
+    `SHA-256 ${sha256}`
+  );
+}

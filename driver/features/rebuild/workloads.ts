@@ -1,0 +1,89 @@
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import {
+  awaitHealthy,
+  connect,
+  followFlux,
+  probeOnRequest,
+  realClock,
+  stepSettings,
+  storageReport,
+  type ClusterAccess,
+  type NewDisks,
+  type StorageReport,
+  type Talos,
+} from '@prox-ops/operations';
+import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { Session } from '../../run/session';
+import { messageOf } from '../../run/exit';
+import type { RebuildRecord } from './record';
+
+/**
+ * Waits until Flux and the operators have restored the workloads. Runs the same health checks as after a replacement
+ * and logs the progress of Flux. @returns whether all checks pass.
+ */
+export async function awaitWorkloads(access: ClusterAccess, config: StackConfig, session: Session): Promise<boolean> {
+  const { log, signal } = session;
+  const cluster = await connect(access, realClock);
+  const finished = new AbortController();
+  const stop = AbortSignal.any([signal, finished.signal]);
+  const progress = followFlux(cluster.kubernetes, { clock: realClock, signal: stop }, (objects) => {
+    log.emit({ type: 'flux', objects });
+  }).catch((error: unknown) => {
+    log.emit({ type: 'notice', subject: 'Flux', message: messageOf(error) });
+  });
+  const probe = probeOnRequest(cluster, access, signal);
+  const context = { session: cluster, access, settings: stepSettings(config), clock: realClock, probe };
+  try {
+    const health = await awaitHealthy(context, { signal, report: log.progress });
+    log.emit({ type: health.ok ? 'progress' : 'notice', subject: 'health', message: health.summary });
+    return health.ok;
+  } finally {
+    finished.abort();
+    await progress;
+  }
+}
+
+/** Logs LINSTOR volumes that are lost or degraded. @returns true if there are none. */
+export async function reportStorage(
+  access: ClusterAccess,
+  config: StackConfig,
+  rebuilt: RebuildRecord,
+  { log }: Session,
+): Promise<boolean> {
+  const { kubernetes, linstor, talos } = await connect(access, realClock);
+  if (!linstor) return true;
+  const report = await newDisks(talos, config, rebuilt)
+    .then((disks) => storageReport(kubernetes, linstor, disks))
+    .catch((error: unknown) => messageOf(error));
+  const lines = typeof report === 'string' ? [`state of the volumes unknown: ${report}`] : storageLines(report);
+  for (const message of lines) log.emit({ type: 'notice', subject: 'LINSTOR', message });
+  if (typeof report === 'string') return false;
+  log.progress(`LINSTOR: ${report.adopted.length} volume(s) have all their replicas`);
+  return lines.length === 0;
+}
+
+async function newDisks(talos: Talos, config: StackConfig, { made, since, kept }: RebuildRecord): Promise<NewDisks> {
+  const withData = planCluster(config).nodes.filter(({ name }) => kept.includes(name));
+  const all = await Promise.all(
+    withData.map(async (node) => ({ node, ...(await readKeptPlaces(talos, node.address)) })),
+  );
+  const byNode = (key: 'paths' | 'deletedDevices'): Record<string, string[]> =>
+    Object.fromEntries(all.map((places) => [places.node.name, places[key]]));
+  return { nodes: made, since, kept: byNode('paths'), deletedDevices: byNode('deletedDevices') };
+}
+
+/** One line for each problem that needs attention. */
+export function storageLines({ degraded, lost, unknown, nodes }: StorageReport): string[] {
+  return [
+    ...lost.map((what) => `LOST: ${what}. ${RESTORE}`),
+    ...unknown.map((what) => `LOST: ${what} is a PersistentVolume that LINSTOR does not know. ${RESTORE}`),
+    ...degraded.map((what) => `${what}. It synchronises automatically. If it does not: linstor resource list --faulty`),
+    ...nodes.map(
+      (what) => `${what}. Nothing to do once it is online. If it is flagged EVACUATE: linstor node restore NODE`,
+    ),
+  ];
+}
+
+const RESTORE = `Restore it from a backup: ${packagePath('docs/runbooks/rebuild.md')}, 'Volumes that are lost'`;

@@ -1,0 +1,161 @@
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { listed } from '@prox-ops/operations';
+import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { Blocked, CommandError, messageOf } from '../../run/exit';
+import { keepOutOfGit } from '../../run/outOfGit';
+import { secrets } from '../../run/secretFilter';
+import { bundleText, differences, fingerprint, readBundle, type SecretsBundle } from './bundle';
+
+export interface CopyTarget {
+  file: string;
+  /** age1...: only their identities can decrypt the copy. Without any, the copy is in plain text. */
+  recipients: string[];
+}
+
+const SUM = /^# sha256: ([0-9a-f]{64})\n/m;
+const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----';
+
+/**
+ * Writes a copy of the Talos secrets with mode 0600, reads it again from the disk and compares it. To make this
+ * possible for an encrypted copy, it is also encrypted for a temporary key of this process.
+ * @throws CommandError if the file already exists, or if the written copy differs.
+ */
+export async function writeCopy(bundle: SecretsBundle, cluster: string, target: CopyTarget): Promise<void> {
+  const partial = `${target.file}.partial`;
+  const own = target.recipients.length > 0 ? await generateX25519Identity() : undefined;
+  await mkdir(dirname(target.file), { recursive: true, mode: 0o700 });
+  const text = copyText(bundle, cluster);
+  try {
+    if (existsSync(target.file))
+      throw new CommandError(`${target.file}: expected a new file, found an existing one. It was not changed.`);
+    keepOutOfGit(target.file);
+    await write(partial, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
+    const written = await bundleIn(partial, own === undefined ? [] : [own]);
+    const wrong = differences(bundle, written);
+    if (wrong.length > 0) throw refused(target.file, `a correct copy, found differences in ${listed(wrong)}`);
+    await rename(partial, target.file);
+  } catch (error) {
+    await rm(partial, { force: true });
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(`${target.file}: could not write a copy of the Talos secrets: ${messageOf(error)}`);
+  }
+}
+
+/** secrets.yaml with a comment that names the cluster, and a checksum that detects truncated copies. */
+function copyText(bundle: SecretsBundle, cluster: string): string {
+  const body = bundleText(bundle);
+  return [
+    `# Talos secrets of cluster ${cluster} (OS authority ${fingerprint(bundle)}). They give full access to the cluster.`,
+    `# sha256: ${sum(body)}`,
+    body,
+  ].join('\n');
+}
+
+/**
+ * Reads a copy, or a secrets.yaml of talosctl.
+ * @param identities AGE-SECRET-KEY-1..., for an encrypted copy.
+ * @throws CommandError with its problems, but without any secret values.
+ */
+export async function readCopy(file: string, identities: string[]): Promise<SecretsBundle> {
+  const bundle = await bundleIn(file, identities);
+  keepOutOfGit(file);
+  return bundle;
+}
+
+async function bundleIn(file: string, identities: string[]): Promise<SecretsBundle> {
+  const raw = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw new CommandError(`${file}: expected a copy of the Talos secrets, found: ${messageOf(error)}`);
+  });
+  const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : raw;
+  const head = SUM.exec(text);
+  if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
+    throw refused(file, 'a complete copy, found a wrong checksum: it was truncated or changed');
+  const read = readBundle(text);
+  if ('problems' in read)
+    throw refused(
+      file,
+      ['a complete secrets.yaml, found:', ...read.problems.map((problem) => `  ${problem}`)].join('\n'),
+    );
+  secrets.addDocument(bundleText(read.bundle));
+  return read.bundle;
+}
+
+/** @throws CommandError unless the copy has these secrets. */
+export function mustBeSame(file: string, found: SecretsBundle, expected: SecretsBundle): void {
+  const wrong = differences(expected, found);
+  if (wrong.length === 0) return;
+  const [theirs, ours] = [fingerprint(found), fingerprint(expected)];
+  if (theirs !== ours)
+    throw refused(
+      file,
+      `the secrets of this cluster (OS authority ${ours}), found those of another cluster (${theirs})`,
+    );
+  throw refused(file, `the secrets in the stack's state, found other values for ${listed(wrong)}`);
+}
+
+async function encrypted(text: string, recipients: string[]): Promise<string> {
+  const encrypter = new Encrypter();
+  for (const recipient of recipients) await addRecipient(encrypter, recipient);
+  return armor.encode(await encrypter.encrypt(text));
+}
+
+async function addRecipient(encrypter: Encrypter, recipient: string): Promise<void> {
+  if (recipient.startsWith('AGE-SECRET-KEY-')) {
+    encrypter.addRecipient(await identityToRecipient(recipient));
+    return;
+  }
+  try {
+    encrypter.addRecipient(recipient);
+  } catch {
+    throw new CommandError(`--recipient: expected an age recipient (age1...), found ${recipient}`);
+  }
+}
+
+async function decrypted(file: string, armored: string, identities: string[]): Promise<string> {
+  if (identities.length === 0)
+    throw refused(file, '--identity FILE with the age identity for this encrypted copy, found none');
+  const decrypter = new Decrypter();
+  for (const identity of identities) decrypter.addIdentity(identity);
+  try {
+    return await decrypter.decrypt(armor.decode(armored.trim()), 'text');
+  } catch (error) {
+    throw refused(file, `a complete copy that is encrypted for this identity, found: ${messageOf(error)}`);
+  }
+}
+
+/** The identities in a file of age-keygen. @throws CommandError if it has none. */
+export async function readIdentities(file: string): Promise<string[]> {
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw new CommandError(`--identity: expected a file with age identities, found: ${messageOf(error)}`);
+  });
+  const identities = text.split('\n').flatMap((line) => (line.startsWith('AGE-SECRET-KEY-') ? [line.trim()] : []));
+  for (const identity of identities) secrets.add(identity);
+  if (identities.length === 0)
+    throw new CommandError(`--identity: expected a line AGE-SECRET-KEY-1... in ${file}, found none`);
+  keepOutOfGit(file);
+  return identities;
+}
+
+async function write(file: string, text: string): Promise<void> {
+  await rm(file, { force: true });
+  const handle = await open(file, 'wx', 0o600);
+  try {
+    // A default ACL of the directory can add permissions to the mode above.
+    await chmod(file, 0o600);
+    await handle.writeFile(text);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+function refused(file: string, expected: string): CommandError {
+  return new Blocked(`${file}: expected ${expected}. Nothing was changed.`);
+}
+
+function sum(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}

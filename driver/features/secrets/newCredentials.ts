@@ -1,0 +1,45 @@
+import { firstAnswer, KubernetesClient, realClock, TalosCli, type KubernetesNode } from '@prox-ops/operations';
+import { Blocked, type CommandError, messageOf } from '../../run/exit';
+import { secrets } from '../../run/secretFilter';
+import { bundleText, certificateOf, type SecretsBundle } from './bundle';
+import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
+import { type Credentials } from '../../engine/repairs/credentials';
+
+/**
+ * Creates client credentials from the same authorities and tests them: a control plane must accept the talosconfig and
+ * create a kubeconfig, and the Kubernetes API must accept that. Changes nothing.
+ * @throws CommandError if one of them does not work.
+ */
+export async function newCredentials(bundle: SecretsBundle, controlPlanes: string[]): Promise<Credentials> {
+  const talosconfig = await new TalosCli('').clientOf(bundleText(bundle));
+  secrets.addDocument(talosconfig);
+  assertSignedBy(bundle.certs.os.crt, talosClient(talosconfig).clientCertificate, 'talosconfig');
+  const talos = new TalosCli(talosconfig);
+  const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
+    (error: unknown) => {
+      throw refused('a control plane that accepts the new talosconfig', messageOf(error));
+    },
+  );
+  secrets.addDocument(kubeconfig);
+  assertSignedBy(bundle.certs.k8s.crt, kubeconfigClient(kubeconfig).client.clientCertificate, 'kubeconfig');
+  await assertWorks(kubeconfig);
+  return { talosconfig, kubeconfig };
+}
+
+async function assertWorks(kubeconfig: string): Promise<void> {
+  try {
+    await new KubernetesClient(kubeconfig, realClock, 0).list<KubernetesNode>('/api/v1/nodes');
+  } catch (error) {
+    throw refused('the Kubernetes API to accept the new kubeconfig', messageOf(error));
+  }
+}
+
+/** A certificate from another authority would belong to another cluster. */
+function assertSignedBy(authority: string, certificate: string, what: string): void {
+  if (certificateOf(certificate).verify(certificateOf(authority).publicKey)) return;
+  throw refused(`a ${what} from this cluster's authority`, 'one from another authority');
+}
+
+function refused(expected: string, found: string): CommandError {
+  return new Blocked(`Expected ${expected}, found: ${found}. Nothing was changed.`);
+}

@@ -1,0 +1,68 @@
+import { ProxmoxClient } from '@prox-ops/operations';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { PROXMOX_TOKEN } from '../../../config/secretKeys';
+import { Blocked, type CommandError } from '../../run/exit';
+import { decryptedConfig } from '../../engine/stackSecrets';
+import { secrets } from '../../run/secretFilter';
+
+/** Its key in the stack file. */
+export const TOKEN_KEY = 'prox-ops:proxmoxToken';
+
+/** Privileges by path. */
+type Permissions = Record<string, Record<string, number> | undefined>;
+
+/** Replaces the stack's Proxmox API token. */
+export interface TokenChange {
+  from: string;
+  to: string;
+}
+
+/**
+ * Checks that the new token has all permissions of the current one. Changes nothing.
+ * @throws CommandError without the tokens.
+ */
+export async function checkToken(stack: Stack, endpoint: string, to: string): Promise<TokenChange> {
+  if (!PROXMOX_TOKEN.test(to)) throw refused(`--proxmox-token: expected USER@REALM!ID=UUID, found another format`);
+  const from = (await decryptedConfig(stack))[TOKEN_KEY]?.value;
+  if (from === undefined)
+    throw refused(
+      `--proxmox-token: expected the current token in the stack's secrets (${TOKEN_KEY}), found it only in ` +
+        'PROXMOX_VE_API_TOKEN, or where prox-ops init saved it (.prox-ops/stacks). Set the new one there, then: prox-ops up',
+    );
+  secrets.addToken(from);
+  // The command runs again after an interrupt.
+  if (from === to) return { from, to };
+  const [before, after] = await Promise.all([permissionsOf(endpoint, from), permissionsOf(endpoint, to)]);
+  const missing = lacking(before, after);
+  if (missing.length > 0)
+    throw refused(
+      `--proxmox-token: expected a token with all permissions of the current one, but these are missing: ${missing.join(', ')}`,
+    );
+  return { from, to };
+}
+
+/** The name of a token, without its secret. */
+export function tokenName(token: string): string {
+  return token.slice(0, token.indexOf('='));
+}
+
+async function permissionsOf(endpoint: string, token: string): Promise<Permissions> {
+  try {
+    return await new ProxmoxClient(endpoint, token).get<Permissions>('/access/permissions');
+  } catch (error) {
+    throw refused(`Expected Proxmox to accept the token ${tokenName(token)}, found: ${(error as Error).message}`);
+  }
+}
+
+/** Permissions that only `before` has, each as `path privilege`. */
+export function lacking(before: Permissions, after: Permissions): string[] {
+  return Object.entries(before).flatMap(([path, privileges = {}]) =>
+    Object.keys(privileges)
+      .filter((name) => after[path]?.[name] === undefined)
+      .map((name) => `${path} ${name}`),
+  );
+}
+
+function refused(message: string): CommandError {
+  return new Blocked(`${message}. Nothing was changed.`);
+}

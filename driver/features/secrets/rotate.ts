@@ -1,0 +1,132 @@
+import { listed } from '@prox-ops/operations';
+import { talosClient } from '../../engine/stateEntries';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import type { Deployment } from '../../engine/deployment';
+import type { Change } from '../../engine/changes';
+import { splitUrn } from '../../run/urn';
+import { update } from '../../engine/engine';
+import { Blocked, CommandError } from '../../run/exit';
+import { planRoll, type RollPlan } from '../../plan/plan';
+import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
+import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/stackSecrets';
+import { contextOf } from '../../rollout/update';
+import type { Session } from '../../run/session';
+import { differences } from './bundle';
+import { mustBeSame } from './copy';
+import { heldSecrets, type HeldSecrets, stateEntries } from './held';
+import { newCredentials } from './newCredentials';
+import { TOKEN_KEY, type TokenChange } from './proxmoxToken';
+import { credentialsIn } from '../../engine/repairs/credentials';
+
+export interface Rotation {
+  stack: Stack;
+  config: StackConfig;
+  held: HeldSecrets;
+  /** Absent: the Proxmox token is not changed. */
+  token: TokenChange | undefined;
+}
+
+/**
+ * Whether an earlier rotation was interrupted: the credentials in the state are newer than those in the stack's
+ * outputs. An update of the stack then finishes it.
+ */
+export async function wasInterrupted(stack: Stack): Promise<boolean> {
+  const { talosconfig, kubeconfig } = await decryptedOutputs(stack);
+  const held = credentialsIn(await stateEntries(stack));
+  return (
+    talosClient(String(talosconfig)).clientCertificate !== held.clientCertificate || kubeconfig !== held.kubeconfig
+  );
+}
+
+/** @throws CommandError if the stack has pending changes, because a rotation would apply them, too. */
+export async function refusePendingChanges(stack: Stack, interrupted: boolean): Promise<void> {
+  const plan = await planRoll(stack);
+  const pending = interrupted
+    ? notInPlace(plan)
+    : [...notInPlace(plan), ...[...plan.prepare, ...plan.inPlace].map(named)];
+  if (pending.length === 0) return;
+  throw new Blocked(
+    `Expected a stack without pending changes, found ${listed(pending)}. Nothing was changed. ` +
+      'First: prox-ops plan, then prox-ops roll or prox-ops up',
+  );
+}
+
+/**
+ * Creates and tests new client credentials, writes them to the state like the provider would, and updates everything
+ * that uses them. Safe to repeat: after an interrupt, it continues with the update.
+ * @throws CommandError. If it happens before the update, nothing is changed.
+ */
+export async function rotate(rotation: Rotation, interrupted: boolean, session: Session): Promise<void> {
+  const { stack, config, held, token } = rotation;
+  const { progress: report } = session.log;
+  if (interrupted) report('an earlier rotation was interrupted: finishing it');
+  const before = interrupted ? undefined : await putIntoState(rotation, report);
+  if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.to);
+  try {
+    // New credentials must only cause updates in place: nothing is created, replaced or deleted.
+    const more = notInPlace(await planRoll(stack));
+    if (more.length > 0)
+      throw new Blocked(`Expected only updates in place, found ${listed(more)}. Nothing was changed.`);
+  } catch (error) {
+    if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.from);
+    if (before) await restoreCredentials(stack, before, { report });
+    throw error;
+  }
+  // The engine does not count a new token as a change of the provider, so it would keep the old time.
+  if (token && token.from !== token.to) await recordNewToken(stack, { report });
+  await updateUsers(stack, session);
+  forgetOutputs(stack);
+  const after = await heldSecrets(stack);
+  if (!after) throw new CommandError('Expected the Talos secrets in the state after the rotation, found none.');
+  mustBeSame("the stack's state", after.bundle, held.bundle);
+  if (await wasInterrupted(stack))
+    throw new CommandError(
+      'Expected the new credentials in the stack outputs, found the old ones. Run again: prox-ops secrets rotate',
+    );
+  report(`rotated for cluster ${config.cluster.name}: the outputs kubeconfig and talosconfig have the new credentials`);
+}
+
+/** Updates everything that uses the credentials. @throws CommandError. The old credentials stay valid. */
+async function updateUsers(stack: Stack, session: Session): Promise<void> {
+  const options = { run: contextOf(session), signal: session.signal, message: 'prox-ops secrets rotate' };
+  try {
+    await update(stack, options, session.log.reconciled);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const next = 'The old credentials are still valid. To continue: prox-ops secrets rotate';
+    throw new CommandError(`${error.message}\n${next}`, error.exitCode);
+  }
+}
+
+/** @returns the state before the change. */
+async function putIntoState(
+  { stack, config, held }: Rotation,
+  report: (what: string) => void,
+): Promise<Deployment | undefined> {
+  const addresses = planCluster(config).controlPlanes.map(({ address }) => address);
+  const credentials = await newCredentials(held.bundle, addresses);
+  report('created new client certificates: a control plane and the Kubernetes API accept them');
+  const before = await rotateCredentials(stack, credentials, assertOnlyCredentials, { report });
+  report('they are in the state: updating everything that uses the old ones');
+  return before;
+}
+
+/** The secrets that identify the cluster must not change. */
+function assertOnlyCredentials(before: Deployment, after: Deployment): void {
+  const wrong = differences(before, after).filter(
+    (path) => !/\.outputs\.(clientConfiguration|kubeconfigRaw|kubernetesClientConfiguration)\b/.test(path),
+  );
+  if (wrong.length > 0)
+    throw new CommandError(`Expected to change only client credentials, found changes of ${listed(wrong)}.`);
+}
+
+function notInPlace({ nodes, prepare, inPlace }: RollPlan): string[] {
+  const more = [...prepare, ...inPlace].filter(({ ops }) => ops.some((op) => op !== 'update' && op !== 'same'));
+  return [...nodes.map(({ name, action }) => `${action} ${name}`), ...more.map(named)];
+}
+
+function named({ urn, ops }: Change): string {
+  return `${ops.join(', ')} ${splitUrn(urn).name}`;
+}

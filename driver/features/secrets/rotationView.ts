@@ -1,0 +1,50 @@
+import type { SecretAge } from './ages';
+import { textTable } from '../../show/table';
+
+/**
+ * The result of a rotation for the operator: a table of the ages before and after, and notes.
+ * @param formerToken name of the Proxmox API token that was replaced.
+ */
+export function rotationText(
+  before: SecretAge[],
+  after: SecretAge[],
+  formerToken?: string,
+): { table: string; facts: string[] } {
+  const rows = after.map(({ name, days, expires, due }) => {
+    const old = before.find((one) => one.name === name);
+    return [name, text(old?.days), text(days), date(expires), due ? 'due' : ''];
+  });
+  const table = textTable(['secret', 'days old before', 'now', 'expires', ''], rows);
+  return { table, facts: [...formerCertificates(before, after), ...others(formerToken)] };
+}
+
+function formerCertificates(before: SecretAge[], after: SecretAge[]): string[] {
+  return before.flatMap(({ name, expires }) => {
+    const now = after.find((other) => other.name === name)?.expires;
+    if (expires === undefined || now === undefined || now.getTime() === expires.getTime()) return [];
+    return [
+      `${name}: the new one expires on ${date(now)}. The old one cannot be revoked, and gives access until ` +
+        `${date(expires)}. If it was stolen, only a new cluster with new authorities helps.`,
+    ];
+  });
+}
+
+function others(formerToken: string | undefined): string[] {
+  const token =
+    formerToken === undefined
+      ? []
+      : [`Proxmox API token: ${formerToken} is no longer used, but stays valid until you remove it in Proxmox.`];
+  return [
+    ...token,
+    'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
+    'To get the new ones: prox-ops talosconfig and prox-ops kubeconfig.',
+  ];
+}
+
+function text(days: number | undefined): string {
+  return days === undefined ? 'unknown' : `${days}`;
+}
+
+function date(day: Date | undefined): string {
+  return day?.toISOString().slice(0, 10) ?? '';
+}

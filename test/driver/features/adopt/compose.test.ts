@@ -1,0 +1,232 @@
+import assert from 'node:assert/strict';
+import { stringify } from 'yaml';
+import { validate } from '../../../../config/validate';
+import { compose, type Composed } from '../../../../driver/features/adopt/compose';
+import { Findings } from '../../../../driver/features/adopt/findings';
+import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
+import type { LiveProxmox, LiveVm } from '../../../../driver/features/adopt/liveProxmox';
+import { pairNodes } from '../../../../driver/features/adopt/pairing';
+import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
+
+const HOSTS = ['odin', 'thor', 'tyr'];
+const OPTIONS = { endpoint: 'https://pve.example:8006', imageFactory: undefined, linstor: undefined };
+
+interface Live {
+  nodes: LiveNode[];
+  proxmox: LiveProxmox;
+}
+
+/** Three control planes and two workers, one with a GPU. Names and sizes differ from the defaults of prox-ops. */
+function live(): Live {
+  const nodes = [1, 2, 3, 4, 5].map((number) => node(number, number < 4 ? 'controlplane' : 'worker'));
+  const vms = nodes.map((one, index) => vm(one, 100 + index, HOSTS[index % 3] ?? ''));
+  Object.assign(vms[4]?.config ?? {}, { hostpci0: 'mapping=thor-gpu,pcie=1' });
+  Object.assign(nodes[4] ?? {}, {
+    extensions: ['siderolabs/nonfree-kmod-nvidia-production', 'siderolabs/nvidia-container-toolkit-production'],
+  });
+  const templates = HOSTS.map((host, index) => template(9000 + index * 2, `talos-${host}`, host));
+  const hosts = HOSTS.map((name) => ({
+    name,
+    memory: 262_144,
+    cores: 32,
+    bridges: ['vmbr0', 'vmbr1'],
+    storages: [
+      { name: 'local', content: ['import', 'iso'] },
+      { name: 'ceph', content: ['images'] },
+    ],
+    pci: name === 'thor' ? ['thor-gpu'] : [],
+  }));
+  return { nodes, proxmox: { hosts, vms: [...vms, ...templates], offline: [] } };
+}
+
+function node(number: number, role: LiveNode['role']): LiveNode {
+  const vip = role === 'controlplane' ? { vip: { ip: '10.0.0.20' } } : {};
+  const document = {
+    version: 'v1alpha1',
+    machine: {
+      type: role,
+      network: {
+        interfaces: [
+          {
+            interface: 'eth0',
+            addresses: [`10.0.0.${number}/24`],
+            routes: [{ network: '0.0.0.0/0', gateway: '10.0.0.254' }],
+            ...vip,
+          },
+        ],
+      },
+    },
+    cluster: { clusterName: 'home', network: { podSubnets: ['10.42.0.0/16'], serviceSubnets: ['10.43.0.0/16'] } },
+  };
+  return {
+    name: `node-${number}`,
+    role,
+    address: `10.0.0.${number}`,
+    addresses: [`10.0.0.${number}/24`],
+    uuid: `00000000-0000-4000-8000-00000000000${number}`,
+    ready: true,
+    cordoned: false,
+    kubernetes: 'v1.34.1',
+    talos: 'v1.11.3',
+    schematic: 'abc',
+    extensions: ['siderolabs/qemu-guest-agent'],
+    kernelArgs: [],
+    gateways: [],
+    nameservers: [],
+    configuration: stringify(document),
+    documents: [document],
+  };
+}
+
+function vm({ uuid }: LiveNode, vmId: number, host: string): LiveVm {
+  const config = {
+    cores: '4',
+    memory: '8192',
+    cpu: 'host',
+    onboot: '1',
+    scsi0: 'ceph:vm-disk-0,size=40G,iothread=1',
+    net0: `virtio=bc:24:11:00:00:${vmId - 100 + 10},bridge=vmbr1`,
+    smbios1: `uuid=${uuid}`,
+  };
+  return { vmId, name: `VM ${vmId}`, host, template: false, config: { ...config }, uuid };
+}
+
+function template(vmId: number, name: string, host: string): LiveVm {
+  return { vmId, name, host, template: true, config: { template: '1' }, uuid: '' };
+}
+
+function composed({ nodes, proxmox }: Live): { result: Composed; findings: Findings } {
+  const findings = new Findings();
+  const result = compose(pairNodes(nodes, proxmox, findings), proxmox, OPTIONS, findings);
+  return { result, findings };
+}
+
+function rawNode({ raw }: Composed, name: string): Record<string, unknown> {
+  return raw['nodes']?.[name] as Record<string, unknown>;
+}
+
+describe('adopt: the stack file for an existing cluster', () => {
+  it('is valid, and keeps ids, IP addresses and MAC addresses', () => {
+    const { result, findings } = composed(live());
+    const config = validate(result.raw);
+    assert.deepEqual(findings.problems, []);
+    assert.equal(config.cluster.vip, '10.0.0.20');
+    assert.deepEqual(config.roles.worker, { cores: 4, sockets: 1, memory: 8192, disk: 40 });
+    assert.equal(config.nodes['node-2']?.vmId, 101);
+    assert.equal(config.nodes['node-2']?.mac, 'BC:24:11:00:00:11');
+    assert.deepEqual(config.nodes['node-5']?.pci, ['thor-gpu']);
+    assert.equal(config.addons.driverAccess, false);
+  });
+
+  it('has the taints that a kubelet registers with', () => {
+    const cluster = live();
+    const kubelet = { extraConfig: { registerWithTaints: [{ key: 'gpu', value: 'true', effect: 'NoSchedule' }] } };
+    for (const { documents } of cluster.nodes) Object.assign(documents[0]?.['machine'] as object, { kubelet });
+    assert.deepEqual(rawNode(composed(cluster).result, 'node-1')['taints'], { gpu: 'true:NoSchedule' });
+  });
+
+  it('does not take a volume of Proxmox CSI for a data disk', () => {
+    const cluster = live();
+    Object.assign(cluster.proxmox.vms[3]?.config ?? {}, { scsi1: 'fast:vm-9999-pvc-1,size=10G' });
+    assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
+  });
+
+  it('stores differences of a single node only for that node', () => {
+    const cluster = live();
+    Object.assign(cluster.proxmox.vms[0]?.config ?? {}, {
+      memory: '16384',
+      bios: 'ovmf',
+      onboot: '0',
+      tags: 'mine;worker',
+    });
+    const node1 = rawNode(composed(cluster).result, 'node-1');
+    assert.deepEqual(node1['hardware'], { memory: 16_384 });
+    assert.equal(node1['bios'], 'ovmf');
+    assert.equal(node1['onBoot'], false);
+    assert.deepEqual(node1['tags'], ['mine']);
+  });
+
+  it('adopts only templates of prox-ops, and chooses free ids for the others', () => {
+    const cluster = live();
+    assert.equal(composed(cluster).result.templates.size, 0);
+    for (const { config } of cluster.proxmox.vms) config['description'] = 'Talos v1.11.3, schematic abc';
+    Object.assign(cluster.proxmox.vms[5] ?? {}, { name: 'talos-v1-11-3-standard-odin' });
+    cluster.proxmox.containers = [9021];
+    const { templates, raw } = composed(cluster).result;
+    assert.deepEqual([...templates.keys()], ['a-odin-standard']);
+    assert.deepEqual(raw['proxmox']?.['templateIds'], { a: 9010, b: 9030 });
+  });
+
+  it('has the VLAN of the first NIC, and the gateway and name servers that DHCP gave', () => {
+    const cluster = live();
+    for (const { config } of cluster.proxmox.vms) config['net0'] += ',tag=20';
+    for (const one of cluster.nodes) {
+      Object.assign(one, { gateways: ['10.0.0.250'], nameservers: ['10.0.0.53'] });
+      Object.assign(one.documents[0] ?? {}, { machine: {} });
+    }
+    const { vlan, dhcp, gateway, nameservers } = composed(cluster).result.raw['cluster'] ?? {};
+    assert.deepEqual([vlan, dhcp, gateway, nameservers], [20, true, '10.0.0.250', ['10.0.0.53']]);
+  });
+
+  it('reads the network documents of Talos 1.12', () => {
+    const cluster = live();
+    for (const { documents, address } of cluster.nodes) {
+      Object.assign(documents[0] ?? {}, { machine: {} });
+      documents.push(
+        {
+          kind: 'LinkConfig',
+          name: 'ens18',
+          addresses: [{ address: `${address}/24` }],
+          routes: [{ gateway: '10.0.0.254' }],
+        },
+        { kind: 'Layer2VIPConfig', name: '10.0.0.20', link: 'ens18' },
+      );
+    }
+    assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
+  });
+
+  it('puts a second release in slot b, and refuses a third one', () => {
+    const cluster = live();
+    Object.assign(cluster.nodes[4] ?? {}, { talos: 'v1.12.4' });
+    const { result, findings } = composed(cluster);
+    assert.equal(rawNode(result, 'node-5')['release'], 'b');
+    assert.deepEqual(findings.problems, []);
+    Object.assign(cluster.nodes[3] ?? {}, { talos: 'v1.10.0' });
+    assert.match(composed(cluster).findings.problems.join('\n'), /expected at most two Talos releases/);
+  });
+
+  it('reports all problems at once', () => {
+    const cluster = live();
+    const interfaces = [{ interface: 'eth0', vlans: [{ vlanId: 5, addresses: ['10.0.0.4/24'] }] }];
+    Object.assign(cluster.nodes[3]?.documents[0] ?? {}, { machine: { network: { interfaces } } });
+    Object.assign(cluster.proxmox.vms[4]?.config ?? {}, { net0: 'virtio=BC:24:11:00:00:99,bridge=vmbr1,tag=7' });
+    for (const { storages } of cluster.proxmox.hosts) storages.shift();
+    const [, second] = cluster.proxmox.vms;
+    if (second) second.uuid = 'another';
+    const { problems } = composed(cluster).findings;
+    for (const expected of [
+      /node node-2: expected one VM with the SMBIOS UUID .*, found none/,
+      /cluster\.vlan: expected the same tag on the first NIC of every VM, found none, 7/,
+      /nodes\.node-4\.address: expected 10.0.0.4 on the first NIC/,
+      /proxmox\.imageStorage: expected a storage on odin with the content type `import`/,
+    ])
+      assert.match(problems.join('\n'), expected);
+  });
+
+  it('is written with comments, and short maps on one line', () => {
+    const text = stackDocument(composed(live()).result.raw);
+    assert.match(text, /^# Created by `prox-ops adopt`/);
+    assert.match(text, /templateIds: \{ a: 9010, b: 9020 \}/);
+    assert.match(text, /# Template ids depend on the order of this list: add new hosts at the end\.\n\s+hosts:/);
+  });
+
+  it('lists all LINSTOR pools, because the stack file can have only one', () => {
+    const { nodes, proxmox } = live();
+    const findings = new Findings();
+    const linstor = { namespace: 'piraeus-datastore', pools: ['lvm-thick', 'ssd', 'lvm-thick'] };
+    const { raw } = compose(pairNodes(nodes, proxmox, findings), proxmox, { ...OPTIONS, linstor }, findings);
+    assert.equal((raw['linstor'] as { storagePool?: string }).storagePool, 'lvm-thick');
+    const found = findings.differences.find(({ what }) => what === 'linstor.storagePool');
+    assert.equal(found?.live, 'lvm-thick on 2 node(s), ssd on 1 node(s)');
+  });
+});

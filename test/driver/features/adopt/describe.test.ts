@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { stableUuid } from '../../../../config/plan';
+import { compose } from '../../../../driver/features/adopt/compose';
+import { describeMachines } from '../../../../driver/features/adopt/describe';
+import { Findings } from '../../../../driver/features/adopt/findings';
+import { pairNodes } from '../../../../driver/features/adopt/pairing';
+import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
+import { generateFiles } from '../../../../lab/handmade/cluster';
+import { LabNetwork } from '../../../../lab/world/network';
+import { ensureTools } from '../../../../tools/index';
+import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../../../support/handmade';
+
+const HOSTS = ['baldar', 'odin'].map((name) => ({
+  ...{ name, memory: 65_536, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
+  storages: ['local', 'local-lvm', 'vms-ceph'].map((storage) => ({ name: storage, content: ['import', 'images'] })),
+}));
+
+describe('adopt: the patches and VM arguments of home labs, rendered by talosctl', function () {
+  this.timeout(60_000);
+  const environment = process.env;
+  let root: string;
+  let program: string;
+
+  before(async () => {
+    root = mkdtempSync(join(tmpdir(), 'adopt-describe-'));
+    program = (await ensureTools(['talosctl'])).talosctl;
+    process.env = { ...environment, PROX_OPS_TALOSCTL: program };
+  });
+
+  after(() => {
+    process.env = environment;
+    rmSync(root, { recursive: true });
+  });
+
+  async function adopted(shape: typeof dhcpLab) {
+    const spec = shape(new LabNetwork(20));
+    const read = (file: string): string => readFileSync(join(root, shape.name, file), 'utf8');
+    await generateFiles(
+      async (...args) => (await promisify(execFile)(program, args)).stdout,
+      spec,
+      join(root, shape.name),
+    );
+    const nodes = spec.nodes.map((node) => ({
+      ...{
+        ...spec,
+        ...node,
+        uuid: stableUuid(node.name),
+        addresses: [`${node.address}/23`],
+        ready: true,
+        cordoned: false,
+      },
+      ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [], configuration: '' },
+      documents: documentsOf(read(`${node.name}.yaml`)),
+    }));
+    const vms = nodes.map(({ vmid: vmId, name, host, uuid, options }) => {
+      const created = JSON.stringify({ name, ...options, smbios1: `uuid=${uuid}` }).replaceAll(
+        /(lvm|ceph):\d+/g,
+        `$1:vm-${vmId}-disk-0,size=20G`,
+      );
+      return { vmId, name, host, uuid, template: false, config: JSON.parse(created) as Record<string, string> };
+    });
+    const [proxmox, findings] = [{ hosts: HOSTS, vms, offline: [] }, new Findings()];
+    const pairs = pairNodes(nodes, proxmox, findings);
+    const { raw } = compose(
+      pairs,
+      proxmox,
+      { endpoint: 'https://pve:8006', imageFactory: undefined, linstor: undefined },
+      findings,
+    );
+    assert.deepEqual(findings.problems, []);
+    const { config, differences, raw: complete } = await describeMachines(raw, pairs, read('secrets.yaml'));
+    const lost = differences.filter(({ vanishes }) => vanishes).map(({ setting }) => setting);
+    return { config, lost, text: stackDocument(complete) };
+  }
+
+  it('keeps all of a Terraform lab, also what it has deleted, and no secret in plain text', async () => {
+    const { lost, text, config } = await adopted(terraformLab);
+    assert.deepEqual(lost, []);
+    assert.match(text, /admissionControl: \{ \$patch: delete \}/);
+    assert.doesNotMatch(text, new RegExp(`${REGISTRY_PASSWORD}|kind: Secret`));
+    assert.equal(config.proxmox.vm?.disks?.system?.cache, 'writethrough');
+  });
+
+  it('keeps DHCP, the VLAN, the endpoint and the defaults of Proxmox', async () => {
+    const { lost, config } = await adopted(dhcpLab);
+    const { dhcp, vlan, endpoint } = config.cluster;
+    assert.deepEqual([lost, dhcp, vlan, endpoint], [[], true, 40, 'https://127.20.67.1:6443']);
+    assert.equal(config.roles.controlplane.vm?.machine, 'pc');
+  });
+
+  it('keeps IPv6, disks and devices, and names the one that has no key', async () => {
+    const { lost, config } = await adopted(talhelperLab);
+    assert.deepEqual(
+      [lost, config.cluster.ipv6?.gateway, config.nodes['storage']?.usb],
+      [['rng0'], 'fe80::1', ['zigbee']],
+    );
+    assert.deepEqual(config.roles.worker.dataDisk, [20, { size: 20, storage: 'vms-ceph' }]);
+  });
+});

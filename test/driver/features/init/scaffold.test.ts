@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { addCiliumValues, projectDirectory, scaffold } from '../../../../driver/features/init/scaffold';
+import { REPOSITORY } from '../../../support/stack-files';
+import { temporaryFolder } from '../../../tools/fakes';
+
+describe('a new project', () => {
+  const folder = temporaryFolder();
+  const read = (name: string) => readFileSync(join(folder.path, name), 'utf8');
+
+  function write(name: string, text: string): void {
+    mkdirSync(dirname(join(folder.path, name)), { recursive: true });
+    writeFileSync(join(folder.path, name), text);
+  }
+
+  it('is refused where prox-ops is not installed', () => {
+    assert.throws(() => projectDirectory(folder.path), /Run npm install there/);
+    assert.deepEqual(readdirSync(folder.path), []);
+  });
+
+  for (const [name, text, message] of [
+    ['index.ts', 'console.log(1)', /expected a program that imports prox-ops/],
+    ['package.json', '{"type":"module"}', /expected CommonJS/],
+    ['package.json', '{', /package\.json: expected JSON/],
+  ] as const)
+    it(`is refused with ${text} in ${name}`, () => {
+      write('node_modules/prox-ops/package.json', '{}');
+      write(name, text);
+      assert.throws(() => projectDirectory(folder.path), message);
+    });
+
+  it("keeps what the user's files contain", () => {
+    write('.gitignore', 'node_modules/\r\nmine');
+    write('package.json', '\ufeff{"name":"mine"}');
+    write('index.ts', `import 'prox-ops';`);
+    scaffold(folder.path);
+    assert.match(read('.gitignore'), /^node_modules\/\r\nmine\n\.prox-ops\/\n/);
+    assert.deepEqual(JSON.parse(read('package.json')), { name: 'mine', private: true });
+    assert.equal(read('index.ts'), `import 'prox-ops';`);
+  });
+
+  it('is not made inside of a project', () => {
+    write('Pulumi.yaml', 'name: prox-ops');
+    assert.deepEqual(scaffold(projectDirectory(join(folder.path, 'below'))), []);
+    assert.deepEqual(readdirSync(folder.path), ['Pulumi.yaml']);
+  });
+
+  it('gets values for Cilium only if it has none', () => {
+    addCiliumValues(folder.path);
+    assert.match(read('cilium.yaml'), /kubeProxyReplacement/);
+    write('cilium.yaml', 'mine');
+    addCiliumValues(folder.path);
+    assert.equal(read('cilium.yaml'), 'mine');
+  });
+
+  it('keeps its own program in prox-ops-project', () => {
+    write('git/package.json', '{"dependencies":{"prox-ops":"0.3.0"}}');
+    write('git/Pulumi.home.yaml', 'config: {}');
+    scaffold(join(folder.path, 'git'));
+    const args = ['git', 'run', 'node', '-p', 'require.resolve("prox-ops")'];
+    const found = execFileSync(join(REPOSITORY, 'driver/bin/prox-ops-project'), args, { cwd: folder.path });
+    assert.equal(String(found).trim(), join(REPOSITORY, 'build/components/index.js'));
+    for (const name of ['Pulumi.yaml', 'index.ts']) assert.equal(read(`run/${name}`), read(`git/${name}`));
+  });
+});

@@ -1,0 +1,239 @@
+import assert from 'node:assert/strict';
+import fc from 'fast-check';
+import type { Evidence } from '../../../../driver/features/orphans/evidence';
+import { judge } from '../../../../driver/features/orphans/judge';
+import type { Own } from '../../../../driver/features/orphans/own';
+import { holderTags } from '../../../../operations/src/index';
+import { evidence as nothingBut, file, guest, image, OWN } from '../../../support/orphans';
+
+const evidence = (more: Partial<Evidence> = {}): Evidence => nothingBut({ images: [image(8001)], ...more });
+const verdicts = (found: Evidence, own = OWN) => judge(found, own).map(({ verdict }) => verdict);
+
+describe('orphans: a disk image without an owner', () => {
+  it('is an orphan if the stack uses its id and no source has an owner', () => {
+    const [found] = judge(evidence(), OWN);
+    assert.equal(found?.verdict, 'orphan');
+    assert.match(found?.evidence ?? '', /no guest 8001/);
+  });
+
+  const owners: [string, Partial<Evidence>, Own?][] = [
+    ['a guest in any list', { guests: new Map([[8001, 'thor']]) }],
+    ["another guest's configuration", { attached: new Map([['ceph:vm-8001-disk-0', 'guest 105']]) }],
+    ['a linked clone', { bases: new Set(['ceph:vm-8001-disk-0']) }],
+    ['a replication or backup job', { jobs: new Map([[8001, '/cluster/replication']]) }],
+    ["the stack's state", {}, { ...OWN, inState: new Set([8001]) }],
+  ];
+  for (const [what, more, own] of owners)
+    it(`is not listed if it has an owner: ${what}`, () => {
+      assert.deepEqual(verdicts(evidence(more), own), []);
+    });
+
+  it('is foreign if the stack does not use its id', () => {
+    assert.deepEqual(verdicts(evidence({ images: [image(105)] })), ['foreign']);
+  });
+
+  it('is listed once on shared storage, but once per host on local storage', () => {
+    const two = (shared: boolean) => ['thor', 'odin'].map((host) => image(8001, { host, shared }));
+    assert.deepEqual(verdicts(evidence({ images: two(true) })), ['orphan']);
+    assert.deepEqual(verdicts(evidence({ images: two(false) })), ['orphan', 'orphan']);
+  });
+
+  it('is not deleted from shared storage until the operator confirms that no other Proxmox cluster uses it', () => {
+    const [found] = judge(evidence(), { ...OWN, exclusive: new Set() });
+    assert.deepEqual([found?.verdict, found?.target], ['stale', undefined]);
+    assert.match(found?.evidence ?? '', /ceph is shared storage, and another Proxmox cluster may use it$/);
+    assert.match(found?.remedy ?? '', /prox-ops orphans --delete --exclusive ceph$/);
+  });
+
+  it('is never an orphan while a source does not answer', () => {
+    const id = fc.integer({ min: 8000, max: 8004 });
+    const sources = fc.record({
+      images: fc.array(
+        id.map((vmId) => image(vmId)),
+        { maxLength: 6 },
+      ),
+      guests: fc.array(fc.tuple(id, fc.constant('thor'))).map((entries) => new Map(entries)),
+      jobs: fc.array(fc.tuple(id, fc.constant('/cluster/backup'))).map((entries) => new Map(entries)),
+      unknown: fc.array(fc.constant('odin: does not answer'), { minLength: 1, maxLength: 2 }),
+    });
+    fc.assert(
+      fc.property(sources, (found) => {
+        assert.equal(verdicts(evidence(found)).includes('orphan'), false);
+      }),
+    );
+  });
+});
+
+describe('orphans: a snippet', () => {
+  const snippet = (name: string) => file(`local:snippets/${name}`, 'snippets');
+  const judged = (name: string, more: Partial<Evidence> = {}) =>
+    judge(nothingBut({ files: [snippet(name)], ...more }), OWN).map(({ verdict }) => verdict);
+
+  it('is an orphan if its name has a missing VM of the stack or one of its nodes', () => {
+    assert.deepEqual(judged('vm-8001-user.yaml'), ['orphan']);
+    assert.deepEqual(judged('lab-w1-network.yaml'), ['orphan']);
+  });
+
+  it('is not listed if a guest or snapshot on any host uses it', () => {
+    assert.deepEqual(
+      judged('vm-8001-user.yaml', { attached: new Map([['local:snippets/vm-8001-user.yaml', 'guest 1']]) }),
+      [],
+    );
+  });
+
+  it('is not listed if its VM exists, even if that does not use it', () => {
+    assert.deepEqual(judged('vm-8001-user.yaml', { guests: new Map([[8001, 'thor']]) }), []);
+  });
+
+  for (const name of ['common.yaml', 'w1.yaml', 'lab.yaml', 'lab-w10.yaml', 'vm-9999-user.yaml', 'otherlab-w1.yaml'])
+    it(`is never deleted if it does not belong to the stack: ${name}`, () => {
+      assert.deepEqual(judged(name), ['foreign']);
+    });
+});
+
+describe('orphans: a boot image', () => {
+  const SCHEMATIC = '0123456789ab';
+  const name = (release: string) => `local:import/talos-${release}-${SCHEMATIC}.raw`;
+  const judged = (volid: string, more: Partial<Evidence> = {}, own = OWN) =>
+    judge(nothingBut({ files: [file(volid, 'import')], ...more }), own).map(({ verdict }) => verdict);
+
+  it('is an orphan if nothing uses its release', () => {
+    assert.deepEqual(judged(name('v1.10.1')), ['orphan']);
+  });
+
+  const owners: [string, string, Partial<Evidence>, Own?][] = [
+    ['the stack file', name('v1.11.3'), {}],
+    ['the state', name('v1.10.1'), {}, { ...OWN, filesInState: new Set([`thor ${name('v1.10.1')}`]) }],
+    [
+      'a template of another stack',
+      name('v1.10.1'),
+      { machines: [guest(9000, { template: true, description: `Talos v1.10.1, schematic ${SCHEMATIC}ffff` })] },
+    ],
+    ["a guest's drive", name('v1.10.1'), { attached: new Map([[name('v1.10.1'), 'guest 7']]) }],
+  ];
+  for (const [what, volid, more, own] of owners)
+    it(`is not listed if this uses it: ${what}`, () => {
+      assert.deepEqual(judged(volid, more, own), []);
+    });
+
+  it('is ignored if prox-ops did not create it', () => {
+    for (const volid of [
+      'local:iso/debian-13.iso',
+      'local:import/talos.raw',
+      'nfs:import/talos-v1.10.1-0123456789ab.raw',
+    ])
+      assert.deepEqual(
+        judge(nothingBut({ files: [{ ...file(volid, 'import'), storage: volid.split(':')[0] ?? '' }] }), OWN),
+        [],
+      );
+  });
+});
+
+describe('orphans: a template', () => {
+  const OLD = 'Talos v1.10.1, schematic 0123456789abcdef';
+  const ours = (more: Parameters<typeof guest>[1] = {}) =>
+    guest(9002, {
+      name: 'talos-v1-10-1-standard-odin',
+      host: 'odin',
+      template: true,
+      description: OLD,
+      tags: ['prox-ops', 'template'],
+      ...more,
+    });
+  const templates = (more: Partial<Evidence>, own = OWN) =>
+    judge(nothingBut(more), own).filter(({ kind }) => kind === 'template');
+
+  it('is an orphan if its release is not in the stack file; size and age are those of its disks', () => {
+    const disk = image(9002, { size: 5, created: 1_700_000_000 });
+    const [found] = templates({ machines: [ours()], images: [disk], guests: new Map([[9002, 'odin']]) });
+    assert.deepEqual([found?.verdict, found?.size, found?.created], ['orphan', 5, 1_700_000_000]);
+    assert.deepEqual(found?.target, { kind: 'vm', host: 'odin', vmId: 9002 });
+  });
+
+  const owners: [string, Partial<Evidence>, Own?][] = [
+    [
+      'the stack file',
+      { machines: [ours({ description: OLD.replace('v1.10.1', 'v1.11.3'), name: 'talos-v1-11-3-standard-odin' })] },
+    ],
+    ['the state', { machines: [ours()] }, { ...OWN, inState: new Set([9002]) }],
+    ['a linked clone', { machines: [ours()], bases: new Set(['ceph:base-9002-disk-0']) }],
+    [
+      'a node that still runs its release',
+      { machines: [ours(), guest(8001, { description: `${OLD}, Kubernetes v1.33.0` })] },
+    ],
+    ['a backup job', { machines: [ours()], jobs: new Map([[9002, '/cluster/backup']]) }],
+  ];
+  for (const [what, more, own] of owners)
+    it(`is not listed if this uses it: ${what}`, () => {
+      assert.deepEqual(templates(more, own), []);
+    });
+
+  const others: [string, Parameters<typeof guest>[1]][] = [
+    ['not a template', { template: false }],
+    ['without our tags', { tags: ['template'] }],
+    ['with the name of another template', { name: 'talos-v1-10-1-gpu-odin' }],
+    ['with another release in its name than in its description', { description: OLD.replace('v1.10.1', 'v1.9.0') }],
+    ['with another description', { description: 'Debian 13' }],
+  ];
+  for (const [what, more] of others)
+    it(`is ignored if it is not from this stack: ${what}`, () => {
+      assert.deepEqual(templates({ machines: [ours(more)] }), []);
+    });
+
+  it("is ignored if its id is outside of the stack's ranges", () => {
+    assert.deepEqual(templates({ machines: [{ ...ours(), vmId: 9500 }] }), []);
+  });
+
+  it('is reported with the next command if it is protected', () => {
+    const [found] = templates({ machines: [ours({ protected: true })] });
+    assert.equal(found?.verdict, 'stale');
+    assert.match(found?.remedy ?? '', /qm set 9002 --protection 0/);
+    assert.equal(found?.target, undefined);
+  });
+});
+
+describe('orphans: the data disk of a node that left', () => {
+  const holder = (node: string) => ({
+    ...guest(1_008_001, { name: `${node}-data`, protected: true }),
+    tags: holderTags({ cluster: OWN.cluster, node }),
+  });
+  const held = image(1_008_001);
+  const found = (node: string) =>
+    judge(nothingBut({ machines: [holder(node)], images: [held], guests: new Map([[1_008_001, 'thor']]) }), OWN);
+
+  it('is listed with the command that deletes it, and never deleted with the orphans', () => {
+    const [disk] = found('left');
+    assert.deepEqual(
+      [disk?.kind, disk?.name, disk?.verdict, disk?.target],
+      ['data disk', held.volid, 'stale', undefined],
+    );
+    assert.match(disk?.remedy ?? '', /qm set 1008001 --protection 0 && qm destroy 1008001$/);
+  });
+
+  it('is not listed while its node is in the stack file', () => {
+    assert.deepEqual(found([...OWN.nodes][0] ?? ''), []);
+  });
+
+  it('is listed if its node has given it up, and does not make the other disk of that node look stale', () => {
+    const tags = holderTags({ cluster: OWN.cluster, node: 'w1', slot: 2 });
+    const second = { ...guest(2_008_001, { name: 'w1-data2', host: 'odin' }), tags };
+    const machines = [holder('w1'), second, guest(8001, { name: 'w1', host: 'odin' })];
+    assert.deepEqual(
+      judge(nothingBut({ machines }), OWN).map(({ name }) => name),
+      ['2008001 w1-data2'],
+    );
+  });
+
+  it('is listed if the node has moved to another host, and has a new one there', () => {
+    const node = [...OWN.nodes][0] ?? '';
+    const there = { ...holder(node), vmId: 1_008_002, host: 'odin' };
+    const machines = [holder(node), there, guest(8001, { name: node, host: 'odin' })];
+    const disks = judge(nothingBut({ machines, images: [held, image(1_008_002)] }), OWN);
+    const listed = disks.filter(({ kind }) => kind === 'data disk');
+    assert.deepEqual(
+      listed.map(({ name }) => name),
+      [held.volid],
+    );
+    assert.match(listed[0]?.evidence ?? '', /has another one on odin now/);
+  });
+});

@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { adviceFor } from '../../../config/advice';
+import { leaseText } from '../../../driver/cli/commands/status';
+import { powerAccess } from '../../../driver/features/power/access';
+import { refuseDrainedHost } from '../../../driver/rollout/drainedHost';
+import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
+import { StackFile } from '../../simulation/stackFile';
+
+const { config } = new StackFile({ nodes: [] }).read();
+const TOKEN = 'prox-ops@pve!prox-ops=11111111-2222-3333-4444-555555555555';
+
+describe('the credentials for a shutdown without a state', function () {
+  this.timeout(20_000);
+  const before = { ...process.env };
+  let folder: string;
+  let file: string;
+  let reports: string[];
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'power-'));
+    file = join(folder, 'talosconfig');
+    reports = [];
+    Object.assign(process.env, { TALOSCONFIG: file, PROXMOX_VE_API_TOKEN: TOKEN });
+  });
+  afterEach(() => {
+    for (const name of ['TALOSCONFIG', 'PROXMOX_VE_API_TOKEN']) delete process.env[name];
+    Object.assign(process.env, before);
+    rmSync(folder, { recursive: true });
+  });
+
+  function access(given?: string) {
+    const lost = () => Promise.reject(new Error('the bucket does not answer'));
+    const stack = { name: 'home', workspace: { workDir: folder, envVars: {} }, exportStack: lost, getAllConfig: lost };
+    return powerAccess(stack, config, given, (line) => reports.push(line));
+  }
+
+  it("are the cluster's context of TALOSCONFIG, and the token of the environment", async () => {
+    writeFileSync(file, 'context: work\ncontexts: { work: {}, simulated: {} }\n');
+    const { talosconfig, proxmoxToken } = await access();
+    assert.deepEqual([parse(talosconfig).context, proxmoxToken], ['simulated', TOKEN]);
+  });
+
+  it('have the context of another name only if its file is given', async () => {
+    writeFileSync(file, 'context: work\ncontexts: { work: {} }\n');
+    assert.equal((await access()).talosconfig, '');
+    assert.match(reports.join('\n'), /continuing without Talos: .*expected a context named simulated/);
+    assert.equal(parse((await access(file)).talosconfig).context, 'work');
+  });
+
+  it('refuse a given file that is no talosconfig, without showing it', async () => {
+    for (const text of ['hunter2', 'hunter2: [', '']) {
+      writeFileSync(file, text);
+      await assert.rejects(access(file), /talosconfig: expected a talosconfig, found another file\. To save one/);
+    }
+  });
+
+  it('are refused if there are none', async () => {
+    delete process.env['PROXMOX_VE_API_TOKEN'];
+    await assert.rejects(access(), /found neither/);
+  });
+});
+
+describe('the lease of a drained host', () => {
+  function leaseAt(step: string) {
+    const inProgress = ['w1', 'c1'].map((node) => ({ node, vm: '', step, evacuated: false, places: {} }));
+    const times = { renewedAt: 0, acquiredAt: 0, seconds: 30, transitions: 0 };
+    return fromLease(toLease({ holder: 'me', run: 'run', host: 'pve2', inProgress, ...times }, 'kube-system'));
+  }
+
+  it('is shown with the next command', () => {
+    assert.match(leaseText({ lease: leaseAt('shutdown') }), /^Host pve2 is drained: w1, c1\..*host resume pve2$/);
+    assert.match(leaseText({ lease: leaseAt('drain') }), /^Host pve2 is partly drained: .*host drain pve2$/);
+  });
+
+  it('blocks other commands', () => {
+    assert.throws(() => refuseDrainedHost(leaseAt('shutdown')), /Next: prox-ops host resume pve2/);
+  });
+});
+
+describe('the advice on the shutdown of a host', () => {
+  function advice(extension: string) {
+    const file = new StackFile({ nodes: [], oneControlPlane: true });
+    file.edit('siderolabs/drbd', `siderolabs/drbd, ${extension}`);
+    file.edit(/( w\d: \{)/g, '$1 startup: { downDelay: 600 },');
+    return JSON.stringify(adviceFor(file.read().config));
+  }
+
+  it('names the nodes with a guest agent and without a downDelay', () => {
+    assert.match(advice('siderolabs/qemu-guest-agent'), /none for c1: when its host shuts down/);
+    assert.equal(advice('siderolabs/iscsi-tools'), '[]');
+  });
+});

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { planCluster, type ClusterPlan } from '../../../../config/plan';
+import { CommandError, ExitCode } from '../../../../driver/run/exit';
+import { chooseSnapshot, describeSnapshot } from '../../../../driver/features/rebuild/snapshot';
+import type { SecretsBundle } from '../../../../driver/features/secrets/bundle';
+import { snapshotOf } from '../../../support/foreign-snapshot';
+import { someSecrets } from '../../../support/secrets-bundle';
+import { configuration } from '../../../components/support/recording';
+
+describe('a snapshot for a rebuild', () => {
+  let folder: string;
+  let file: string;
+  let bundle: SecretsBundle;
+  let authority: string;
+  let plan: ClusterPlan;
+
+  before(async () => {
+    bundle = await someSecrets();
+    authority = Buffer.from(bundle.certs.k8s.crt, 'base64').toString();
+    plan = planCluster(configuration());
+  });
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'prox-ops-chosen-'));
+    file = join(folder, 'etcd.db');
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  /** The planned Kubernetes version, with a newer or older minor version. */
+  function kubelet(minors: number): string {
+    const built = plan.first.release.kubernetes;
+    return built.replace(/^v1\.(\d+)/, (_, minor: string) => `v1.${Number(minor) + minors}`);
+  }
+
+  const choose = (config = configuration()) => chooseSnapshot(file, { name: 'prod', bundle, config });
+
+  async function refused(...expected: RegExp[]): Promise<void> {
+    await assert.rejects(choose(), (error: unknown) => {
+      assert.ok(error instanceof CommandError);
+      assert.equal(error.exitCode, ExitCode.blocked);
+      for (const text of expected) assert.match(error.message, text);
+      assert.match(error.message, /etcd\.db: .*Nothing was changed/);
+      return true;
+    });
+  }
+
+  it('is accepted if it is of this cluster, and of the planned or the previous minor version', async () => {
+    for (const minors of [0, -1]) {
+      writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(minors), w1: kubelet(-2) } }));
+      const chosen = await choose();
+      assert.equal(chosen.file, file);
+      assert.match(
+        describeSnapshot(chosen),
+        /etcd\.db: 3 keys, 0 namespaces, 2 nodes, kubelet .*, etcd 3\.6; SHA-256 /,
+      );
+    }
+  });
+
+  it('is refused if its Kubernetes version is newer, too old or unknown', async () => {
+    for (const minors of [1, -2]) {
+      writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(minors) } }));
+      await refused(new RegExp(`found ${kubelet(minors).replaceAll('.', '\\.')}`), /prox-ops release/);
+    }
+    writeFileSync(file, snapshotOf({ authority, kubelets: {} }));
+    await refused(/found no node with a version/);
+  });
+
+  it('is refused only if it has data of a newer etcd than the control planes run', async () => {
+    const running = (talos: string, image?: string) =>
+      configuration((raw) => {
+        raw.releases.a.talos = talos;
+        if (image) raw.talos.patches = { controlplane: [{ cluster: { etcd: { image } } }] };
+      });
+    writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(0) }, etcd: '3.7' }));
+    await choose(running('v1.14.8'));
+    await choose(running('v1.13.9', 'mirror.example:5000/etcd:3.7.1'));
+    for (const config of [running('v1.13.9'), running('v1.14.8', 'mirror.example/etcd:v3.6.12')])
+      await assert.rejects(choose(config), /expected data of etcd 3\.6 or older, because k8s-ctrl-1 .*, found 3\.7/);
+  });
+
+  it('is refused if it is of another cluster, with a list of all problems', async () => {
+    const { certs } = await someSecrets();
+    const other = Buffer.from(certs.k8s.crt, 'base64').toString();
+    writeFileSync(file, snapshotOf({ authority: other, kubelets: { 'other-2': kubelet(1) } }));
+    await refused(
+      /expected a snapshot of cluster prod \(Kubernetes CA \w{16}\), found one of another cluster/,
+      /members other-1; nodes other-2/,
+      /expected a snapshot of Kubernetes/,
+    );
+    writeFileSync(file, snapshotOf({ kubelets: { c1: kubelet(0) } }));
+    await refused(/found one without a Kubernetes CA/);
+  });
+
+  it('is refused if it is incomplete or missing', async () => {
+    await refused(/no such file/);
+    writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(0) } }).subarray(0, 9000));
+    await refused(/expected a complete etcd snapshot/);
+  });
+});

@@ -1,5 +1,5 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
-import type { LifecycleInputs } from '@prox-ops/operations';
+import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { CiliumRelease } from '../config/ciliumRelease';

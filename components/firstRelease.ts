@@ -1,6 +1,5 @@
 import * as k8s from '@pulumi/kubernetes';
-import type { FirstRelease } from '@prox-ops/operations';
-import { UNCHANGED } from '@prox-ops/operations/addOns/firstRelease';
+import { type FirstRelease, UNCHANGED } from '@prox-ops/operations/addOns/firstRelease';
 import type * as pulumi from '@pulumi/pulumi';
 
 /** A chart for Helm, with its values. */

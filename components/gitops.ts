@@ -1,5 +1,5 @@
 import * as k8s from '@pulumi/kubernetes';
-import type { FirstRelease } from '@prox-ops/operations';
+import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import type * as pulumi from '@pulumi/pulumi';
 import { pinnedChart } from '../config/pins';

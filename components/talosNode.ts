@@ -1,5 +1,6 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
-import type { LifecycleInputs, NodeTarget, ProxmoxAccess } from '@prox-ops/operations';
+import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { stepsOf } from '@prox-ops/operations/runtime/table';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';

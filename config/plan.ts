@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { NodeTarget } from '@prox-ops/operations';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
 import { familyOf, urlHost, withIpv4 } from './ip';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';

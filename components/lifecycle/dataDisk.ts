@@ -1,4 +1,5 @@
-import type { DataDiskOrder, ProxmoxAccess } from '@prox-ops/operations';
+import type { DataDiskOrder } from '@prox-ops/operations/dataDisk/holder';
+import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { holderName } from '@prox-ops/operations/clients/diskSlots';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';

@@ -1,4 +1,5 @@
-import type { FirstRelease, GitOpsTool } from '@prox-ops/operations';
+import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import * as pulumi from '@pulumi/pulumi';
 
 /** Hooks that run before the update uses the API of a new cluster. */

@@ -1,7 +1,7 @@
 import { FORMAT_1_TYPES } from '@prox-ops/operations/migrations/state';
-import type { LifecycleInputs, LifecycleStep } from '@prox-ops/operations';
+import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract';
+import { type LifecycleStep, entryOf } from '@prox-ops/operations/runtime/table';
 import type { Taint } from '@prox-ops/operations/node/taints';
-import { entryOf } from '@prox-ops/operations/runtime/table';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
 

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations';
+import type * as StaleImage from '@prox-ops/operations/vm/staleImage';
+import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
+import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 
@@ -76,9 +78,13 @@ export function vmGuards(
 }
 
 /** Loaded only when a hook runs. */
-function operations(): typeof import('@prox-ops/operations') {
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
-  return require('@prox-ops/operations') as typeof import('@prox-ops/operations');
+function operations(): typeof VmGuard & typeof StaleImage {
+  /* eslint-disable @typescript-eslint/no-require-imports -- loaded late, on purpose */
+  return {
+    ...(require('@prox-ops/operations/vm/vmGuard') as typeof VmGuard),
+    ...(require('@prox-ops/operations/vm/staleImage') as typeof StaleImage),
+  };
+  /* eslint-enable @typescript-eslint/no-require-imports */
 }
 
 interface DiskInput {

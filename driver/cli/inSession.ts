@@ -1,6 +1,6 @@
 import { shareStop } from '@prox-ops/operations/runtime/stopNote';
 import { resolve } from 'node:path';
-import { teardownLeftBehind } from '@prox-ops/operations';
+import { teardownLeftBehind } from '@prox-ops/operations/runtime/teardown';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';

@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs';
-import {
-  snapshotForNextVm,
-  stepSettings,
-  type ClusterAccess,
-  type Kubernetes,
-  type Session,
-} from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import type { Session } from '@prox-ops/operations/clients/session';
+import { snapshotForNextVm } from '@prox-ops/operations/etcd/onlyControlPlane';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import type { BootSettings } from '@prox-ops/operations/preflight/bootNeeds';
 import { resolve } from 'node:path';
 import { linstorAccess } from '../../config/linstorAccess';

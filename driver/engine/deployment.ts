@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { inputsAfter, type PlannedResource } from './enginePlan';
 
 /** A resource in an exported state file. */

@@ -1,4 +1,5 @@
-import { runContext, runEnvironment, TEARDOWN, type RunContext } from '@prox-ops/operations';
+import { runContext, runEnvironment, type RunContext } from '@prox-ops/operations/runtime/runContext';
+import { TEARDOWN } from '@prox-ops/operations/runtime/teardown';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';

@@ -1,13 +1,9 @@
-import {
-  isBegun,
-  isUnconfigured,
-  LOST_STATE,
-  provedInUse,
-  type Finding,
-  type HalfMadeSuspect,
-  type ProxmoxAccess,
-  type ProxmoxClient,
-} from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
+import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfMadeProof';
+import { isBegun, isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
+import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectCluster, proxmoxToken, savedEtcd } from './access';
 import { nodeOf } from '../run/urn';

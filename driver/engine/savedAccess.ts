@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { trustProxmoxCertificate } from '@prox-ops/operations';
+import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { pastedToken } from '../../config/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
 import { readStackText } from '../stack/stackText';

@@ -1,4 +1,6 @@
-import { FIRST_CNI, lifecycleType, type NodeTarget } from '@prox-ops/operations';
+import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { lifecycleType } from '@prox-ops/operations/runtime/table';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { type ReadableStack } from './directRead';

@@ -1,4 +1,4 @@
-import { LIFECYCLE } from '@prox-ops/operations';
+import { LIFECYCLE } from '@prox-ops/operations/runtime/table';
 import { currentEntries } from '@prox-ops/operations/clients/kubeconfig';
 import { parse } from 'yaml';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, VM_TYPE } from './state';

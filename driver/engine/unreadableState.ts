@@ -1,4 +1,4 @@
-import { LOST_STATE } from '@prox-ops/operations';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { StackNotFoundError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, type ExitCode } from '../run/exit';
 import { shownBackend } from './backend';

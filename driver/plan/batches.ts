@@ -1,4 +1,4 @@
-import { formBatches, nextBatch, type Batch } from '@prox-ops/operations';
+import { formBatches, nextBatch, type Batch } from '@prox-ops/operations/preflight/batches';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stackConfig } from '../stack/stackFile';
 import type { PlannedNode } from './plan';

@@ -1,4 +1,5 @@
-import type { Finding, NodeChange } from '@prox-ops/operations';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { hostOf } from '../../config/ip';
 import type { StackConfig } from '../../config/schema';
 

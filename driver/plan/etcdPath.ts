@@ -1,5 +1,7 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { EtcdVersions, isOlderEtcd, type EtcdView, type Finding } from '@prox-ops/operations';
+import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
+import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';

@@ -1,4 +1,4 @@
-import type { Replicas } from '@prox-ops/operations';
+import type { Replicas } from '@prox-ops/operations/storage/backend';
 import { z } from 'zod';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';

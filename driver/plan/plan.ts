@@ -1,4 +1,6 @@
-import type { KubernetesPart, NodeTarget, RunContext } from '@prox-ops/operations';
+import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';

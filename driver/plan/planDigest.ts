@@ -1,4 +1,4 @@
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';

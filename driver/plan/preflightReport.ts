@@ -1,13 +1,10 @@
-import {
-  admissionFindings,
-  findProblems,
-  dataDiskFindings,
-  type Finding,
-  type NodeStorage,
-  type Preflight,
-  type PreflightRequest,
-  type Replicas,
-} from '@prox-ops/operations';
+import { admissionFindings } from '@prox-ops/operations/preflight/admission';
+import { dataDiskFindings } from '@prox-ops/operations/preflight/dataDisks';
+import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
+import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
+import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import type { Replicas } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextWindow, type NextWindow } from '../../config/windows';
 import { connectKubernetes, proxmoxToken } from '../engine/access';

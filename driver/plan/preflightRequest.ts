@@ -1,4 +1,5 @@
-import { stepSettings, type PreflightRequest, type PreparedTemplate, type NodeChange } from '@prox-ops/operations';
+import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { bootNeeds } from '../../config/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

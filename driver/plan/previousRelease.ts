@@ -1,4 +1,5 @@
-import { listed, type Finding } from '@prox-ops/operations';
+import { listed } from '@prox-ops/operations/runtime/errors';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
 

@@ -1,4 +1,8 @@
-import { holderId, ProxmoxClient, ProxmoxError, type Finding, type Memberships } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { holderId } from '@prox-ops/operations/dataDisk/holder';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { placeOf } from '../../config/placement';

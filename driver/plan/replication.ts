@@ -1,4 +1,6 @@
-import type { Finding, Memberships, ProxmoxSite } from '@prox-ops/operations';
+import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { withoutTarget } from '@prox-ops/operations/vm/memberships';
 
 /** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */

@@ -1,4 +1,7 @@
-import { ProxmoxError, readCluster, type Finding, type Snapshot } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { readCluster } from '@prox-ops/operations/preflight/findProblems';
+import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

@@ -1,4 +1,4 @@
-import type { ReleaseTarget } from '@prox-ops/operations';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { needsReboot, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';

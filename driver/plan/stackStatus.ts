@@ -1,10 +1,6 @@
-import {
-  clusterState,
-  installedSchematics,
-  ProxmoxClient,
-  type ClusterState,
-  type Schematics,
-} from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { clusterState, type ClusterState } from '@prox-ops/operations/node/status';
+import { installedSchematics, type Schematics } from '@prox-ops/operations/preflight/installed';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { clusterAccess } from '../engine/access';
 import type { ReadableStack } from '../engine/directRead';

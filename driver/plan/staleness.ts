@@ -1,4 +1,5 @@
-import type { ClusterState, Schematics } from '@prox-ops/operations';
+import type { ClusterState } from '@prox-ops/operations/node/status';
+import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodePlan } from '../../config/plan';
 import { splitUrn } from '../run/urn';
 import { SCHEMATIC_TYPE, type StackState } from '../engine/state';

@@ -1,4 +1,4 @@
-import type { Finding } from '@prox-ops/operations';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
 import type { StackConfig } from '../../config/schema';
 import type { Change } from '../engine/changes';

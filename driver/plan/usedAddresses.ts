@@ -1,4 +1,5 @@
-import type { Finding, NodeChange } from '@prox-ops/operations';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { TALOS_PORT } from '@prox-ops/operations/clients/talos';
 import { acceptsConnection } from '@prox-ops/operations/clients/tcp';
 

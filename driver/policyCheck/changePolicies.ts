@@ -1,4 +1,4 @@
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import semver from 'semver';
 import { excuse, type Exception } from '../../config/exceptions';
 import { isControlPlane, talosOf, type Change } from '../engine/changes';

@@ -1,4 +1,4 @@
-import type { NodeTarget } from '@prox-ops/operations';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { readDescription } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';

@@ -1,4 +1,4 @@
-import { KubernetesUnreachable } from '@prox-ops/operations';
+import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import type { RunLog } from '../run/runLog';
 import { messageOf } from '../run/exit';
 

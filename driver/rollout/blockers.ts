@@ -1,4 +1,6 @@
-import { creationProblems, ProxmoxError, type Finding } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { creationProblems } from '@prox-ops/operations/preflight/creatable';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { StackConfig } from '../../config/schema';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';

@@ -1,4 +1,4 @@
-import { LIFECYCLE } from '@prox-ops/operations';
+import { LIFECYCLE } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { splitUrn } from '../run/urn';
 import { phaseOf, type Phase, type PhaseEvent } from '../run/phases';

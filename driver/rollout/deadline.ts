@@ -1,4 +1,4 @@
-import type { Replicas } from '@prox-ops/operations';
+import type { Replicas } from '@prox-ops/operations/storage/backend';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../config/windows';
 import type { PlannedNode } from '../plan/plan';
 import type { PreflightReport } from '../plan/preflightReport';

@@ -1,4 +1,4 @@
-import type { RolloutLease } from '@prox-ops/operations';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { Blocked } from '../run/exit';
 
 /** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */

@@ -1,9 +1,9 @@
 import {
   resumeKustomizations,
   suspendKustomizations,
-  type Kubernetes,
   type KustomizationName,
-} from '@prox-ops/operations';
+} from '@prox-ops/operations/addOns/fluxSuspension';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { Blocked, messageOf } from '../run/exit';
 import type { RunLog } from '../run/runLog';
 import { bestEffort } from './bestEffort';

@@ -1,4 +1,5 @@
-import { isHeld, readLeaseRecord, type RolloutLease } from '@prox-ops/operations';
+import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { isHeld } from '@prox-ops/operations/preflight/lease';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes } from '../engine/access';
 import type { RolloutContext } from '../plan/rolloutContext';

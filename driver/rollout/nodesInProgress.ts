@@ -1,4 +1,5 @@
-import { ORPHAN_STEP, type RolloutLease } from '@prox-ops/operations';
+import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';

@@ -1,4 +1,4 @@
-import type { InPlaceOptions } from '@prox-ops/operations';
+import type { InPlaceOptions } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Run } from '@prox-ops/operations/procedure/changeNodes';
 import type { Outcome, RunNode } from '../run/events';
 import { CommandError, ExitCode } from '../run/exit';

@@ -1,14 +1,9 @@
-import {
-  LIFECYCLE,
-  lifecycleType,
-  repeatLeave,
-  runEnvironment,
-  StepError,
-  type InPlaceOptions,
-  type NodeTarget,
-} from '@prox-ops/operations';
+import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
+import { type InPlaceOptions, NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { StepError, type NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
-import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/hostDevices';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { targetOf } from '../../config/plan';

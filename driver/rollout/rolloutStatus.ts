@@ -1,4 +1,6 @@
-import { allowDrivers, keepDriversOff, reportRolloutStatus, type Kubernetes } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { keepDriversOff } from '@prox-ops/operations/drain/otherRunners';
+import { allowDrivers, reportRolloutStatus } from '@prox-ops/operations/lease/rolloutStatus';
 import { ExitCode } from '../run/exit';
 import type { RunLog } from '../run/runLog';
 import { bestEffort } from './bestEffort';

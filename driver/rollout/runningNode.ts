@@ -1,12 +1,7 @@
-import {
-  runningRelease,
-  PreconditionFailed,
-  TalosError,
-  type LifecycleInputs,
-  type ClusterAccess,
-  type NodeTarget,
-  type ReleaseTarget,
-} from '@prox-ops/operations';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { runningRelease } from '@prox-ops/operations/node/runningRelease';
+import type { LifecycleInputs, ClusterAccess, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';

@@ -1,4 +1,4 @@
-import type { KubernetesPart } from '@prox-ops/operations';
+import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
 import semver from 'semver';
 import type { StackConfig } from '../../config/schema';
 import type { STRATEGIES } from '../run/choices';

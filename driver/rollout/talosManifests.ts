@@ -1,4 +1,4 @@
-import { PreconditionFailed } from '@prox-ops/operations';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { clusterAccess } from '../engine/access';

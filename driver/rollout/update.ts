@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { update, type UpdateOptions } from '../engine/engine';
 import type { PlannedNode, RollPlan } from '../plan/plan';

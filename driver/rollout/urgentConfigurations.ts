@@ -1,4 +1,6 @@
-import { holds, sameName, type Snapshot } from '@prox-ops/operations';
+import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { sameName } from '@prox-ops/operations/storage/linstor/rules';
 import type { Change } from '../engine/changes';
 import { UpdateError } from '../engine/engine';
 import { CONFIGURATION_TYPE } from '../engine/state';

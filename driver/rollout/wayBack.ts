@@ -1,4 +1,6 @@
-import { isOlderEtcd, PreconditionFailed, readEtcd } from '@prox-ops/operations';
+import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
+import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { etcdOf } from '../../config/etcd';
 import { clusterAccess } from '../engine/access';

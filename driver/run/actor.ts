@@ -1,4 +1,4 @@
-import { userName } from '@prox-ops/operations';
+import { userName } from '@prox-ops/operations/runtime/processes';
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Actor } from './events';

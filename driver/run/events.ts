@@ -1,4 +1,4 @@
-import { TOPICS } from '@prox-ops/operations';
+import { TOPICS } from '@prox-ops/operations/runtime/finding';
 import { z } from 'zod';
 import { ALL_PHASES } from './phases';
 

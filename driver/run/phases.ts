@@ -1,4 +1,4 @@
-import { LIFECYCLE, lifecycleType } from '@prox-ops/operations';
+import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { splitUrn } from './urn';
 

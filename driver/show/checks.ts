@@ -1,4 +1,4 @@
-import type { CheckReport, HealthReport } from '@prox-ops/operations';
+import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
 import { textTable } from './table';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;

@@ -1,4 +1,4 @@
-import type { FluxObject } from '@prox-ops/operations';
+import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
 import type { Recorded } from '../run/events';
 import { fluxTable } from './flux';

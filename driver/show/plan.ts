@@ -1,4 +1,5 @@
-import type { Finding, NodeStorage } from '@prox-ops/operations';
+import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../plan/settings';

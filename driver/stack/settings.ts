@@ -1,4 +1,4 @@
-import { runContext, runEnvironment } from '@prox-ops/operations';
+import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { SETTABLE, type Settings } from '../../config/overrides';
 import { rollout } from '../../config/shapes/rollout';

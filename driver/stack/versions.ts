@@ -1,4 +1,5 @@
-import type { Extensions, NodeState } from '@prox-ops/operations';
+import type { NodeState } from '@prox-ops/operations/node/status';
+import type { Extensions } from '@prox-ops/operations/preflight/installed';
 import type { Pins } from '../../config/pins';
 import type { NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';

@@ -6,7 +6,20 @@ export { refuseInterrupted } from './lifecycle/interrupted.js';
 export { join, removeNode } from './lifecycle/steps.js';
 export { leave } from './migrations/storedProviders.js';
 
-export * from './runtime/contract.js';
+// Programs import these. The list is frozen: prox-ops itself imports each module by its path.
+export {
+  type Clock,
+  type ClusterAccess,
+  type LifecycleInputs,
+  type LifecycleStep,
+  type LinstorAccess,
+  type NodeTarget,
+  type ReleaseTarget,
+  type Role,
+  type Settings,
+  type StepContext,
+  StepError,
+} from './runtime/contract.js';
 export * from './migrations/exports.js';
 export { LIFECYCLE, lifecycleType, typeToken } from './runtime/table.js';
 export { DEFAULT_SETTINGS, stepSettings } from './runtime/settings.js';
@@ -89,7 +102,6 @@ export {
   assertNoOtherDisks,
   assertHostHasParts,
   previewIdIsOurs,
-  waitUntilChangeable,
   type GuardedVm,
   type ProxmoxAccess,
 } from './vm/vmGuard.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { FORMAT_1_NAMES } from '../../operations/src/migrations/events';
 import { REPOSITORY } from '../support/stack-files';
-import { listed, surfaceOf } from './surface/surface';
+import { isFrozen, listed, surfaceOf } from './surface/surface';
 
 const variables = (names: string) => names.split(' ').map((name) => `variable PROX_OPS_${name}`);
 
@@ -25,8 +25,21 @@ function inFormat1(entry: string): string {
 describe('the public surface', function () {
   this.timeout(300_000);
 
+  let present: Set<string>;
+
+  before(() => {
+    present = new Set([...surfaceOf(REPOSITORY)].flatMap((entry) => [entry, inFormat1(entry)]));
+  });
+
+  it('has no new name in the index of operations', () => {
+    const released = listed();
+    assert.deepEqual(
+      [...present].filter((entry) => isFrozen(entry) && !released.includes(entry)),
+      [],
+    );
+  });
+
   it('has everything that a release has offered', () => {
-    const present = new Set([...surfaceOf(REPOSITORY)].flatMap((entry) => [entry, inFormat1(entry)]));
     assert.deepEqual(
       listed().filter((entry) => !present.has(entry)),
       WITHDRAWN.sort(),

@@ -1,4 +1,4 @@
-import type { HealthReport } from '@prox-ops/operations';
+import type { HealthReport } from '@prox-ops/operations/checks/runner';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { stackStatus } from '../../plan/stackStatus';

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { ProxmoxError, TalosError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { valueAt } from '../../../config/reading/values';
 import { adopt } from '../../features/adopt/adopt';
 import { text } from '../../features/adopt/liveCluster';

@@ -1,4 +1,5 @@
-import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { planCluster } from '../../../config/plan';
 import { followReleases } from '../../features/backup/releases';
 import { changeText, openPoints, surveyProxmox } from '../../features/backup/survey';

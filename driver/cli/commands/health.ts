@@ -1,13 +1,8 @@
-import {
-  awaitHealthy,
-  CHECKS,
-  connect,
-  ownChecks,
-  probeOnRequest,
-  realClock,
-  runChecks,
-  type HealthReport,
-} from '@prox-ops/operations';
+import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
+import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
+import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/operations/checks/runner';
+import { connect } from '@prox-ops/operations/clients/session';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { listed } from '@prox-ops/operations';
+import { listed } from '@prox-ops/operations/runtime/errors';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { confirmed } from '../ask';

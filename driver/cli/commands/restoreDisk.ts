@@ -1,4 +1,7 @@
-import { type DataDiskOrder, PreconditionFailed, ProxmoxWriter, realClock } from '@prox-ops/operations';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import type { DataDiskOrder } from '@prox-ops/operations/dataDisk/holder';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Stack } from '@pulumi/pulumi/automation';

@@ -1,4 +1,5 @@
-import { saveSnapshot, PreconditionFailed, type SavedSnapshot } from '@prox-ops/operations';
+import { saveSnapshot, type SavedSnapshot } from '@prox-ops/operations/etcd/saveSnapshot';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';

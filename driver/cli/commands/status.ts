@@ -1,5 +1,8 @@
 import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
-import { listed, type ClusterState, type RolloutLease, type Schematics } from '@prox-ops/operations';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import type { ClusterState } from '@prox-ops/operations/node/status';
+import type { Schematics } from '@prox-ops/operations/preflight/installed';
+import { listed } from '@prox-ops/operations/runtime/errors';
 import type { NodePlan } from '../../../config/plan';
 import { lastBackup, lastBackupText } from '../../features/backup/lastBackup';
 import { ExitCode } from '../../run/exit';

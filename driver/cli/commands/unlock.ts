@@ -1,4 +1,4 @@
-import { clusterState } from '@prox-ops/operations';
+import { clusterState } from '@prox-ops/operations/node/status';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { clusterAccess } from '../../engine/access';
 import { confirmed } from '../ask';

@@ -1,5 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { AWAITS_CNI, ProxmoxClient } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { RunBackups } from '../../features/backup/automatic';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../features/init/checks';

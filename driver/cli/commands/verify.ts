@@ -1,13 +1,11 @@
 import { resolve } from 'node:path';
-import {
-  connect,
-  ProxmoxClient,
-  realClock,
-  stepSettings,
-  TalosCli,
-  verifyCluster,
-  type HealthReport,
-} from '@prox-ops/operations';
+import type { HealthReport } from '@prox-ops/operations/checks/runner';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { connect } from '@prox-ops/operations/clients/session';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
+import { verifyCluster } from '@prox-ops/operations/verify/verify';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess } from '../../engine/access';

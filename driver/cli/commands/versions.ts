@@ -1,4 +1,6 @@
-import { clusterState, installedExtensions, runningImages } from '@prox-ops/operations';
+import { runningImages } from '@prox-ops/operations/node/runningImages';
+import { clusterState } from '@prox-ops/operations/node/status';
+import { installedExtensions } from '@prox-ops/operations/preflight/installed';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access';

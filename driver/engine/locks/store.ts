@@ -1,4 +1,4 @@
-import { userName } from '@prox-ops/operations';
+import { userName } from '@prox-ops/operations/runtime/processes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';

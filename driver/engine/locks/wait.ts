@@ -1,4 +1,5 @@
-import { until, WaitTimeout, type Clock } from '@prox-ops/operations';
+import type { Clock } from '@prox-ops/operations/runtime/contract';
+import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import { CommandError, ExitCode } from '../../run/exit';
 import { describeLock, ownership, type Ownership } from './owner';
 import type { StackLock, StackLocks } from './store';

@@ -1,11 +1,8 @@
-import {
-  machines,
-  type NodeTarget,
-  type ProxmoxClient,
-  ProxmoxError,
-  type ProxmoxRow,
-  TalosError,
-} from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxmoxToken, talosAccess } from '../access';
 import { type StackState, VM_TYPE } from '../state';

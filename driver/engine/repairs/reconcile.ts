@@ -1,4 +1,5 @@
-import { ForeignVmError, ProxmoxError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { ForeignVmError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';

@@ -1,4 +1,6 @@
-import { ProxmoxError, type Finding, type ProxmoxClient } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';

@@ -1,4 +1,8 @@
-import { KubernetesClient, ProxmoxClient, realClock, secretFile, TalosCli } from '@prox-ops/operations';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { secretFile } from '@prox-ops/operations/clients/secretFile';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { nodeImage, templateImage } from '../../../config/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';

@@ -1,5 +1,5 @@
-import { canStore } from '@prox-ops/operations';
-import type { LinstorAccess } from '@prox-ops/operations';
+import { canStore } from '@prox-ops/operations/clients/proxmox/site';
+import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
 import { hasHostnameDocument, newestContract } from '../../../config/contract';
 import type { Mapping } from '../../../config/reading/values';

@@ -1,4 +1,6 @@
-import { TalosError, type KubernetesNode, type Kubernetes, type TalosCli } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { familyOf } from '../../../config/ip';
 import { valueAt, type Mapping } from '../../../config/reading/values';

@@ -1,4 +1,6 @@
-import { LinstorClient, linstorTransport, type Kubernetes } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
+import { linstorTransport } from '@prox-ops/operations/clients/session';
 import type { LiveLinstor } from './compose';
 import type { Findings } from './findings';
 import { messageOf } from '../../run/exit';

@@ -1,4 +1,6 @@
-import { optionParts, uuidIn, type ProxmoxClient, type ProxmoxRow } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { optionParts, uuidIn } from '@prox-ops/operations/clients/proxmox/options';
 
 export interface LiveHost {
   name: string;

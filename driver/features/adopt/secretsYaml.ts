@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { TalosCli } from '@prox-ops/operations';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { parse } from 'yaml';
 import { mainDocument } from '../../plan/machines/documents';
 import type { Findings } from './findings';

@@ -1,4 +1,4 @@
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import {

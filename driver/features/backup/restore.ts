@@ -1,6 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProxmoxClient, ProxmoxError, TalosCli, TalosError } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken, savedEtcd, settingsOfSteps } from '../../engine/access';

@@ -1,7 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { exportFlux, firstAnswer, keepSnapshot, TalosCli } from '@prox-ops/operations';
+import { exportFlux } from '@prox-ops/operations/addOns/fluxExport';
+import { firstAnswer } from '@prox-ops/operations/clients/session';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
 import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { optionParts, type ProxmoxClient, tagsIn } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { optionParts, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readDescription } from '../../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';

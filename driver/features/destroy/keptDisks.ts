@@ -1,4 +1,6 @@
-import { type ClusterAccess, connect, realClock } from '@prox-ops/operations';
+import { connect } from '@prox-ops/operations/clients/session';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { cephLostWithVms } from '@prox-ops/operations/storage/rookCeph/teardown';
 import { patchesOf } from '../../../config/bootConfiguration';
 import { planCluster } from '../../../config/plan';

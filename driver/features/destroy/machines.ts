@@ -1,4 +1,5 @@
-import type { ProxmoxClient, ProxmoxSite } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
 import { plain, type StateEntry } from '../../engine/deployment';
 import { VM_TYPE } from '../../engine/state';
 import { messageOf } from '../../run/exit';

@@ -1,4 +1,7 @@
-import { PreconditionFailed, type ProxmoxClient, ProxmoxError, type VmMemberships } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { VmMemberships } from '@prox-ops/operations/clients/proxmox/memberships';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../../plan/privileges';

@@ -1,4 +1,7 @@
-import { connect, keepSnapshot, realClock, type ClusterAccess, type Session } from '@prox-ops/operations';
+import { connect, type Session } from '@prox-ops/operations/clients/session';
+import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import type { NodePlan } from '../../../config/plan';
 import { messageOf } from '../../run/exit';
 

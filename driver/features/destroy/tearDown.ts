@@ -1,4 +1,7 @@
-import { ProxmoxClient, ProxmoxError, type ProxmoxSite, realClock } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { ProxmoxClient, trustProxmoxCertificate } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { proxmoxOrigin } from '../../../config/reading/typed';
 import { pastedToken, PROXMOX_TOKEN } from '../../../config/secretKeys';
 import { secrets } from '../../run/secretFilter';

@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
-import { trustProxmoxCertificate, type ProxmoxClient } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { hostOf } from '../../../config/ip';
 import { Blocked } from '../../run/exit';
 

@@ -1,4 +1,5 @@
-import { ProxmoxError, type ProxmoxClient } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
 import { Blocked, type CommandError } from '../../run/exit';
 import { findingLines } from '../../show/plan';

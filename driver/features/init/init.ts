@@ -1,5 +1,8 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { idProblem, nodeOfHolder, tagsIn, type GitOpsTool } from '@prox-ops/operations';
+import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import { idProblem } from '@prox-ops/operations/clients/proxmox/ids';
+import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { nodeOfHolder } from '@prox-ops/operations/dataDisk/holder';
 import { withoutPrefix, withV } from '../../../config/reading/typed';
 import { counted } from '../../../config/problem';
 import type { Release, StackConfig } from '../../../config/schema';

@@ -1,5 +1,7 @@
 import { isIP, isIPv4 } from 'node:net';
-import { optionParts, type IdRules, type ProxmoxClient } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
+import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { contains, hostOf, networkOf, parseNetwork } from '../../../config/ip';
 import { readProxmox, type LiveHost, type LiveVm } from '../adopt/liveProxmox';
 

@@ -1,6 +1,7 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { SHUTDOWN_SECONDS } from '../../../config/advice';
-import type { GitOpsTool, IdRules } from '@prox-ops/operations';
+import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
 import { newestContract } from '../../../config/contract';
 import type { Release } from '../../../config/schema';

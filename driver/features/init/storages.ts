@@ -1,4 +1,4 @@
-import { canStore } from '@prox-ops/operations';
+import { canStore } from '@prox-ops/operations/clients/proxmox/site';
 import { Blocked, type CommandError } from '../../run/exit';
 import { hasRoomForNode } from './placement';
 import type { Host, Storage } from './site';

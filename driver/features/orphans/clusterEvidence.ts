@@ -1,16 +1,10 @@
-import {
-  connect,
-  hostsOf,
-  readEtcd,
-  realClock,
-  TalosError,
-  type ClusterAccess,
-  type EtcdView,
-  type KubernetesNode,
-  type LinstorNode,
-  type LinstorResource,
-  type Session,
-} from '@prox-ops/operations';
+import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { LinstorNode, LinstorResource } from '@prox-ops/operations/clients/linstor/types';
+import { connect, type Session } from '@prox-ops/operations/clients/session';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { hostsOf, readEtcd, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { ask } from './evidence';
 
 /** The members that the cluster knows. A source that did not answer is absent, and listed in `unknown`. */

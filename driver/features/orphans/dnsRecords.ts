@@ -1,6 +1,7 @@
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { Kubernetes, KubeObject } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import type { KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
 import { ask, type Evidence } from './evidence';
 import type { Leftover, Machine, Survey } from './leftover';
 import type { Own } from './own';

@@ -1,4 +1,4 @@
-import type { ResourceRow } from '@prox-ops/operations';
+import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { messageOf } from '../../run/exit';
 
 /** A file or an image on a storage. */

@@ -1,4 +1,6 @@
-import { optionParts, type ProxmoxClient, type ResourceRow, tagsIn, uuidIn } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { optionParts, tagsIn, uuidIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ask, type Evidence, type Guest, noEvidence, noteGuests, type StoredFile, type Volume } from './evidence';
 
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */

@@ -1,14 +1,7 @@
-import {
-  assertQuorumWithout,
-  holds,
-  hostsOf,
-  isDiskful,
-  lastCopies,
-  sameName,
-  type EtcdMember,
-  type EtcdView,
-  type KubernetesNode,
-} from '@prox-ops/operations';
+import { holds, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { EtcdMember } from '@prox-ops/operations/clients/talosOutput';
+import { assertQuorumWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
+import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/storage/linstor/rules';
 import type { ClusterEvidence } from './clusterEvidence';
 import type { Evidence } from './evidence';
 import type { Leftover, Machine, Target, Verdict } from './leftover';

@@ -1,4 +1,5 @@
-import { optionParts, type ProxmoxClient } from '@prox-ops/operations';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { ask, type Evidence } from './evidence';
 import type { Leftover, Survey } from './leftover';
 

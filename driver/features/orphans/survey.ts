@@ -1,4 +1,7 @@
-import { connect, ProxmoxClient, realClock, type Kubernetes } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { connect } from '@prox-ops/operations/clients/session';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, proxmoxToken } from '../../engine/access';

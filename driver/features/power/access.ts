@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterAccess } from '@prox-ops/operations';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { isMap, parseDocument } from 'yaml';
 import { linstorAccess } from '../../../config/linstorAccess';
 import { planCluster } from '../../../config/plan';

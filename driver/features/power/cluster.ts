@@ -1,4 +1,4 @@
-import type { ClusterAccess } from '@prox-ops/operations';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import { planCluster, targetOf } from '../../../config/plan';

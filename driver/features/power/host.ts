@@ -1,4 +1,5 @@
-import { readLeaseRecord, type Finding } from '@prox-ops/operations';
+import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
 import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';

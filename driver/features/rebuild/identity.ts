@@ -1,4 +1,7 @@
-import { KubernetesClient, realClock, TalosCli, type ClusterAccess } from '@prox-ops/operations';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import type { SecretsBundle } from '../secrets/bundle';
 import { messageOf } from '../../run/exit';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';

@@ -1,13 +1,11 @@
-import {
-  type ClusterAccess,
-  KubernetesClient,
-  LOST_STATE,
-  missingOfSnapshot,
-  ProxmoxWriter,
-  realClock,
-  TalosCli,
-  withDataDisk,
-} from '@prox-ops/operations';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { withDataDisk } from '@prox-ops/operations/dataDisk/holder';
+import { missingOfSnapshot } from '@prox-ops/operations/etcd/afterSnapshotRestore';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { type ClusterPlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

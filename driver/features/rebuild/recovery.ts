@@ -1,19 +1,11 @@
-import {
-  endRestoredRollout,
-  KubernetesClient,
-  KubernetesError,
-  KubernetesUnreachable,
-  type Leftovers,
-  type Look,
-  PreconditionFailed,
-  realClock,
-  recoverEtcd,
-  stepSettings,
-  TalosCli,
-  TalosError,
-  until,
-  WaitTimeout,
-} from '@prox-ops/operations';
+import { KubernetesClient, KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
+import { endRestoredRollout, type Leftovers } from '@prox-ops/operations/etcd/afterSnapshotRestore';
+import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
+import { type Look, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

@@ -1,6 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
-import { readSnapshot, PreconditionFailed, type SnapshotContents } from '@prox-ops/operations';
+import { readSnapshot, type SnapshotContents } from '@prox-ops/operations/etcd/contents';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
 import { etcdOf } from '../../../config/etcd';
 import { planCluster } from '../../../config/plan';

@@ -1,17 +1,13 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import {
-  awaitHealthy,
-  connect,
-  followFlux,
-  probeOnRequest,
-  realClock,
-  stepSettings,
-  storageReport,
-  type ClusterAccess,
-  type NewDisks,
-  type StorageReport,
-  type Talos,
-} from '@prox-ops/operations';
+import { followFlux } from '@prox-ops/operations/checks/flux';
+import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
+import { awaitHealthy } from '@prox-ops/operations/checks/runner';
+import { storageReport, type NewDisks, type StorageReport } from '@prox-ops/operations/checks/storageReport';
+import { connect } from '@prox-ops/operations/clients/session';
+import type { Talos } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

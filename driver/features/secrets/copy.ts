@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { listed } from '@prox-ops/operations';
+import { listed } from '@prox-ops/operations/runtime/errors';
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';

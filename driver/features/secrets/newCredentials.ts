@@ -1,4 +1,8 @@
-import { firstAnswer, KubernetesClient, realClock, TalosCli, type KubernetesNode } from '@prox-ops/operations';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import { firstAnswer } from '@prox-ops/operations/clients/session';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { Blocked, type CommandError, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';

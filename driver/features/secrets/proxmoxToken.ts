@@ -1,4 +1,4 @@
-import { ProxmoxClient } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { PROXMOX_TOKEN } from '../../../config/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';

@@ -1,4 +1,4 @@
-import { listed } from '@prox-ops/operations';
+import { listed } from '@prox-ops/operations/runtime/errors';
 import { talosClient } from '../../engine/stateEntries';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';

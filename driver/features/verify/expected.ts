@@ -1,4 +1,5 @@
-import type { ClusterAccess, ExpectedCluster, HeldCertificate } from '@prox-ops/operations';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import type { ExpectedCluster, HeldCertificate } from '@prox-ops/operations/verify/expected';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';

@@ -1,4 +1,4 @@
-import type { TalosCli } from '@prox-ops/operations';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { mapping, valueAt } from '../../../config/reading/values';

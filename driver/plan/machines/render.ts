@@ -1,4 +1,4 @@
-import type { ReleaseTarget } from '@prox-ops/operations';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { patchLayers } from '../../../config/machinePatches';
 import { installerImage, planCluster } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';

@@ -1,4 +1,6 @@
-import { holds, stepSettings, type Finding } from '@prox-ops/operations';
+import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken } from '../../engine/access';

@@ -1,4 +1,5 @@
-import { isOlderEtcd, type ReleaseTarget } from '@prox-ops/operations';
+import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { Upgrade, UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';

@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
 import { OWN_PACK } from '../../engine/policyPacks';
 import { recordUpgrade } from '../../engine/repairs/repairs';

@@ -1,5 +1,5 @@
-import type { InPlaceOptions, ReleaseTarget } from '@prox-ops/operations';
-import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { type InPlaceOptions, NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Undo } from '@prox-ops/operations/lease/leaseRecord';
 import { openStep, type StepInputs } from '@prox-ops/operations/step/step';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';

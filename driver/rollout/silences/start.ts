@@ -1,5 +1,5 @@
 import { IDENTITY_VARIABLE } from '@prox-ops/operations/clients/identity';
-import type { Kubernetes } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes } from '../../engine/access';
 import { decryptedConfig } from '../../engine/stackSecrets';

@@ -2,7 +2,7 @@ import { request as httpRequest, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
-import type { Kubernetes } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { exchange, type HttpAnswer } from '@prox-ops/operations/clients/http';
 import type { EndpointSlice } from '@prox-ops/operations/clients/kubernetesObjects';
 

@@ -58,3 +58,6 @@ function keys(schema: Schema | undefined, path: string): string[] {
     ...Object.entries(properties).flatMap(([key, inner]) => [`${path}.${key}`, ...keys(inner, `${path}.${key}`)]),
   ];
 }
+
+/** The index of `operations` gets no new names. */
+export const isFrozen = (entry: string) => entry.startsWith('export @prox-ops/operations ');

@@ -5,6 +5,7 @@ import { REPOSITORY } from '../support/stack-files';
 
 const PAGES = [
   ...readdirSync(REPOSITORY),
+  ...readdirSync(join(REPOSITORY, '.github')).map((file) => join('.github', file)),
   ...readdirSync(join(REPOSITORY, 'docs'), { recursive: true, encoding: 'utf8' }).map((file) => join('docs', file)),
 ].filter((file) => file.endsWith('.md'));
 /** Source files that a page names, like `driver/rollout/roll.ts`. Names in capitals are placeholders. */

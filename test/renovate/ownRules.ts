@@ -95,7 +95,7 @@ async function checkRules(renovate: Renovate): Promise<void> {
 
 /** Checks renovate.json5 with the validator, with a dry run that must find every pinned version, and with typical updates. */
 export async function checkOwnRules(renovate: Renovate): Promise<void> {
-  await renovate.validate('renovate.json5', REPOSITORY);
+  await renovate.validate('.github/renovate.json5', REPOSITORY);
   passed('renovate-config-validator --strict renovate.json5');
   const files = await renovate.dryRun('extract', REPOSITORY);
   const inFile = (name: string) =>

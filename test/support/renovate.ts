@@ -16,7 +16,7 @@ export interface RenovateConfig {
 
 /** Reads renovate.json5. JSON5 is valid JavaScript, so it needs no parser. */
 export function renovateConfig(): RenovateConfig {
-  const text = readFileSync(join(REPOSITORY, 'renovate.json5'), 'utf8');
+  const text = readFileSync(join(REPOSITORY, '.github/renovate.json5'), 'utf8');
   // The detour through JSON replaces the prototypes of the other context, which deepEqual would reject.
   return JSON.parse(JSON.stringify(runInNewContext(`(${text})`))) as RenovateConfig;
 }

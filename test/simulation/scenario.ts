@@ -25,10 +25,11 @@ export class Scenario extends SimulatedSite {
     return this.world.story?.join('\n') ?? '';
   }
 
-  /** Also asserts that no safety rule was broken. */
-  async expect(exitCode: number | 'killed', { result, process }: Run): Promise<void> {
+  /** Also asserts that no safety rule was broken. @param exitCode or the message of an error that ends the command. */
+  async expect(exitCode: number | 'killed' | RegExp, { result, process }: Run): Promise<void> {
     const found = await this.world.clock.run(Promise.race([result, process.ended.then(() => 'killed')]), 48 * HOUR);
-    assert.equal(found, exitCode === 'killed' ? exitCode : `exit code ${exitCode}`, this.story);
+    if (exitCode instanceof RegExp) assert.match(found, exitCode, this.story);
+    else assert.equal(found, exitCode === 'killed' ? exitCode : `exit code ${exitCode}`, this.story);
     assert.deepEqual(this.world.truth.violations, [], this.story);
   }
 

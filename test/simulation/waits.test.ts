@@ -1,34 +1,44 @@
 import assert from 'node:assert/strict';
+import { ANSWERS } from './answers';
 import { Scenario } from './scenario';
-import { MINUTE, WAITS, Work, type Wait } from './waits';
+import { WAITS } from './waits';
+import { MINUTE, Work, type Wait } from './work';
 
 function pass({ world: { clock } }: Scenario, minutes: number): Promise<void> {
   return clock.run(clock.delay(minutes * MINUTE), Infinity);
 }
 
-async function begin({ request, arrange }: Wait, isStuck: boolean): Promise<[Scenario, Work]> {
+async function begin({ request, arrange, takes }: Wait, isStuck: boolean): Promise<[Scenario, Work]> {
   const site = await Scenario.start({ ...request, manual: true });
-  const work = new Work(site.world.clock, isStuck);
-  arrange(site.world, work);
+  const work = new Work(site.world.clock, isStuck, takes);
+  arrange(site.world, work, site);
   await pass(site, 1);
   return [site, work];
 }
 
+function withoutWaiting({ story }: Scenario): string {
+  return story.replace(/^.*: waiting.*$/gm, '');
+}
+
 describe('simulated waits', () => {
-  for (const [what, wait] of Object.entries(WAITS))
+  for (const [what, wait] of Object.entries({ ...WAITS, ...ANSWERS }))
     describe(`for ${what}`, () => {
-      it('last as long as it makes progress, and disturb nothing', async () => {
+      const slow = wait.takes === undefined ? 'as long as it makes progress' : 'until a late answer';
+      it(`last ${slow}, and disturb nothing`, async () => {
         const [site, work] = await begin(wait, false);
         await site.expect(0, site.change());
-        assert.ok(work.minutes >= Work.MINUTES, site.story);
+        assert.ok(work.minutes >= work.takes, site.story);
         assert.doesNotMatch(site.story, /stalled|timed out/);
+        if (wait.exitCode === 0) assert.doesNotMatch(withoutWaiting(site), wait.cause);
+        site.assertHealthy();
       });
 
-      it('end at their limit with the cause, if it only changes without progress', async () => {
+      it('end at their limit with the cause, if it makes no progress', async () => {
         const [site, work] = await begin(wait, true);
         await site.expect(wait.exitCode ?? 4, site.change());
-        assert.ok(work.minutes >= wait.minutes[0] && work.minutes <= wait.minutes[1], `${work.minutes} minutes`);
-        assert.match(site.story.replace(/^.*: waiting.*$/gm, ''), wait.cause);
+        const [least, most] = wait.minutes;
+        assert.ok(work.minutes >= least && work.minutes <= most, `${work.minutes} minutes\n${site.story}`);
+        assert.match(withoutWaiting(site), wait.cause);
       });
 
       if (wait.isStorage)
@@ -42,7 +52,7 @@ describe('simulated waits', () => {
           assert.match(site.story, /Ctrl-C: the storage gets 120 s more/);
           assert.ok(work.minutes < 15, `${work.minutes} minutes`);
           assert.equal(site.world.api.at('/api/v1/nodes/w1').spec.unschedulable, undefined);
-          await pass(site, Work.MINUTES);
+          await pass(site, work.takes);
           await site.expect(0, site.change());
         });
     });

@@ -1,73 +1,7 @@
 import { KubernetesError } from '@prox-ops/operations';
-import type { VirtualClock } from './clock';
-import type { RollRequest } from './request';
+import { MINUTE, newVmOf, pulling, showing, type Wait, type Work } from './work';
 import { merge, type Any } from './world/apiServer';
-import type { Vm } from './world/vm';
 import type { World } from './world/world';
-
-export const MINUTE = 60_000;
-
-/** Something that takes much longer than any timeout. It begins when it is first looked at. */
-export class Work {
-  static readonly MINUTES = 60;
-  onBegin: () => void = () => undefined;
-  private began: number | undefined;
-
-  constructor(
-    private readonly clock: VirtualClock,
-    readonly isStuck: boolean,
-  ) {}
-
-  get minutes(): number {
-    return (this.clock.now() - (this.began ?? NaN)) / MINUTE;
-  }
-
-  /** From 0 to 1. */
-  share(): number {
-    if (this.began === undefined) this.onBegin();
-    this.began ??= this.clock.now();
-    return this.isStuck ? 0 : Math.min(1, this.minutes / Work.MINUTES);
-  }
-
-  /** What is left of `all`. Stuck work changes it, too: the cluster keeps writing. */
-  left(all: number): number {
-    return Math.ceil(all * (1 - this.share())) + (this.isStuck ? Math.floor(this.minutes) : 0);
-  }
-}
-
-/** Something that a run waits for. */
-export interface Wait {
-  request: RollRequest;
-  arrange: (world: World, work: Work) => void;
-  /** Of a run in which it is stuck: the least and the most, and what the run says. */
-  minutes: [number, number];
-  cause: RegExp;
-  /** Default: 4. */
-  exitCode?: number;
-  isStorage?: true;
-}
-
-/** Whether this is a VM that the run has made. */
-function newVmOf({ machines }: World, node: string): () => Vm | undefined {
-  const old = machines.of(node);
-  return () => (machines.of(node) === old ? undefined : machines.of(node));
-}
-
-/** The new machine pulls an image. @returns whether it is still doing so. */
-function pulling(world: World, work: Work, node: string): () => boolean {
-  const newVm = newVmOf(world, node);
-  return () => {
-    const vm = newVm();
-    if (vm) vm.downloaded = Math.floor(work.share() * 2 ** 29);
-    return vm !== undefined && work.share() < 1;
-  };
-}
-
-/** Changes what clients read of a kind of objects. */
-function showing({ api }: World, kind: string, change: (objects: Any[]) => Any[]): void {
-  const list = api.list.bind(api);
-  api.list = (path, query) => (path.endsWith(`/${kind}`) ? change(list(path, query) ?? []) : list(path, query));
-}
 
 /** Changes objects while the new machine of w1 is at work. */
 function whileCopying(world: World, work: Work, kind: string, patchOf: (object: Any) => object): void {
@@ -104,7 +38,7 @@ function longhorn(keepsDisks: boolean): Wait {
         spec.volumeName === 'music' && spec.nodeID !== 'w3' ? { spec: { healthyAt: '' } } : {},
       );
       showing(world, 'engines', () => {
-        const progress = Math.floor(work.isStuck ? work.minutes % 3 : (100 * work.minutes) / Work.MINUTES) || 0;
+        const progress = Math.floor(work.isStuck ? work.minutes % 3 : (100 * work.minutes) / work.takes) || 0;
         return [{ spec: { volumeName: 'music' }, status: { rebuildStatus: { w1: { isRebuilding: true, progress } } } }];
       });
     },
@@ -127,6 +61,7 @@ function drbdSync(world: World, work: Work, node: string, isDue: () => boolean):
     });
 }
 
+/** Waits whose progress a run can measure. */
 export const WAITS: Record<string, Wait> = {
   'the eviction of pods': {
     request: { nodes: ['w1'] },

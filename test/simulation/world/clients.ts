@@ -29,13 +29,15 @@ const GIVES_UP = { kubernetes: 40_000 };
 
 /** The clients of a process. */
 export function sessionOf(world: World, process: Process): Session {
-  return {
+  const session = {
     kubernetes: new KubernetesClient(world, process),
     apiServers: apiServersOf(world),
     talos: talosOf(world, process),
     proxmox: proxmoxOf(world, process),
     linstor: linstorOf(world, process),
   };
+  world.onSession(session);
+  return session;
 }
 
 function apiServersOf({ machines }: World): Session['apiServers'] {
@@ -256,7 +258,8 @@ function proxmoxOf(world: World, process: Process): Proxmox {
     vm: (vmId) =>
       ask(`GET VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
-        return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid };
+        const locked = vm?.lock !== undefined && { config: { lock: vm.lock } };
+        return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid, ...locked };
       }),
     isOff: (vmId) => ask(`GET VM ${vmId} status`, () => machines.vms.get(vmId)?.running !== true),
     writer: new ProxmoxTasks(world, process) as unknown as Proxmox['writer'],

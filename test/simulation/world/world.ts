@@ -4,6 +4,7 @@ import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
 import { KUSTOMIZATION, Truth } from '../truth';
 import { ApiServer } from './apiServer';
+import type { Session } from './clients';
 import { LinstorWorld } from './linstor';
 import { LonghornWorld } from './longhorn';
 import { RookWorld } from './rook';
@@ -38,6 +39,8 @@ export class World implements Surroundings {
   story: string[] | undefined;
   /** Decides what goes wrong with a request. */
   trouble: (call: Call) => Trouble = () => NO_TROUBLE;
+  /** May change the answers that a process gets from its clients. */
+  onSession: (session: Session) => void = () => undefined;
 
   constructor(
     readonly plan: ClusterPlan,

@@ -25,14 +25,19 @@ describe('a scheduled rollout whose merge is reverted', () => {
       reason = why;
       const log = events.length > 0 ? new RunLog(project.directory, newRunId()) : undefined;
       for (const event of events) log?.emit(event);
-      return Promise.resolve(ExitCode.ok);
+      const end = events.find((event) => event.type === 'run.finished');
+      return Promise.resolve((end?.exitCode ?? ExitCode.ok) as ExitCode);
     };
     await rollIfDue(project, roll, () => Promise.resolve(due));
     return reason;
   }
 
-  it('is forgotten if it has only waited for a window, or was blocked', async () => {
+  it('is forgotten if it has only waited for a window', async () => {
     assert.equal(await job('new release'), 'new release');
+    assert.equal(await job(undefined), undefined);
+  });
+
+  it('is forgotten if it was blocked', async () => {
     assert.equal(await job('new release', ending('stopped', ExitCode.blocked)), 'new release');
     assert.equal(await job(undefined), undefined);
   });

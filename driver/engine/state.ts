@@ -33,6 +33,8 @@ export interface StateResource {
   pendingReplacement?: boolean;
   /** Errors of its create or last update. The engine keeps such a resource, and updates it in place the next time. */
   initErrors?: string[];
+  /** When the engine created it, also as a replacement. Absent in entries that prox-ops has written. */
+  created?: string;
   inputs: Record<string, unknown>;
 }
 
@@ -101,6 +103,13 @@ export class StackState {
     return this.ofNode(node).some(
       ({ type, pendingReplacement }) => type === NODE_READY_TYPE && pendingReplacement === true,
     );
+  }
+
+  /** Whether the node's VM was created after its last join. Apart from that, it looks like a VM that is about to be deleted. */
+  hasUnjoinedVm(node: string): boolean {
+    const createdAt = (wanted: string): number =>
+      Date.parse(this.ofNode(node).find(({ type }) => type === wanted)?.created ?? '') || 0;
+    return this.hasVm(node) && this.isPastLastCheck(node) && createdAt(VM_TYPE) > createdAt(NODE_READY_TYPE);
   }
 
   /** Whether the node has a data disk that outlives its VM. */

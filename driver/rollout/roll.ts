@@ -82,7 +82,9 @@ async function run(options: StartedRoll): Promise<Result> {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
   if (takenBack.length > 0) return takeBackFirst(options, config, takenBack);
-  const requested = stillRequested(options, leaseIn(context)).filter((name) => name in config.nodes);
+  const requested = stillRequested(options, leaseIn(context)).filter(
+    (name) => name in config.nodes && !context.state.hasUnjoinedVm(name),
+  );
   if (requested.length > 0) return run({ ...options, replace: [...(options.replace ?? []), ...requested] });
   const plan = await withMethods(options.stack, previewed, config, options);
   const nodes = inOrder(chosen(plan, options), config, options);

@@ -14,7 +14,7 @@ describe('an interrupted roll --replace', function () {
     return { site, newVms: () => site.story.match(/deletes VM \d+ \(w1\)/g)?.length ?? 0 };
   }
 
-  for (const phase of ['evacuate', 'last check', 'delete VM', 'restore', 'uncordon'])
+  for (const phase of ['evacuate', 'last check', 'delete VM', 'configure', 'restore', 'uncordon'])
     it(`gives the node exactly one new VM when a plain roll continues it after ${phase}`, async () => {
       const { site, newVms } = await interrupted(phase);
       await site.expect(0, site.roll());
@@ -22,10 +22,9 @@ describe('an interrupted roll --replace', function () {
       assert.equal(newVms(), 1, site.story);
     });
 
-  it('replaces a new VM again that has not begun to join, as the same command would', async () => {
+  it('replaces a new VM that has not joined if the flag is given again', async () => {
     const { site, newVms } = await interrupted('configure');
-    await site.expect(0, site.roll());
-    await site.expect(0, site.roll());
+    await site.expect(0, site.roll('laptop', { replace: ['w1'] }));
     assert.equal(newVms(), 2, site.story);
   });
 

@@ -50,6 +50,20 @@ it('a state forgets a Cilium whose installation failed, so that it is repeated w
 });
 
 describe('the state of a node', () => {
+  it('tells a new VM that has not joined from an old one that is about to be deleted', () => {
+    const parent = 'urn:pulumi:lab::p::prox-ops:node:TalosNode::w1';
+    const entry = (type: string, created: string) => ({
+      urn: `urn:pulumi:lab::p::prox-ops:node:TalosNode$${type}::w1-part`,
+      type,
+      parent,
+      created,
+    });
+    const ready = { ...entry(NODE_READY_TYPE, '2026-01-01T10:01:00.123456789Z'), pendingReplacement: true };
+    const isNew = (created: string) =>
+      new StackState({ version: 3, deployment: { resources: [entry(VM_TYPE, created), ready] } }).hasUnjoinedVm('w1');
+    assert.deepEqual(['', '2026-01-01T10:00:00.5Z', '2026-03-01T08:00:00Z'].map(isNew), [false, false, true]);
+  });
+
   it('says whether its data disk outlives its VM', () => {
     const ready = (name: string, more: object) => ({
       urn: `urn:pulumi:lab::p::${NODE_READY_TYPE}::${name}-ready`,

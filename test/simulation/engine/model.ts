@@ -10,6 +10,8 @@ export interface Entry {
   pendingReplacement?: boolean;
   /** Its creation or last update failed half way. The next update changes it in place. */
   initErrors?: string[];
+  /** Only the order of these times counts. */
+  created?: string;
 }
 
 /** A provider failed after it had made the resource. */
@@ -163,7 +165,9 @@ export class EngineModel {
     const save = ({ id, outputs = {}, initErrors }: Made): void => {
       const entry = { urn, type, id, ...(parent !== undefined && { parent }), ...(initErrors && { initErrors }) };
       const others = this.entries.filter((one) => one.urn !== urn);
-      this.entries = [...others, { ...entry, inputs, outputs: { ...inputs, ...outputs } }];
+      const last = Math.max(0, ...this.entries.map((one) => Date.parse(one.created ?? '') || 0));
+      const created = new Date(last + 1000).toISOString();
+      this.entries = [...others, { ...entry, created, inputs, outputs: { ...inputs, ...outputs } }];
     };
     const act = (): Promise<Made> => provider.create(inputs).catch((error: unknown) => this.keepHalfMade(error, save));
     save((await this.perform('creating', step, inputs, act)) as Made);

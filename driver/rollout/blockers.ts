@@ -2,10 +2,12 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { StackConfig } from '../../config/schema';
+import { CONFIGURATION_TYPE } from '../engine/state';
+import { machineReport } from '../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../plan/privileges';
-import type { RolloutContext } from '../plan/rolloutContext';
+import { readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import { usedAddresses } from '../plan/usedAddresses';
 import { Blocked, type CommandError } from '../run/exit';
@@ -21,7 +23,7 @@ import { proxmoxToken } from '../engine/access';
  */
 export async function findBlockers(
   { log, stack }: ReplacementOptions,
-  plan: Pick<RollPlan, 'nodes' | 'prepare'>,
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'inPlace'>,
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
   const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);
@@ -47,6 +49,15 @@ export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): 
   refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
 }
 
+/** Without a preflight, `up` configures nodes. @throws CommandError if one would lose a setting that the state lacks. */
+export async function refuseLostSettings(stack: ReplacementOptions['stack'], plan: RollPlan): Promise<void> {
+  const isConfigured = plan.inPlace.some(({ type }) => type === CONFIGURATION_TYPE);
+  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
+  const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  refuse(blockers, '\nTo let a setting go, run prox-ops roll with that flag: prox-ops up has no --set.');
+}
+
 /** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
 export async function refuseUncreatable(
   stack: ReplacementOptions['stack'],
@@ -59,10 +70,10 @@ export async function refuseUncreatable(
   refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
 }
 
-function refuse(findings: Finding[]): void {
+function refuse(findings: Finding[], more = ''): void {
   if (findings.length === 0) return;
   const lines = findings.flatMap(findingLines).join('\n');
-  throw new Blocked(`${findings.length} blocker(s), nothing was changed:\n${lines}`);
+  throw new Blocked(`${findings.length} blocker(s), nothing was changed:\n${lines}${more}`);
 }
 
 /** Exported for its test. */

@@ -101,7 +101,7 @@ async function run(options: StartedRoll): Promise<Result> {
     await cleanUpAfterCrash(options, config, 'nothing to do');
     return { outcome: 'nothing to do', exitCode: ExitCode.ok };
   }
-  const { blocked: found, ...estimates } = await findBlockers(options, { nodes, prepare: plan.prepare }, context);
+  const { blocked: found, ...estimates } = await findBlockers(options, { ...plan, nodes }, context);
   const inProgress = namesInProgress(lease, context.state.halfReplacedNodes());
   const { stack, timeLimit, began, unattended = false, failedReleases = [] } = options;
   const waiting = nodes.filter(({ name }) => !inProgress.includes(name));

@@ -6,6 +6,7 @@ import { readState } from '../engine/state';
 import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { groupedBy } from '../run/format';
+import { refuseLostSettings } from './blockers';
 import { changeBatch } from './changeBatch';
 import { tryReadLease } from './lease';
 import { withMethods, withWatchTimes } from './nodeOrder';
@@ -48,6 +49,7 @@ export async function planUp(
   const plan = await withMethods(stack, interrupted.length > 0 ? await preview() : previewed, config, {});
   const nodes = withStrategy(plan.nodes, config, { approveMajor: true }).map(withoutReboot);
   refuseRollout(nodes);
+  await refuseLostSettings(stack, { ...plan, nodes });
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 

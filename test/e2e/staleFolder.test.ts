@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generations, release, talosVersions } from '../support/engine-cluster';
+import { editStack, generations, release, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 
 const NODE = 'k8s-work-1';
@@ -17,24 +17,43 @@ describe('a folder whose state is older than the cluster', () => {
     return finished.output;
   }
 
+  /** Afterwards, the state and the stack file are as they were. */
+  async function inOtherFolder(act: () => Promise<unknown>): Promise<void> {
+    const [state, stackFile] = [join(engine.project, 'old.json'), readFileSync(engine.stackFile)];
+    assert.equal((await engine.pulumi(['stack', 'export', '--file', state])).code, 0);
+    await act();
+    assert.equal((await engine.pulumi(['stack', 'import', '--file', state])).code, 0);
+    writeFileSync(engine.stackFile, stackFile);
+  }
+
   before(async () => {
     engine = await EngineLab.start({ base: 142, nodes: NODES, rollout: { healthPasses: 1, strategy: 'replace' } });
     await release(engine, 'v1.12.4');
     await expectExit(0, 'up');
     await engine.lab.armed();
-    const [state, stackFile] = [join(engine.project, 'old.json'), readFileSync(engine.stackFile)];
-    assert.equal((await engine.pulumi(['stack', 'export', '--file', state])).code, 0);
-    await release(engine, 'v1.12.5');
-    await expectExit(0, 'roll', '--yes', '--nodes', NODE);
-    assert.equal((await engine.pulumi(['stack', 'import', '--file', state])).code, 0);
-    writeFileSync(engine.stackFile, stackFile);
   });
 
   after(async () => {
     await engine?.close();
   });
 
+  it('names a machine setting of the other folder, and does not overwrite it', async () => {
+    const setSysctls = (sysctls: object): void =>
+      editStack(engine, (document, nodes) => document.setIn([...nodes, NODE, 'patches'], [{ machine: { sysctls } }]));
+    const [theirs, ours] = [{ 'vm.nr_hugepages': '64' }, { 'vm.swappiness': '10' }];
+    await inOtherFolder(() => (setSysctls(theirs), expectExit(0, 'up', '--yes')));
+    assert.match(await expectExit(0, 'plan'), /machine\.sysctls\.vm\.nr_hugepages/);
+    setSysctls(ours);
+    assert.match(await expectExit(2, 'up', '--yes'), /machine\.sysctls\.vm\.nr_hugepages/);
+    setSysctls({ ...theirs, ...ours });
+    await expectExit(0, 'up', '--yes');
+  });
+
   it('changes nothing, and names the newer release', async () => {
+    await inOtherFolder(async () => {
+      await release(engine, 'v1.12.5');
+      await expectExit(0, 'roll', '--yes', '--nodes', NODE);
+    });
     const before = generations(engine);
     for (const command of [['plan'], ['up', '--yes'], ['roll', '--yes', '--replace', NODE]])
       assert.match(

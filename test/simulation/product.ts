@@ -9,6 +9,9 @@ interface Product {
   'build/config/bootConfiguration': typeof import('../../config/bootConfiguration');
   'build/config/marks': typeof import('../../config/marks');
   'build/config/overrides': typeof import('../../config/overrides');
+  'build/driver/plan/preflightReport': typeof import('../../driver/plan/preflightReport');
+  'build/driver/plan/rolloutContext': typeof import('../../driver/plan/rolloutContext');
+  'build/driver/rollout/withoutDrain': typeof import('../../driver/rollout/withoutDrain');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
   'build/driver/features/power/cluster': typeof import('../../driver/features/power/cluster');
   'build/driver/features/power/host': typeof import('../../driver/features/power/host');

@@ -75,6 +75,6 @@ function nextText({ machines, open, snapshot }: Restored): string {
       'Next: prox-ops rebuild, which starts etcd from the archive'
     );
   if (open.length === 0)
-    return 'If you edited the stack file after the backup, repeat these edits. Next: prox-ops plan';
+    return 'Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Next: prox-ops plan';
   return [...open, `Only if etcd is lost: prox-ops destroy, then prox-ops rebuild --snapshot ${snapshot}`].join('\n');
 }

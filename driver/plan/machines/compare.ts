@@ -4,7 +4,7 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { documentsOf, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -72,6 +72,18 @@ function inputsOf(state: Sources['state'], node: string, type: string): Record<s
 export function appliedConfiguration(state: Sources['state'], node: string): string | undefined {
   const text = inputsOf(state, node, CONFIGURATION_TYPE)?.['machineConfigurationInput'];
   return typeof text === 'string' && /^machine:/m.test(text) ? text : undefined;
+}
+
+/** Whether the machine has other settings than the state. False if it does not answer. Costs less than `compareMachine`. */
+export async function hasOtherSettings({ state, talos }: Sources, node: string): Promise<boolean> {
+  const applied = appliedConfiguration(state, node);
+  if (applied === undefined) return false;
+  const address = String(inputsOf(state, node, CONFIGURATION_TYPE)?.['node']);
+  const live = await talos.machineConfiguration(address).catch((error: unknown) => {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    return applied;
+  });
+  return riskyChanges(applied, live).length > 0;
 }
 
 /** By the number of the NIC, in lower case. */

@@ -12,7 +12,7 @@ import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../settings';
-import { compareMachine, type Renewal, type Sources } from './compare';
+import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 
 /** A setting that the rollout changes. It has no secret. */
@@ -60,15 +60,23 @@ export async function machineReport(
     const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
     const isConfigured = plan.inPlace?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
     const keepsConfiguration = planned.found?.keepConfiguration === true;
-    const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
+    const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
+    const isOut = lease?.inProgress.some((one) => one.node === node) === true;
+    // An empty plan must not hide that another folder has changed a node.
+    const isIdle = plan.nodes.length === 0 && !isConfigured && isReady && !isOut;
+    const gets = action ? RENEWALS[action] : isConfigured || isIdle ? 'configuration' : undefined;
     if (!gets || (keepsConfiguration && gets === 'configuration')) continue;
     sources ??= await sourcesOf(stack, plan, context);
-    const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
+    if (isIdle && !(await hasOtherSettings(sources, node))) continue;
     const compared = await compareMachine(sources, planned, gets, isReady);
-    // A node that is out of service must return, and a new configuration may be the cure for one that stays.
-    const mayBlock = action !== undefined && action !== 'apply' && !lease?.inProgress.some((one) => one.node === node);
+    const isDrained = action !== undefined && action !== 'apply';
+    // For a node that was adopted without that list, every edit of the stack file looks like a loss.
+    const knowsEdits = !planned.found || config.adopted.nodes[node]?.undescribed !== undefined;
+    // A node that is out of service must return, and a new configuration may be the cure for one that is not Ready.
+    const mayBlock = !isOut && !isIdle && (isDrained || (isReady && knowsEdits));
     for (const of of ['vm', 'image', 'configuration'] as const) {
-      report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
+      if (!isIdle)
+        report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const lost = lostSettingFindings(
         { node, topic: of === 'vm' ? 'proxmox' : 'node' },
         compared[of],

@@ -101,12 +101,13 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       type: CONFIGURATION_TYPE,
       parent,
       inputs: {
+        node: node.address,
         kubernetes: release.kubernetes,
         kubelet: node.kubelet ?? release.kubernetes,
         satellite: node.satellite,
         ...(text && { machineConfigurationInput: text }),
       },
-      ids: { node: vm },
+      ids: { vm },
       provider: configurationProvider(world, process, node, guard),
     },
     ...steps.map(({ step }) => ({

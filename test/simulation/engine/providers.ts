@@ -117,7 +117,7 @@ export function configurationProvider(
       });
   return {
     diff: (olds, news) => {
-      if (olds['node'] !== news['node']) return 'replace';
+      if (olds['vm'] !== news['vm']) return 'replace';
       const differs = ['kubernetes', 'kubelet', 'satellite', 'machineConfigurationInput'].some(
         (key) => olds[key] !== news[key],
       );

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import type { RunLog } from '../../driver/run/runLog';
+import { SimulatedStack } from './engine/stack';
+import { Process } from './process';
+import { product } from './product';
+import { Scenario } from './scenario';
+
+const { preflightReport } = product('build/driver/plan/preflightReport');
+const { readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { planUp } = product('build/driver/rollout/withoutDrain');
+
+const NODES = ['w1', 'w2'];
+const THEIRS = "max-pods: '200'";
+const LOST = /machine\.kubelet\.extraArgs\.max-pods[^]*200.? on the machine, and none in the stack file/;
+
+describe('a folder that lacks a machine setting of another folder', function () {
+  this.timeout(30_000);
+  let site: Scenario;
+
+  const run = <T>(act: (stack: ReturnType<SimulatedStack['asStack']>) => Promise<T>): Promise<T> => {
+    const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'command'), NODES).asStack();
+    return site.world.clock.run(act(stack), 3_600_000);
+  };
+  const emptyPlan = () =>
+    run(async (stack) => preflightReport(stack, { nodes: [], prepare: [] }, await readRolloutContext(stack)));
+  const up = () =>
+    run((stack) => {
+      const options = { stack, log: {} as RunLog, runId: 'up', holder: 'up', signal: new AbortController().signal };
+      return planUp(options, site.file.read().config);
+    });
+  const setKubelet = (flags: string) => site.file.edit(/extraArgs: \{ [^}]* \}/, `extraArgs: { ${flags} }`);
+  const settingsOfW1 = () => site.world.settings.of(site.world.machines.of('w1'))?.active ?? '';
+
+  beforeEach(async () => {
+    site = await Scenario.start({ nodes: NODES, method: 'apply' });
+    const { entries } = site.backend;
+    await site.expect(0, site.change());
+    assert.deepEqual((await emptyPlan()).warnings, []);
+    site.backend.entries = entries;
+  });
+
+  it('is told so by a plan that changes no node', async () => {
+    site.file.edit(/^ +kubelet: .*\n/m, '');
+    const { blockers, warnings, differences } = await emptyPlan();
+    assert.deepEqual([blockers, differences, warnings.map(({ node }) => node)], [[], [], NODES]);
+    assert.match(`${warnings[0]?.object} ${warnings[0]?.found}`, LOST);
+  });
+
+  it('does not take it from the nodes with a setting of its own', async () => {
+    setKubelet("v: '3'");
+    await assert.rejects(up(), LOST);
+    await site.expect(2, site.change());
+    assert.match(site.message, LOST);
+    assert.match(settingsOfW1(), /max-pods/);
+  });
+
+  it('continues once its stack file has the setting', async () => {
+    setKubelet(`${THEIRS}, v: '3'`);
+    assert.equal((await up()).changes.length, 2);
+    await site.expect(0, site.change());
+    assert.match(settingsOfW1(), /"max-pods":"200","v":"3"/);
+  });
+
+  it('removes the setting if that is accepted', async () => {
+    setKubelet("v: '3'");
+    const accepted = NODES.map((node) => `${node}:machine.kubelet.extraArgs.max-pods`);
+    site.file.edit('strategy:', `acceptMissing: ${JSON.stringify(accepted)}, strategy:`);
+    await site.expect(0, site.change());
+    assert.doesNotMatch(settingsOfW1(), /max-pods/);
+  });
+});

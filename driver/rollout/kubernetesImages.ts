@@ -1,5 +1,7 @@
 import { kubernetesImages } from '@prox-ops/operations/methods/settings/differences';
+import { pullImage } from '@prox-ops/operations/node/downloads';
 import { connectCluster } from '../engine/access';
+import { clusterPorts } from '../engine/ports';
 import { readState } from '../engine/state';
 import { configurationsOf } from '../plan/machines/render';
 import type { PlannedNode } from '../plan/plan';
@@ -20,14 +22,16 @@ export async function pullKubernetesImages(
   const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
   if (updated.length === 0) return;
   const [config, state, lease] = await Promise.all([stackConfig(stack), readState(stack), tryReadLease(stack)]);
-  const { talos } = await connectCluster(stack, config);
+  const session = await connectCluster(stack, config);
+  const ctx = { clock: clusterPorts(stack).clock, signal };
   const render = configurationsOf(stack, config, state);
   // A node in progress has pulled them, and must be finished even if it cannot pull now.
   for (const { name } of updated.filter((node) => !namesInProgress(lease).includes(node.name)))
     for (const { image, namespace } of kubernetesImages(await render(name))) {
       if (signal.aborted) return;
       log.progress(`pulling ${image}`, name);
-      await talos.pullImage(config.nodes[name]?.address ?? '', image, namespace).catch((error: unknown) => {
+      const node = { name, address: config.nodes[name]?.address ?? '' };
+      await pullImage({ node, session, ctx }, image, namespace).catch((error: unknown) => {
         throw new CommandError(`Kubernetes stays as it is, because ${name} cannot pull ${image}: ${messageOf(error)}`);
       });
     }

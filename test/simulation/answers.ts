@@ -1,9 +1,8 @@
-import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmoxWriter';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { Process } from './process';
 import type { RollRequest } from './request';
-import { newVmOf, showing, type Wait, type Work } from './work';
+import { answering, newVmOf, showing, type Wait, type Work } from './work';
 import { merge, type Any } from './world/apiServer';
-import type { Session } from './world/clients';
 import type { World } from './world/world';
 
 const W1: RollRequest = { nodes: ['w1'] };
@@ -11,22 +10,6 @@ const C1: RollRequest = { nodes: ['c1'] };
 const KEPT: RollRequest = { ...W1, keepsDisks: true };
 /** Milliseconds. */
 const SOON = 1_000;
-
-/** Changes the answers to one request of a client, such as `talos.volumes`. */
-function answering<Client extends keyof Session, Request extends keyof NonNullable<Session[Client]>>(
-  world: World,
-  client: Client,
-  request: Request,
-  change: (answer: Any, ...args: Any[]) => unknown,
-): void {
-  const { onSession } = world;
-  world.onSession = (session) => {
-    onSession(session);
-    const requests: Any = session[client];
-    const ask = requests[request].bind(requests);
-    requests[request] = async (...args: unknown[]) => change(await ask(...args), ...args);
-  };
-}
 
 /** Something of the world happens only when the work is done. */
 function delaying<Part extends object>({ clock }: World, work: Work, part: Part, method: keyof Part): void {
@@ -131,6 +114,19 @@ export const ANSWERS: Record<string, Wait> = {
     cause: /held by admin@desktop.*Gave up after 300 s \(rollout\.lockTimeout\)/,
     exitCode: /^The stack is locked/,
   },
+  'the engine of a killed run': {
+    request: W1,
+    arrange: (world, work, { backend }) => {
+      const driver = new Process(world, 'laptop', 'roll');
+      const lock = backend.lock(new Process(world, 'laptop', 'engine', driver), world.clock.now());
+      driver.kill();
+      world.clock.every(SOON, () => void (work.isDone() && backend.unlock(lock)));
+    },
+    takes: 60.5,
+    minutes: [60.9, 61.1],
+    cause: /after 60 minutes.*kill 2\b/,
+    exitCode: /^The engine of a killed run \(pid 2\) still holds/,
+  },
   'a backup before the drain': backup(W1, 'before', 2),
   'a backup before the VM is deleted': backup(W1, 'during', 3),
   'a backup before the VM is restarted': backup({ ...W1, method: 'restart' }, 'during', 3),
@@ -225,7 +221,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 4.8,
     minutes: [5, 8],
-    cause: /etcd to be healthy without this node within 300 s.*c2 is not healthy/s,
+    cause: /etcd to be healthy without this node within 300 s.*c2 is not healthy \(NOSPACE\)/s,
     exitCode: 3,
   },
   'the HA manager to release a VM': membership('ha', 2, /the HA manager to release the VM within 120 s/),
@@ -307,7 +303,11 @@ export const ANSWERS: Record<string, Wait> = {
   ),
   'the reboot with new settings': slowBoot(
     { ...W1, method: 'staged' },
-    { takes: 4.8, minutes: [15, 16], cause: /failed with its new settings: its Talos API/ },
+    {
+      takes: 4.8,
+      minutes: [15, 16],
+      cause: /failed with its new settings: its Talos API.*take back stopped.*get machineconfig w1: no answer/s,
+    },
   ),
   'a machine to shut down for a restart': slowShutdown({ ...W1, method: 'restart' }, 3, [3, 5]),
   'a machine to shut down with its host': slowShutdown({ ...W1, method: 'host' }, 5, [15, 17]),

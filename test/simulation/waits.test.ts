@@ -16,6 +16,17 @@ async function begin({ request, arrange, takes }: Wait, isStuck: boolean): Promi
   return [site, work];
 }
 
+/** A run that gets Ctrl-C five minutes after the slow work has begun. */
+async function interrupted(wait: Wait, exitCode: number): Promise<[Scenario, Work]> {
+  const [site, work] = await begin(wait, false);
+  const { clock, processes } = site.world;
+  const run = site.change();
+  const driver = [...processes.values()].find((one) => one === run.process)!;
+  work.onBegin = () => clock.after(5 * MINUTE, () => driver.interrupt.abort());
+  await site.expect(exitCode, run);
+  return [site, work];
+}
+
 function withoutWaiting({ story }: Scenario): string {
   return story.replace(/^.*: waiting.*$/gm, '');
 }
@@ -41,14 +52,16 @@ describe('simulated waits', () => {
         assert.match(withoutWaiting(site), wait.cause);
       });
 
+      if (wait.isPull)
+        it('end at once after Ctrl-C', async () => {
+          const [site, work] = await interrupted(wait, 130);
+          assert.ok(work.minutes < 5.1, `${work.minutes} minutes`);
+          site.assertHealthy();
+        });
+
       if (wait.isStorage)
         it('end soon after Ctrl-C, and the next run finishes the node', async () => {
-          const [site, work] = await begin(wait, false);
-          const { clock, processes } = site.world;
-          const run = site.change();
-          const driver = [...processes.values()].find((one) => one === run.process)!;
-          work.onBegin = () => clock.after(5 * MINUTE, () => driver.interrupt.abort());
-          await site.expect(4, run);
+          const [site, work] = await interrupted(wait, 4);
           assert.match(site.story, /Ctrl-C: the storage gets 120 s more/);
           assert.ok(work.minutes < 15, `${work.minutes} minutes`);
           assert.equal(site.world.api.at('/api/v1/nodes/w1').spec.unschedulable, undefined);

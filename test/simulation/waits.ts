@@ -1,5 +1,5 @@
-import { KubernetesError } from '@prox-ops/operations';
-import { MINUTE, newVmOf, pulling, showing, type Wait, type Work } from './work';
+import { KubernetesError, TalosError } from '@prox-ops/operations';
+import { answering, MINUTE, newVmOf, pulling, showing, type Wait, type Work } from './work';
 import { merge, type Any } from './world/apiServer';
 import type { World } from './world/world';
 
@@ -59,6 +59,28 @@ function drbdSync(world: World, work: Work, node: string, isDue: () => boolean):
       const state = { disk_state: `SyncTarget(${percent.toFixed(2)}%)` };
       return { ...one, volumes: (one.volumes ?? []).map((volume) => ({ ...volume, state })) };
     });
+}
+
+/** The running machine of w1 pulls the images of its next release. */
+function imagePull(method: 'upgrade' | 'kubernetes', exitCode: number): Wait {
+  const arrange: Wait['arrange'] = (world, work) =>
+    answering(
+      world,
+      'talos',
+      'pullImage',
+      async (_, _address, _image, _namespace, seconds = 900, signal?: AbortSignal) => {
+        for (
+          const end = world.clock.now() + 1000 * seconds;
+          !work.isDone();
+          await world.clock.delay(MINUTE / 4, signal)
+        ) {
+          if (world.clock.now() >= end) throw new TalosError('unreachable', `no answer within ${seconds} s`);
+          world.machines.of('w1')!.downloaded = Math.floor(work.share() * 2 ** 28);
+        }
+      },
+    );
+  const cause = /w1 has downloaded nothing of \S+ for 15 minutes/;
+  return { request: { nodes: ['w1'], method }, arrange, minutes: [15, 16], cause, exitCode, isPull: true };
 }
 
 /** Waits whose progress a run can measure. */
@@ -195,6 +217,68 @@ export const WAITS: Record<string, Wait> = {
     },
     minutes: [4.5, 6],
     cause: /its etcd member to catch up/,
+  },
+  'a learner of etcd to catch up': {
+    request: { nodes: ['c1'] },
+    arrange: (world, work) => {
+      const newVm = newVmOf(world, 'c1');
+      const isLearning = (address: string): boolean => newVm()?.address === address && !work.isDone();
+      answering(world, 'talos', 'etcdStatus', (status, address) =>
+        isLearning(address) ? { ...status, learner: true, raftAppliedIndex: 100 - work.left(60) } : status,
+      );
+      answering(world, 'talos', 'etcdMembers', (members: Any[], address) => {
+        if (isLearning(address)) throw new TalosError('other', 'etcdserver: rpc not supported for learner');
+        return members.map((member) => (isLearning(member.address) ? { ...member, learner: true } : member));
+      });
+    },
+    minutes: [4.5, 6],
+    cause: /healthy voter within 300 s.*still a learner/s,
+  },
+  'the installer of an upgrade on a slow line': imagePull('upgrade', 3),
+  'the images of another Kubernetes on a slow line': imagePull('kubernetes', 2),
+  'the LINSTOR satellite of a node on a slow line': {
+    request: { nodes: ['w1'] },
+    arrange: (world, work) => {
+      const isPulling = pulling(world, work, 'w1');
+      const { linstor, clock } = world;
+      const up = linstor.satelliteUp.bind(linstor);
+      linstor.satelliteUp = (host) =>
+        isPulling() ? void clock.after(5_000, () => linstor.satelliteUp(host)) : up(host);
+    },
+    minutes: [9.5, 11],
+    cause: /the LINSTOR satellite to be ONLINE within 600 s.*its satellite: OFFLINE/s,
+  },
+  'the Longhorn manager of a node on a slow line': {
+    request: { nodes: ['w1'], longhorn: true },
+    arrange: (world, work) => {
+      const isPulling = pulling(world, work, 'w1');
+      const isOwn = ({ metadata }: Any): boolean => metadata.name === 'w1';
+      // Until it runs, Longhorn shows the disks of the old machine.
+      const { status } = world.api.all('/apis/longhorn.io/v1beta2/nodes').find(isOwn);
+      showing(world, 'v1beta2/nodes', (all) =>
+        all.map((one) => (isOwn(one) && isPulling() ? { ...one, status } : one)),
+      );
+    },
+    minutes: [5, 9],
+    cause: /Longhorn does not use its new disks yet.*default/,
+    exitCode: 0,
+  },
+  'the pods of the previous node': {
+    request: { nodes: ['w1', 'w2'] },
+    arrange: (world, work, site) => {
+      for (let at = 0; at < 15; at++)
+        world.workloads.add({ kind: 'ReplicaSet', namespace: 'shop', name: `app-${at}`, only: 'w1' });
+      const isDown = ({ metadata }: Any): boolean =>
+        metadata.namespace === 'shop' &&
+        site.outcomeOf('w1') !== undefined &&
+        site.phasesOf('w2').length > 0 &&
+        Number(metadata.labels.app.slice('app-'.length)) < work.left(15);
+      const status = { phase: 'Running', conditions: [], containerStatuses: [{ ready: false }] };
+      showing(world, 'pods', (all) => all.map((pod) => (isDown(pod) ? { ...pod, status } : pod)));
+    },
+    minutes: [5, 6],
+    cause: /what earlier nodes of this rollout served to be back within 300 s.*shop\/app-0/s,
+    exitCode: 2,
   },
   'LINSTOR to settle': {
     request: { nodes: ['w1'] },

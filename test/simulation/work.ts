@@ -2,6 +2,7 @@ import type { VirtualClock } from './clock';
 import type { RollRequest } from './request';
 import type { Scenario } from './scenario';
 import type { Any } from './world/apiServer';
+import type { Session } from './world/clients';
 import type { Vm } from './world/vm';
 import type { World } from './world/world';
 
@@ -52,6 +53,8 @@ export interface Wait {
   /** Default: 4. With 0, the run reports the cause and continues. */
   exitCode?: number | RegExp;
   isStorage?: true;
+  /** Ctrl-C ends it at once, before the node has left. */
+  isPull?: true;
 }
 
 /** Whether this is a VM that the run has made. */
@@ -74,4 +77,20 @@ export function pulling(world: World, work: Work, node: string): () => boolean {
 export function showing({ api }: World, kind: string, change: (objects: Any[]) => Any[]): void {
   const list = api.list.bind(api);
   api.list = (path, query) => (path.endsWith(`/${kind}`) ? change(list(path, query) ?? []) : list(path, query));
+}
+
+/** Changes the answers to one request of a client, such as `talos.volumes`. */
+export function answering<Client extends keyof Session, Request extends keyof NonNullable<Session[Client]>>(
+  world: World,
+  client: Client,
+  request: Request,
+  change: (answer: Any, ...args: Any[]) => unknown,
+): void {
+  const { onSession } = world;
+  world.onSession = (session) => {
+    onSession(session);
+    const requests: Any = session[client];
+    const ask = requests[request].bind(requests);
+    requests[request] = async (...args: unknown[]) => change(await ask(...args), ...args);
+  };
 }

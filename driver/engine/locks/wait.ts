@@ -22,10 +22,12 @@ const POLL_INTERVAL = 2000;
  * lock was free for this long. Otherwise this run would start in the middle of that rollout.
  */
 const QUIET = 15_000;
+/** The engine of a killed run may be draining a node or moving its data. It continues if this run gives up. */
+const ORPHAN_MINUTES = 60;
 
 /**
- * Waits until no run holds the stack's lock. Removes the lock of an owner that is gone. Waits without a time limit for
- * an engine whose driver was killed, because it finishes its current steps and ends.
+ * Waits until no run holds the stack's lock. Removes the lock of an owner that is gone. Waits longer for an engine
+ * whose driver was killed, because it finishes its current steps and ends.
  * @throws CommandError with the holder after the timeout, or when another run takes the lock again.
  */
 export async function waitForFreeLock(wait: LockWait): Promise<void> {
@@ -51,6 +53,14 @@ export async function waitForFreeLock(wait: LockWait): Promise<void> {
 function held(found: string): CommandError {
   const next = 'When you are sure that this run is gone: prox-ops unlock';
   return new CommandError(`The stack is locked: ${found}. Nothing was changed. ${next}`, ExitCode.held);
+}
+
+function stillAtWork({ pid }: StackLock): CommandError {
+  return new CommandError(
+    `The engine of a killed run (pid ${pid}) still holds the stack's lock after ${ORPHAN_MINUTES} minutes. Nothing was changed. ` +
+      `Run the same command again to wait longer. If the engine hangs, end it first: kill ${pid}`,
+    ExitCode.held,
+  );
 }
 
 class LockWatcher {
@@ -94,8 +104,10 @@ class LockWatcher {
   private async waitForEnd(lock: StackLock): Promise<void> {
     const { report, clock, signal, store } = this.wait;
     report(`waiting for the engine of a killed run (pid ${lock.pid}) to finish its current steps`);
+    const end = clock.elapsed() + ORPHAN_MINUTES * 60_000;
     while ((this.wait.ownership ?? ownership)(lock) === 'orphaned') {
       if (!(await store.list()).some(({ id }) => id === lock.id)) return;
+      if (clock.elapsed() >= end) throw stillAtWork(lock);
       await clock.delay(250, signal);
     }
   }

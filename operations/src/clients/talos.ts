@@ -181,9 +181,15 @@ export class TalosCli {
     await this.run(address, ['shutdown', '--force', '--wait=false'], QUICK);
   }
 
-  /** Downloads an image to the machine, so that a later change does not depend on the network. */
-  async pullImage(address: string, image: string, namespace = 'system', seconds = INSTALL / 1000): Promise<void> {
-    await this.run(address, ['image', 'pull', image, '--namespace', namespace], seconds * 1000);
+  /** Downloads an image to the machine, so that a later change does not depend on the network. The signal ends talosctl. */
+  async pullImage(
+    address: string,
+    image: string,
+    namespace = 'system',
+    seconds = INSTALL / 1000,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    await this.run(address, ['image', 'pull', image, '--namespace', namespace], seconds * 1000, signal);
   }
 
   /**
@@ -282,21 +288,21 @@ export class TalosCli {
     }
   }
 
-  private async run(address: string, args: string[], deadline: number): Promise<string> {
+  private async run(address: string, args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
     const file = await secretFile('talosconfig', this.talosconfig);
     try {
       const target = ['--talosconfig', file.path, '--endpoints', address, '--nodes', address];
-      return await this.spawn([...args, ...target], deadline);
+      return await this.spawn([...args, ...target], deadline, signal);
     } finally {
       file.remove();
     }
   }
 
-  private async spawn(args: string[], deadline: number): Promise<string> {
+  private async spawn(args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
     const command = describeCall(args);
     return new Promise((resolve, reject) => {
       // In its own process group, so that Ctrl-C does not interrupt a running upgrade. The driver decides about that.
-      const child = spawn(this.program, args, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+      const child = spawn(this.program, args, { detached: true, signal, stdio: ['ignore', 'pipe', 'pipe'] });
       const out: Buffer[] = [];
       const err: Buffer[] = [];
       let late = false;
@@ -308,6 +314,7 @@ export class TalosCli {
       child.stdout.on('data', (chunk: Buffer) => out.push(chunk));
       child.stderr.on('data', (chunk: Buffer) => err.push(chunk));
       child.on('error', (error) => {
+        if (error.name === 'AbortError') return;
         clearTimeout(timer);
         reject(
           new TalosError(

@@ -126,6 +126,7 @@ export function unhealthyMembers(view: EtcdView, except?: EtcdMember): string[] 
     .flatMap((member) => {
       const name = member.hostname || member.id;
       if (member.learner) return [`etcd member ${name} is still a learner`];
-      return isHealthy(view, member) ? [] : [`etcd member ${name} is not healthy`];
+      const errors = view.live.get(member.id)?.status.errors;
+      return isHealthy(view, member) ? [] : [`etcd member ${name} is not healthy${errors ? ` (${errors})` : ''}`];
     });
 }

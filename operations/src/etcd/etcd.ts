@@ -1,7 +1,7 @@
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import type { Left, Look, WaitTimeout } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
   assertMayReboot,
@@ -146,14 +146,19 @@ export async function isLearner(step: Step): Promise<boolean> {
 /** It must also have caught up with the others. */
 async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   let target: number | undefined;
+  let learnerTarget: number | undefined;
   const look = async (): Promise<Look<Record<string, string>>> => {
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     const member = memberOf(view, step.node);
     if (!member) return { waiting: 'its etcd member to appear' };
-    if (member.learner) return { waiting: 'its etcd member to become a voter (still a learner)' };
+    const newest = Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
+    if (member.learner) {
+      const left = await leftToLearn(step, (learnerTarget ??= newest));
+      return { waiting: 'its etcd member to become a voter (still a learner)', left };
+    }
     if (!isHealthy(view, member)) return { waiting: 'its etcd member to be healthy' };
-    target ??= Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
+    target ??= newest;
     const applied = view.live.get(member.id)?.status.raftAppliedIndex ?? 0;
     if (applied < target)
       return { waiting: `its etcd member to catch up (${applied} of ${target})`, left: { entries: target - applied } };
@@ -165,6 +170,12 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
     throw new PreconditionFailed(expected, waiting);
   };
   return waitFor(step, { timeout: step.settings.etcdTimeout, look, onTimeout });
+}
+
+/** A learner lists no members, so `readEtcd` leaves its status out. */
+async function leftToLearn({ session, node }: Step, target: number): Promise<Left | undefined> {
+  const status = await session.talos.etcdStatus(node.address).catch(() => undefined);
+  return status && { learner: Math.max(0, target - status.raftAppliedIndex) };
 }
 
 /** Without a healthy etcd no member can join. Then it is not the fault of the node, which must not be rolled back for it. */

@@ -16,7 +16,7 @@ export interface Objects {
 export interface Updating extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
   kubernetes: Kubernetes;
   objects: Objects;
-  /** Seconds for each pod. */
+  /** Seconds in which no further pod is replaced. */
   timeout: number;
 }
 
@@ -33,21 +33,16 @@ export async function updateComponent({ name, workload, others }: Component, upd
   );
   for (const dryRun of [true, false]) for (const object of own) await objects.apply(object, dryRun);
   const live = async (): Promise<Workload> => (await readWorkloads(kubernetes))(workload) ?? workload;
-  const pods = podsOf(await live());
   await until({
     clock,
     signal,
-    timeout: 1000 * timeout * Math.max(pods, 1),
+    timeout: 1000 * timeout,
     every: LOOK_EVERY,
     look: async () => progressOf(await live()),
     onWaiting: (text) => report(`${name}: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
       const next = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem, then prox-ops roll`;
-      throw new PreconditionFailed(
-        `new pods of ${name} within ${seconds} s (rollout.healthTimeout for each)`,
-        waiting,
-        next,
-      );
+      throw new PreconditionFailed(`new pods of ${name} within ${seconds} s (rollout.healthTimeout)`, waiting, next);
     },
   });
 }
@@ -64,13 +59,13 @@ function podsOf({ spec, status }: Workload): number {
 
 function progressOf(live: Workload): Look<void> {
   const { metadata, status = {} } = live;
-  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 1)) return { waiting: 'waiting for its controller' };
+  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 1))
+    return { waiting: 'waiting for its controller', left: { controller: 1 } };
   const pods = Math.max(podsOf(live), status.replicas ?? 0);
   const updated = status.updatedNumberScheduled ?? status.updatedReplicas ?? 0;
   const ready = status.numberAvailable ?? status.availableReplicas ?? 0;
-  return Math.min(updated, ready) >= pods
-    ? { done: undefined }
-    : { waiting: `${updated} of ${pods} pods new, ${ready} ready` };
+  if (Math.min(updated, ready) >= pods) return { done: undefined };
+  return { waiting: `${updated} of ${pods} pods new, ${ready} ready`, left: { old: podsOf(live) - updated } };
 }
 
 /** @param kubeconfig of the administrator: the driver's own roles cannot change roles. */

@@ -1,11 +1,50 @@
-import { TalosError } from '../clients/talos.js';
+import { TalosError, type Talos } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import type { Step } from '../step/step.js';
-import type { Left, Look } from '../runtime/waiting.js';
+import type { StepContext } from '../runtime/contract.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { OVER, until, type Left, type Look } from '../runtime/waiting.js';
 
 const MIB = 2 ** 20;
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
 const MOST_RESTARTS = 12;
+/** Seconds. Nothing grows while a slow disk unpacks an image. */
+const PULL_RESTS = 900;
+const LONGEST_PULL = 24 * 3600;
+/** Milliseconds. */
+const LOOK_EVERY = 10_000;
+
+/** The parts of a step that reach its machine. */
+interface Machine {
+  node: { name: string; address: string };
+  session: { talos: Pick<Talos, 'downloadedBytes' | 'pullImage'> };
+  ctx: Pick<StepContext, 'clock' | 'signal'>;
+}
+
+/** Pulls an image for as long as the download advances. Returns early after Ctrl-C. @throws TalosError, PreconditionFailed. */
+export async function pullImage(machine: Machine, image: string, namespace = 'system'): Promise<void> {
+  const { node, session, ctx } = machine;
+  const over = new AbortController();
+  const downloads = new Downloads(machine, PULL_RESTS);
+  const watched = until<never>({
+    clock: ctx.clock,
+    signal: AbortSignal.any([ctx.signal, over.signal]),
+    timeout: PULL_RESTS * 1000,
+    every: LOOK_EVERY,
+    look: () => downloads.with({ waiting: image }),
+    onTimeout: () => {
+      const found = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes`;
+      const next = `talosctl -n ${node.address} logs machined shows why. Then npx prox-ops roll`;
+      throw new PreconditionFailed('the download of the image to advance', found, next);
+    },
+  });
+  try {
+    await Promise.race([session.talos.pullImage(node.address, image, namespace, LONGEST_PULL, over.signal), watched]);
+  } catch (error) {
+    if (!ctx.signal.aborted) throw error;
+  } finally {
+    over.abort(OVER);
+  }
+}
 
 /** Measures the images that a machine downloads. On a slow line, nothing else about it changes for many minutes. */
 export class Downloads {
@@ -17,7 +56,7 @@ export class Downloads {
 
   /** @param timeout seconds of the wait. Most waits are short, so the machine is asked only after a quarter of them. */
   constructor(
-    private readonly step: Step,
+    private readonly step: Machine,
     private readonly timeout: number,
   ) {
     this.due = step.ctx.clock.elapsed() + (timeout * 1000) / 4;

@@ -44,7 +44,7 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
     every: LOOK_EVERY,
     look: async () => {
       missing = await reviewEarlier(step, node);
-      return missing.length === 0 ? { done: true } : { waiting: textOf(missing) };
+      return missing.length === 0 ? { done: true } : { waiting: textOf(missing), left: { missing: missing.length } };
     },
     onTimeout: ({ waiting }) => {
       throw new PreconditionFailed(

@@ -17,6 +17,7 @@ import {
 } from '../storage/longhorn/objects.js';
 import { waitFor, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
+import { Downloads } from '../node/downloads.js';
 import { keepsDataDisk, keptPlacesOf } from './keptStorage.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 
@@ -50,7 +51,9 @@ export async function renewDisks(step: Step): Promise<void> {
   if (!deleted || (await readNode(step))?.status?.nodeInfo?.machineID === deleted.machineId) return;
   const onTimeout = ({ waiting }: WaitTimeout): void =>
     step.report(`Longhorn does not use its new disks yet. Recreate them in its list of disks: ${waiting}`);
-  await waitFor(step, { timeout: TIMEOUT, every: POLL, look: () => renew(step, deleted.uuids), onTimeout });
+  const downloads = new Downloads(step, TIMEOUT);
+  const look = async (): Promise<Look<void>> => downloads.with(await renew(step, deleted.uuids));
+  await waitFor(step, { timeout: TIMEOUT, every: POLL, look, onTimeout });
 }
 
 async function renew(step: Step, uuids: string[]): Promise<Look<void>> {

@@ -190,6 +190,14 @@ describe('talosctl client', () => {
     await assert.rejects(talos.version('10.0.0.1'), /install talosctl in PATH, or set PROX_OPS_TALOSCTL to its path/);
   });
 
+  it('ends a pull when its signal is aborted', async () => {
+    program('setInterval(() => undefined, 1000);');
+    const stop = new AbortController();
+    const pulled = talos.pullImage('10.0.0.1', 'installer', 'system', 3600, stop.signal);
+    stop.abort();
+    await assert.rejects(pulled, /^TalosError: talosctl image pull installer/);
+  });
+
   it('does not wait for a reboot', async () => {
     prints('');
     await talos.reboot('10.0.0.1', 'powercycle');

@@ -32,15 +32,18 @@ describe("Talos' manifests", () => {
   const compare = () => compareManifests(world, world.inputs('w1').access.controlPlanes);
   const states = async () => (await compare()).map(({ state }) => state);
 
-  async function update(availableReplicas: number): Promise<void> {
+  async function update(availableReplicas: number, replicas = 2, newPods = replicas): Promise<void> {
     const { kubernetes, clock } = world;
     const edited = { metadata: { name: 'coredns', ...setBy('kubectl-edit', { 'f:data': { 'f:Corefile': {} } }) } };
     const objects = {
       read: ({ kind }: KubeObject) => Promise.resolve(kind === 'ConfigMap' ? edited : kubernetes.at(PATH)),
       apply: (object: KubeObject, dryRun: boolean) => Promise.resolve(void (dryRun || applied.push(object))),
     };
-    const status = { observedGeneration: 1, replicas: 2, updatedReplicas: 2, availableReplicas };
-    clock.after(5_000, () => kubernetes.put(PATH, { ...deployment('dns:2'), status }));
+    const spec = { ...deployment('dns:2').spec, replicas };
+    for (let updatedReplicas = 1; updatedReplicas <= newPods; updatedReplicas++) {
+      const status = { observedGeneration: 1, replicas, updatedReplicas, availableReplicas };
+      clock.after(20_000 * updatedReplicas, () => kubernetes.put(PATH, { ...deployment('dns:2'), spec, status }));
+    }
     const waiting = { clock, signal: new AbortController().signal, report: () => undefined, timeout: 30 };
     await clock.run(updateComponent((await compare())[0]!, { ...waiting, kubernetes, objects }));
   }
@@ -77,6 +80,17 @@ describe("Talos' manifests", () => {
       { ...SETTINGS, data: {} },
       { ...wanted, spec: { template: wanted.spec.template } },
     ]);
+  });
+
+  it('are waited for as long as pods are replaced', async () => {
+    await update(20, 20);
+    assert.deepEqual(await states(), ['current']);
+  });
+
+  it('fail after the timeout if no further pod is replaced', async () => {
+    const began = world.clock.now();
+    await assert.rejects(update(20, 20, 3), /3 of 20 pods new, 20 ready \(no progress for 30 s\)/);
+    assert.ok(world.clock.now() - began <= 92_000);
   });
 
   it('fail if a new pod does not become ready', async () => {

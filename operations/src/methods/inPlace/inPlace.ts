@@ -1,6 +1,7 @@
 import { onlyWithoutApi } from '../../lifecycle/withoutApi.js';
 import type { RebootMode } from '../../clients/talos.js';
 import { readNode } from '../../node/cordon.js';
+import { pullImage } from '../../node/downloads.js';
 import { etcdCanSpare } from '../../etcd/etcd.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
 import { fenced, readRolloutLease, recordProgress, requireLease } from '../../lease/rolloutLease.js';
@@ -101,10 +102,10 @@ export interface Installer {
 export class Upgrade extends InPlace {
   constructor(
     private readonly inputs: LifecycleInputs,
-    options: InPlaceOptions,
+    private readonly stepOptions: InPlaceOptions,
     private readonly image: string,
   ) {
-    super(inputs, options);
+    super(inputs, stepOptions);
   }
 
   override async leave(): Promise<void> {
@@ -114,9 +115,9 @@ export class Upgrade extends InPlace {
     if (await this.runs(this.inputs.release)) this.machine = 'changed';
     if (this.machine === 'changed' || steps.isStopped) return;
     // Before the cordon: a registry that does not answer must not keep a node out of the cluster.
-    await steps.phase('pull', () =>
-      steps.underLease('pull', ({ session, node }) => session.talos.pullImage(node.address, image)),
-    );
+    const pull = (step: Step): Promise<void> =>
+      pullImage({ ...step, ctx: { ...step.ctx, signal: this.stepOptions.ctx?.signal ?? step.ctx.signal } }, image);
+    await steps.phase('pull', () => steps.underLease('pull', pull));
     await this.drain();
   }
 

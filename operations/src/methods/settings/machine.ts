@@ -75,7 +75,7 @@ export function awaitConfiguration(step: Step, timeout: number): Promise<string>
       return { done: await step.session.talos.machineConfiguration(step.node.address) };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      return { waiting: 'its Talos API to answer' };
+      return { waiting: `its Talos API: ${error.message}` };
     }
   };
   return expectWithin(step, { expected: 'an answer of its Talos API', timeout, look });

@@ -9,6 +9,7 @@ import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { waitForPools } from './pools.js';
 import { openToReplicas } from './target.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
+import { Downloads } from '../../node/downloads.js';
 import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
@@ -93,7 +94,13 @@ async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> 
   };
   const timeout = settings.linstorSettleTimeout;
   const expected = 'the LINSTOR satellite to be ONLINE';
-  return waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look });
+  const downloads = new Downloads(step, timeout);
+  return waitForLinstor(step, {
+    expected,
+    setting: 'linstor.settleTimeout',
+    timeout,
+    look: async () => downloads.with(await look()),
+  });
 }
 
 /** Cancels the evacuation and checks that the flag is gone. Replicas that already move still finish. */

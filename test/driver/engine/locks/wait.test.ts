@@ -109,7 +109,7 @@ describe("waiting for the stack's lock", () => {
     assert.ok(scene.seconds < 28, String(scene.seconds));
   });
 
-  it("waits without a time limit for a killed run's engine", async () => {
+  it("waits longer than the timeout for a killed run's engine", async () => {
     const scene = new Scene([
       [0, [lock('a', 'orphaned')]],
       [900, []],

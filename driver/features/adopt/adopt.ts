@@ -3,6 +3,8 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { secretFile } from '@prox-ops/operations/clients/secretFile';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
+import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
+import { readInventory } from '@prox-ops/operations/clients/proxmox/site';
 import { nodeImage, templateImage } from '../../../config/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
@@ -15,7 +17,6 @@ import { describeMachines, type Described } from './describe';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
 import { readLinstor } from './liveLinstor';
-import { readProxmox } from './liveProxmox';
 import { pairNodes, type Pair } from './pairing';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
@@ -112,7 +113,8 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   options.report('reading Kubernetes and Talos');
   const nodes = await readNodes(kubernetes, talos);
   options.report(`reading Proxmox at ${endpoint}`);
-  const proxmox = await readProxmox(new ProxmoxClient(endpoint, proxmoxToken));
+  const client = new ProxmoxClient(endpoint, proxmoxToken);
+  const proxmox = await readDetails(client, await readInventory(client));
   const linstor = await readLinstor(kubernetes, linstorUrl, findings);
   const pairs = pairNodes(nodes, proxmox, findings);
   for (const { name, ready } of nodes)

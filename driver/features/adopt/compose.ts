@@ -1,6 +1,7 @@
 import { canStore } from '@prox-ops/operations/clients/proxmox/site';
 import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
+import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { hasHostnameDocument, newestContract } from '../../../config/contract';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
@@ -10,7 +11,6 @@ import { findTemplates, templateIds, type FoundTemplate } from './composeTemplat
 import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
 import { at, strings, text } from './liveCluster';
-import type { LiveHost, LiveProxmox } from './liveProxmox';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
 
@@ -36,7 +36,7 @@ export interface Composed {
 }
 
 /** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
-export function compose(pairs: Pair[], live: LiveProxmox, options: ComposeOptions, findings: Findings): Composed {
+export function compose(pairs: Pair[], live: Details, options: ComposeOptions, findings: Findings): Composed {
   const { linstor, endpoint, certificate } = options;
   const releases = composeReleases(pairs, findings);
   const variants = composeVariants(pairs);
@@ -138,7 +138,7 @@ function placesOn(host: string | undefined, pairs: Pair[]): Places {
   };
 }
 
-function composeProxmox(pairs: Pair[], live: LiveProxmox, findings: Findings): Mapping {
+function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mapping {
   const imageStorage = mostCommon(live.hosts.flatMap(imageStorages)) ?? 'local';
   const usual = { ...placesOn(undefined, pairs), imageStorage };
   const hosts = live.hosts.map((host) => {
@@ -153,7 +153,7 @@ function composeProxmox(pairs: Pair[], live: LiveProxmox, findings: Findings): M
       own.flatMap(({ options }) => numbered(options, kind)).flatMap(({ value }) => value['mapping'] ?? []);
     const places = { ...placesOn(host.name, pairs), imageStorage: able.includes(imageStorage) ? undefined : able[0] };
     return filled({
-      ...host,
+      ...{ name: host.name, memory: host.memory, cores: host.cores, bridges: host.bridges },
       storages: host.storages.map(({ name }) => name),
       pci: [...used('hostpci'), ...host.pci.filter((name) => !used('hostpci').includes(name))],
       usb: used('usb'),

@@ -1,8 +1,8 @@
+import type { Details } from '@prox-ops/operations/clients/proxmox/details';
 import { templateName } from '../../../config/plan';
 import type { Variant } from '../../../config/schema';
 import { BUILT_IN_VARIANTS } from '../../../config/variants';
 import type { Variants } from './composeVariants';
-import type { LiveProxmox } from './liveProxmox';
 import type { Pair } from './pairing';
 
 export interface FoundTemplate {
@@ -17,7 +17,7 @@ export interface FoundTemplate {
  */
 export function findTemplates(
   pairs: Pair[],
-  { vms }: LiveProxmox,
+  { vms }: Details,
   talos: string,
   { of }: Variants,
 ): Map<string, FoundTemplate> {
@@ -26,7 +26,7 @@ export function findTemplates(
     const [host, variant] = [own.host, of[node.name] ?? 'standard'];
     const vm = vms.find((one) => one.template && one.host === host && one.name === templateName(talos, variant, host));
     // The template of another cluster can have the same name.
-    const isOwn = [own, vm].every((one) => one?.config['description']?.includes(`schematic ${node.schematic}`));
+    const isOwn = [own, vm].every((one) => one?.config.description?.includes(`schematic ${node.schematic}`));
     if (vm && isOwn) found.set(`a-${host}-${variant}`, { vmId: vm.vmId, host, variant });
   }
   return found;
@@ -34,7 +34,7 @@ export function findTemplates(
 
 /** First ids of the two slots and of named variants. Their ranges are free, except for adopted templates in that of slot a. */
 export function templateIds(
-  { hosts, vms, containers = [] }: LiveProxmox,
+  { hosts, vms, containerIds }: Details,
   templates: Map<string, FoundTemplate>,
   variants: Variants,
 ): Record<string, number> {
@@ -43,7 +43,7 @@ export function templateIds(
   const offsetOf = ({ host, variant }: FoundTemplate): number =>
     hosts.findIndex(({ name }) => name === host) * 2 + BUILT_IN_VARIANTS.indexOf(variant);
   const own = [...templates.values()].filter(({ variant }) => BUILT_IN_VARIANTS.includes(variant));
-  const used = [...vms.map(({ vmId }) => vmId), ...containers];
+  const used = [...vms.map(({ vmId }) => vmId), ...containerIds];
   const ids: Record<string, number> = {};
   let first = 9000;
   for (const range of [

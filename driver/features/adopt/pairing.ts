@@ -1,4 +1,5 @@
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -6,7 +7,6 @@ import { macsOf } from '../../plan/machines/compare';
 import { byHardwareAddress } from '../../plan/machines/documents';
 import type { Findings } from './findings';
 import type { LiveNode } from './liveCluster';
-import type { LiveProxmox, LiveVm } from './liveProxmox';
 
 /** A node with its VM. */
 export interface Pair {
@@ -18,7 +18,7 @@ export interface Pair {
 }
 
 /** Finds the VM of each node by its SMBIOS UUID, the only reliable value that both Kubernetes and Proxmox have. */
-export function pairNodes(nodes: LiveNode[], { vms, offline }: LiveProxmox, findings: Findings): Pair[] {
+export function pairNodes(nodes: LiveNode[], { vms, offline }: Details, findings: Findings): Pair[] {
   return nodes.flatMap((node) => {
     const fitting = vms.filter((vm) => !vm.template && vm.uuid !== '' && vm.uuid === node.uuid);
     const [vm] = fitting;

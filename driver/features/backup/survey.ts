@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { optionParts, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
+import { type GuestConfig, readConfig, readVolumes } from '@prox-ops/operations/clients/proxmox/reads';
 import { readDescription } from '../../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';
@@ -22,17 +23,9 @@ export interface Survey {
 
 type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'isIdFree' | 'get'>;
 
-interface VmConfig {
-  description?: string;
-  cores?: number;
-  sockets?: number;
-  memory?: string | number;
-}
-
 /** Changes nothing. @throws ProxmoxError if Proxmox does not answer. */
 export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<Survey> {
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]);
-  const configOf = (host: string, vmId: number) => proxmox.get<VmConfig>(`/nodes/${host}/qemu/${vmId}/config`);
   const survey: Survey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
   for (const machine of await machinesOf(resources, proxmox, site)) {
     const entry = resources.find(({ urn }) => urn === machine.urn);
@@ -41,13 +34,13 @@ export async function surveyProxmox(proxmox: Api, cluster: string, resources: St
     if (node === undefined) continue;
     survey.nodes.push({ ...machine, node });
     if (machine.found === 'ours')
-      survey.changed.push(...changeOf(node, entry?.inputs, await configOf(machine.host, machine.vmId)));
+      survey.changed.push(...changeOf(node, entry?.inputs, await readConfig(proxmox, machine)));
   }
   for (const { vmid: vmId, node: host, name = '', template, tags } of rows) {
     const has = (tag: string): boolean => tagsIn(tags).includes(tag);
     if (!has('prox-ops')) continue;
     if (template === 1) {
-      const { description = '' } = await configOf(host, vmId);
+      const { description = '' } = await readConfig(proxmox, { host, vmId });
       survey.templates.push({ vmId, host, name, description: description.trimEnd() });
     } else if (has(cluster) && (has('controlplane') || has('worker')) && !survey.nodes.some((vm) => vm.name === name))
       survey.added.push(name);
@@ -57,7 +50,7 @@ export async function surveyProxmox(proxmox: Api, cluster: string, resources: St
   return survey;
 }
 
-function changeOf(node: string, inputs: unknown, config: VmConfig): ChangedNode[] {
+function changeOf(node: string, inputs: unknown, config: GuestConfig): ChangedNode[] {
   const description = config.description?.trimEnd() ?? '';
   const described = machineInDescription(description);
   if (!described) return [];
@@ -108,11 +101,9 @@ function machineInDescription(description: string): { release: ChangedNode['rele
 
 async function missingImages(proxmox: Api, resources: StateEntry[], hosts: string[]): Promise<string[]> {
   const found = resources.map(async ({ urn, type, inputs = {} }) => {
-    const { nodeName = '', datastoreId, fileName, contentType } = inputs as Record<string, string | undefined>;
+    const { nodeName = '', datastoreId = '', fileName, contentType } = inputs as Record<string, string | undefined>;
     if (!type.startsWith('proxmoxve:download') || contentType !== 'import' || !hosts.includes(nodeName)) return [];
-    const files = await proxmox.get<{ volid: string }[]>(
-      `/nodes/${nodeName}/storage/${datastoreId}/content?content=import`,
-    );
+    const files = await readVolumes(proxmox, nodeName, datastoreId, 'import');
     return files.some(({ volid }) => volid === `${datastoreId}:import/${fileName}`) ? [] : [urn];
   });
   return (await Promise.all(found)).flat();

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
+import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { hostOf } from '../../../config/ip';
 import { Blocked } from '../../run/exit';
 
@@ -71,7 +72,7 @@ export function sameFingerprint(left: string, right: string): boolean {
 export async function certificateToTrust(client: ProxmoxClient, served: X509Certificate): Promise<string> {
   // A self-signed certificate is its own authority.
   if (served.checkIssued(served)) return served.toString();
-  const hosts = await client.get<{ node: string; status?: string }[]>('/nodes');
+  const hosts = await client.get<ResourceRow[]>('/nodes');
   const host = hosts.find(({ status }) => status === 'online');
   const known = await client.get<{ pem?: string }[]>(`/nodes/${host?.node}/certificates/info`);
   const authority = known

@@ -1,7 +1,7 @@
+import type { LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/capacity';
 import { counted } from '../../../config/problem';
 import { Blocked, type CommandError } from '../../run/exit';
-import type { Host } from './site';
 
 /** The number of nodes of a cluster. */
 export interface Size {
@@ -21,13 +21,13 @@ export interface Placement {
 
 /** Hosts, and the name of the storage for the disks of their nodes. */
 interface Hosts {
-  hosts: Host[];
+  hosts: LiveHost[];
   disks: string;
 }
 
 /** What a host has for nodes, and the nodes that it has got. */
 interface Room extends Size {
-  host: Host;
+  host: LiveHost;
   memory: number;
   /** One object for all hosts if they share the storage. */
   pool: { free: number; nodes: number };
@@ -81,7 +81,7 @@ export function place(site: Hosts, size: Size): Placement {
   throw noRoom(site, size, `choose a smaller cluster: --control-planes ${controlPlanes} --workers ${workers} fits`);
 }
 
-export function hasRoomForNode(host: Host, disks: string): boolean {
+export function hasRoomForNode(host: LiveHost, disks: string): boolean {
   return tryToPlace({ hosts: [host], disks }, ONE_NODE, LEAST) !== undefined;
 }
 

@@ -2,43 +2,19 @@ import { isIP, isIPv4 } from 'node:net';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
+import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { contains, hostOf, networkOf, parseNetwork } from '../../../config/ip';
-import { readProxmox, type LiveHost, type LiveVm } from '../adopt/liveProxmox';
-
-const MIB = 2 ** 20;
-const GIB = 2 ** 30;
 
 /** What a new cluster can use. */
-export interface Site {
-  /** Hosts that are online. */
-  hosts: Host[];
-  offline: string[];
+export interface Site extends Details {
   /** Ids of all guests. */
   usedIds: Set<number>;
   idRules: IdRules | undefined;
-  /** VMs that run on online hosts, or can. */
-  vms: LiveVm[];
   /** The network that the hosts are in; undefined if no bridge has an address. */
   network: Network | undefined;
   nameservers: string[];
   /** Addresses of hosts and guests, also of those that are off. */
   addresses: Set<string>;
-}
-
-export interface Host extends Omit<LiveHost, 'storages'> {
-  /** MiB that no guest and no other program uses. */
-  free: number;
-  storages: Storage[];
-}
-
-export interface Storage {
-  name: string;
-  /** The type in Proxmox, like lvmthin or nfs. */
-  kind: string;
-  shared: boolean;
-  content: string[];
-  /** GiB. */
-  free: number;
 }
 
 export interface Network {
@@ -63,10 +39,9 @@ export interface Interface {
 
 /** Reads everything that the proposal depends on. Changes nothing. @throws ProxmoxError. */
 export async function readSite(client: ProxmoxClient): Promise<Site> {
-  const [{ hosts, vms, offline }, { hosts: loads, guests, storages, idRules }] = await Promise.all([
-    readProxmox(client),
-    client.site(),
-  ]);
+  const site = await client.site();
+  const details = await readDetails(client, { ...site, storages: site.storages.filter(({ available }) => available) });
+  const { hosts, vms } = details;
   const interfaces = await Promise.all(hosts.map(({ name }) => client.get<Interface[]>(`/nodes/${name}/network`)));
   const own = interfaces.flat().flatMap(({ cidr }) => (cidr === undefined ? [] : [cidr]));
   const guestAddresses = vms.flatMap(({ config }) =>
@@ -75,26 +50,9 @@ export async function readSite(client: ProxmoxClient): Promise<Site> {
     ),
   );
   return {
-    hosts: hosts.map((host) => {
-      const load = loads.find(({ name }) => name === host.name);
-      return {
-        ...host,
-        free: Math.floor(((load?.memory ?? 0) - (load?.memoryUsed ?? 0)) / MIB),
-        storages: storages
-          .filter(({ host: place, available }) => place === host.name && available)
-          .map(({ name, kind, shared, content, free = 0 }) => ({
-            name,
-            kind,
-            shared,
-            content,
-            free: Math.floor(free / GIB),
-          })),
-      };
-    }),
-    usedIds: new Set(guests.map(({ vmid }) => vmid)),
-    idRules,
-    offline,
-    vms,
+    ...details,
+    usedIds: new Set(site.guests.map(({ vmid }) => vmid)),
+    idRules: site.idRules,
     network: findNetwork(interfaces.flat(), hostOf(client.endpoint)),
     nameservers: await readNameservers(client, hosts[0]?.name ?? ''),
     addresses: new Set([...own, ...guestAddresses].map((cidr) => cidr.split('/')[0] ?? '')),

@@ -1,13 +1,13 @@
 import { canStore } from '@prox-ops/operations/clients/proxmox/site';
+import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import { Blocked, type CommandError } from '../../run/exit';
 import { hasRoomForNode } from './placement';
-import type { Host, Storage } from './site';
 
 /** The storages for disks and images, and the hosts that can have nodes with them. */
 export interface Storages {
   disks: string;
   images: string;
-  hosts: Host[];
+  hosts: LiveHost[];
 }
 
 /** etcd waits for each write, and loses its leader when a file server is slow. */
@@ -18,7 +18,7 @@ const FILE_SERVERS = ['nfs', 'cifs', 'glusterfs', 'cephfs'];
  * @param wanted storage for disks; the best one if absent.
  * @throws CommandError if there is none.
  */
-export function chooseStorages(hosts: Host[], wanted?: string): Storages {
+export function chooseStorages(hosts: LiveHost[], wanted?: string): Storages {
   const all = [...new Map(hosts.flatMap(({ storages }) => storages).map((one) => [one.name, one])).values()];
   const disks = all.filter((one) => canStore(one, 'images') && (wanted === undefined || one.name === wanted));
   // Each host downloads its images. On a shared storage, one host would delete those of another.
@@ -33,8 +33,9 @@ export function chooseStorages(hosts: Host[], wanted?: string): Storages {
 }
 
 /** `rank`: higher is better, and the first difference decides. */
-function pairOf(hosts: Host[], disks: Storage, images: Storage): { storages: Storages; rank: number[] } {
-  const on = (host: Host, { name }: Storage): Storage | undefined => host.storages.find((one) => one.name === name);
+function pairOf(hosts: LiveHost[], disks: LiveStorage, images: LiveStorage): { storages: Storages; rank: number[] } {
+  const on = (host: LiveHost, { name }: LiveStorage): LiveStorage | undefined =>
+    host.storages.find((one) => one.name === name);
   const able = hosts.filter((host) => on(host, disks) && on(host, images));
   const roomy = able.filter((host) => hasRoomForNode(host, disks.name));
   // If all hosts are full, the placement reports what they lack.
@@ -51,7 +52,7 @@ function pairOf(hosts: Host[], disks: Storage, images: Storage): { storages: Sto
   return { storages: { disks: disks.name, images: images.name, hosts: chosen }, rank: rank.map(Number) };
 }
 
-function noStorage(hosts: Host[], purpose: string, content: string, wanted: string | undefined): CommandError {
+function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: string | undefined): CommandError {
   const able = hosts.flatMap(({ storages }) => storages.filter(({ shared }) => content !== 'import' || !shared));
   const all = new Map(able.map((one) => [one.name, one.content]));
   const found = [...all].map(([name, kinds]) => `${name} (${kinds.join(', ')})`).join(', ') || 'no storage';

@@ -1,7 +1,16 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
+import type { ResourceRow, ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { optionParts, tagsIn, uuidIn } from '@prox-ops/operations/clients/proxmox/options';
-import { ask, type Evidence, type Guest, noEvidence, noteGuests, type StoredFile, type Volume } from './evidence';
+import {
+  type GuestConfig,
+  readConfig,
+  readSnapshotNames,
+  readStorages,
+  readVolumes,
+  type StorageRow,
+  type VolumeRow,
+} from '@prox-ops/operations/clients/proxmox/reads';
+import { ask, type Evidence, type Guest, noEvidence, noteGuests, type Volume } from './evidence';
 
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */
 export async function gather(proxmox: ProxmoxClient): Promise<Evidence> {
@@ -54,8 +63,6 @@ async function jobs<T>(
   for (const job of list ?? []) for (const id of idsOf(job)) if (id) found.jobs.set(id, path);
 }
 
-type Options = Record<string, unknown>;
-
 /** Reads the guests of one host, and the volumes in their configurations and snapshots. */
 async function gatherGuests(
   found: Evidence,
@@ -65,31 +72,26 @@ async function gatherGuests(
   rows: ResourceRow[],
 ): Promise<void> {
   for (const { vmid = 0, name = '', template } of rows) {
-    const path = `/nodes/${host}/${kind}/${vmid}`;
-    const config = await ask(found, `guest ${vmid}`, () => proxmox.get<Options>(`${path}/config`));
+    const guest = { node: host, type: kind, vmid };
+    const config = await ask(found, `guest ${vmid}`, () => readConfig(proxmox, guest));
     noteAttached(found, `guest ${vmid}`, config ?? {});
     if (config) found.machines.push(guestOf(vmid, host, name, template === 1, config));
-    await gatherSnapshots(found, proxmox, path, vmid);
+    await gatherSnapshots(found, proxmox, guest);
   }
 }
 
 /** A snapshot may need volumes that are no longer in the guest's configuration. */
-async function gatherSnapshots(found: Evidence, proxmox: ProxmoxClient, path: string, vmId: number): Promise<void> {
-  const who = `a snapshot of guest ${vmId}`;
-  const list = await ask(found, who, () => proxmox.get<{ name: string }[]>(`${path}/snapshot`));
-  for (const { name } of list ?? []) {
-    // The list also contains the current state.
-    if (name === 'current') continue;
-    const config = await ask(found, who, () => proxmox.get<Options>(`${path}/snapshot/${name}/config`));
-    noteAttached(found, who, config ?? {});
-  }
+async function gatherSnapshots(found: Evidence, proxmox: ProxmoxClient, guest: ProxmoxRow): Promise<void> {
+  const who = `a snapshot of guest ${guest.vmid}`;
+  for (const name of (await ask(found, who, () => readSnapshotNames(proxmox, guest))) ?? [])
+    noteAttached(found, who, (await ask(found, who, () => readConfig(proxmox, guest, name))) ?? {});
 }
 
 /**
  * Every value that looks like a volume counts. A disk may belong to a guest with another id, or be listed as unused.
  * Snippets are in `cicustom` (`user=local:snippets/x.yaml,network=...`) and `hookscript`.
  */
-function noteAttached(found: Evidence, guest: string, config: Options): void {
+function noteAttached(found: Evidence, guest: string, config: GuestConfig): void {
   const values = Object.values(config).filter((value) => typeof value === 'string');
   for (const part of values.flatMap((value) => value.split(','))) {
     const volid = /^(?:[\w-]+=)?([\w.-]+:\S+)$/.exec(part)?.[1];
@@ -97,8 +99,7 @@ function noteAttached(found: Evidence, guest: string, config: Options): void {
   }
 }
 
-function guestOf(vmId: number, host: string, name: string, template: boolean, config: Options): Guest {
-  const text = (key: string): string => (typeof config[key] === 'string' ? config[key] : '');
+function guestOf(vmId: number, host: string, name: string, template: boolean, config: GuestConfig): Guest {
   const created = optionParts(config['meta'])['ctime'];
   const pci = Object.keys(config).flatMap((slot) => {
     const mapping = /^hostpci\d+$/.test(slot) ? optionParts(config[slot])['mapping'] : undefined;
@@ -107,81 +108,43 @@ function guestOf(vmId: number, host: string, name: string, template: boolean, co
   return {
     vmId,
     host,
-    name: text('name') || text('hostname') || name,
+    name: config.name || config.hostname || name,
     template,
     uuid: uuidIn(config['smbios1']) ?? '',
-    description: text('description'),
-    tags: tagsIn(text('tags')),
+    description: config.description ?? '',
+    tags: tagsIn(config.tags),
     protected: config.protection === 1,
     ...(pci.length > 0 && { pci: Object.fromEntries(pci) }),
     ...(created !== undefined && { created: Number(created) }),
   };
 }
 
-interface StorageRow {
-  storage: string;
-  shared?: number;
-  enabled?: number;
-  /** For example `images,import`. Proxmox always sends it. */
-  content?: string;
-}
-
-interface Content {
-  volid: string;
-  vmid?: number;
-  size?: number;
-  /** LVM storages send it as text. */
-  ctime?: number | string;
-  parent?: string;
-}
-
-const FILES = ['snippets', 'import', 'iso'] as const;
+const CONTENTS = ['images', 'snippets', 'import', 'iso'] as const;
 
 /** Reads the volumes on all storages of one host. */
 async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: string): Promise<void> {
-  const rows = await ask(found, host, () => proxmox.get<StorageRow[]>(`/nodes/${host}/storage`));
+  const rows = await ask(found, host, () => readStorages(proxmox, host));
   for (const row of rows ?? []) {
     // The content of a disabled storage cannot be read or deleted.
     if (row.enabled === 0) continue;
     const holds = (row.content ?? '').split(',');
-    if (holds.includes('images')) await gatherImages(found, proxmox, host, row);
-    for (const content of FILES.filter((name) => holds.includes(name)))
-      await gatherFiles(found, proxmox, host, row, content);
+    const where = `storage ${row.storage} on ${host}`;
+    for (const content of CONTENTS.filter((name) => holds.includes(name)))
+      for (const listed of (await ask(found, where, () => readVolumes(proxmox, host, row.storage, content))) ?? []) {
+        const volume = volumeOf(listed, host, row);
+        if (content === 'images') noteImage(found, volume, listed);
+        else found.files.push({ ...volume, content });
+      }
   }
 }
 
-async function gatherImages(found: Evidence, proxmox: ProxmoxClient, host: string, row: StorageRow): Promise<void> {
-  for (const content of await listed(found, proxmox, host, row, 'images')) {
-    const { volid, vmid, parent } = content;
-    if (parent !== undefined) found.bases.add(`${row.storage}:${parent}`);
-    // For a linked clone, `base-9000-disk-0/vm-105-disk-0`, the last part has its id.
-    const vmId = Number(/[:/](?:vm|base)-(\d+)-[^/]*$/.exec(volid)?.[1] ?? vmid);
-    if (Number.isInteger(vmId)) found.images.push({ ...volumeOf(content, host, row), vmId });
-  }
+function noteImage(found: Evidence, volume: Volume, { volid, vmid, parent }: VolumeRow): void {
+  if (parent !== undefined) found.bases.add(`${volume.storage}:${parent}`);
+  // For a linked clone, `base-9000-disk-0/vm-105-disk-0`, the last part has its id.
+  const vmId = Number(/[:/](?:vm|base)-(\d+)-[^/]*$/.exec(volid)?.[1] ?? vmid);
+  if (Number.isInteger(vmId)) found.images.push({ ...volume, vmId });
 }
 
-async function gatherFiles(
-  found: Evidence,
-  proxmox: ProxmoxClient,
-  host: string,
-  row: StorageRow,
-  kind: StoredFile['content'],
-): Promise<void> {
-  for (const content of await listed(found, proxmox, host, row, kind))
-    found.files.push({ ...volumeOf(content, host, row), content: kind });
-}
-
-async function listed(
-  found: Evidence,
-  proxmox: ProxmoxClient,
-  host: string,
-  { storage }: StorageRow,
-  content: string,
-): Promise<Content[]> {
-  const path = `/nodes/${host}/storage/${storage}/content?content=${content}`;
-  return (await ask(found, `storage ${storage} on ${host}`, () => proxmox.get<Content[]>(path))) ?? [];
-}
-
-function volumeOf({ volid, size = 0, ctime }: Content, host: string, { storage, shared }: StorageRow): Volume {
+function volumeOf({ volid, size = 0, ctime }: VolumeRow, host: string, { storage, shared }: StorageRow): Volume {
   return { volid, storage, host, shared: shared === 1, size, ...(ctime !== undefined && { created: Number(ctime) }) };
 }

@@ -1,7 +1,7 @@
 import { sizeIn } from '../clients/proxmox/options.js';
-import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
-import { isCsiVolume } from './holder.js';
+import { type Api, isCsiVolume } from './holder.js';
 import { keyOf, type Slots } from '../clients/diskSlots.js';
+import { guestPath, readConfig } from '../clients/proxmox/reads.js';
 
 /**
  * Grows the data disk through the VM that it is attached to. The VM's own provider refuses this, because another VM owns
@@ -9,13 +9,13 @@ import { keyOf, type Slots } from '../clients/diskSlots.js';
  * @param size in GiB.
  */
 export async function growDataDisk(
-  api: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>,
+  api: Api,
   disk: Slots & { vmId: number; host: string; size: number },
 ): Promise<void> {
   const { vmId, host, size } = disk;
   const key = keyOf(disk);
-  const path = `/nodes/${host}/qemu/${vmId}`;
-  const config = await api.call<Record<string, unknown>>('GET', `${path}/config`);
+  const path = guestPath(disk);
+  const config = await readConfig(api, disk);
   const found = sizeIn(config[key]);
   if (found === undefined || found >= size || isCsiVolume(config[key], vmId)) return;
   await api.untilUnlocked(path);

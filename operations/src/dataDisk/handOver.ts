@@ -12,7 +12,6 @@ import {
   isCsiVolume,
   otherUser,
   ownerOf,
-  pathOf,
   restoreHolder,
   volumeAfterMove,
   type Api,
@@ -20,6 +19,14 @@ import {
 } from './holder.js';
 import { tagsIn } from '../clients/proxmox/options.js';
 import { eachDisk, holderName, keyOf, serialOf } from '../clients/diskSlots.js';
+import {
+  type GuestConfig,
+  guestPath,
+  readConfig,
+  readSnapshotNames,
+  readStatus,
+  readVolumes,
+} from '../clients/proxmox/reads.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;
@@ -42,7 +49,7 @@ interface HandOver {
 /** What Proxmox shows about the node's VM and its data disk. */
 interface Present {
   /** Configuration of the node's VM. */
-  config: Record<string, unknown>;
+  config: GuestConfig;
   /** The data disk that is attached to it. */
   attached: string | undefined;
   rows: ProxmoxRow[];
@@ -54,13 +61,11 @@ interface Present {
  * VM may get a data disk.
  */
 export async function usesDataDisk(api: Api, user: DiskUser): Promise<boolean> {
-  const { vmId, host } = user;
-  const vm = pathOf({ node: host, vmid: vmId });
-  const config = await api.call<Record<string, unknown>>('GET', `${vm}/config`);
+  const config = await readConfig(api, user);
   const drives = eachDisk(user).map((disk) => config[keyOf(disk)]);
-  if (drives.some((drive) => drive !== undefined && !isCsiVolume(drive, vmId))) return true;
+  if (drives.some((drive) => drive !== undefined && !isCsiVolume(drive, user.vmId))) return true;
   if (!drives.includes(undefined)) return false;
-  return (await api.call<{ status: string }>('GET', `${vm}/status/current`)).status === 'stopped';
+  return (await readStatus(api, user)) === 'stopped';
 }
 
 /** Call for a VM without a data disk whose next VM gets the disk of the holder. @throws PreconditionFailed. */
@@ -80,8 +85,7 @@ export async function checkHandOver(api: Api, user: DiskUser): Promise<HandOver>
 }
 
 async function readPresent(api: Api, user: DiskUser): Promise<Present> {
-  const vm = pathOf({ node: user.host, vmid: user.vmId });
-  const config = await api.call<Record<string, unknown>>('GET', `${vm}/config`);
+  const config = await readConfig(api, user);
   const rows = await machines(api);
   return { config, attached: dataDiskIn(config, user), rows, holder: await findHolder(api, rows, user) };
 }
@@ -169,17 +173,20 @@ export async function handOver(api: Api, user: DiskUser): Promise<string> {
 }
 
 async function moveToHolder(api: Api, user: DiskUser, { holder, volume }: HandOver): Promise<void> {
-  const { vmId, host } = user;
-  const vm = pathOf({ node: host, vmid: vmId });
-  await api.task(host, 'POST', `${vm}/move_disk?disk=${keyOf(user)}&target-vmid=${holder.vmid}&target-disk=unused0`);
-  await api.call('PUT', `${pathOf(holder)}/config?protection=1`);
+  const vm = guestPath(user);
+  await api.task(
+    user.host,
+    'POST',
+    `${vm}/move_disk?disk=${keyOf(user)}&target-vmid=${holder.vmid}&target-disk=unused0`,
+  );
+  await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
   const moved = await heldVolume(api, holder);
   if (moved === volume) return;
   throw wouldBeLost(user, volume, `it as unused0 of VM ${holder.vmid}`, moved ?? 'no disk');
 }
 
 /** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
-function refuseOtherDisks(config: Record<string, unknown>, user: DiskUser): void {
+function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
   const { node, vmId } = user;
   const kept = eachDisk(user).map(keyOf);
   const [, ...others] = Object.entries(config)
@@ -219,7 +226,7 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
  * shows the data of a detached disk. @throws PreconditionFailed.
  */
 export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): Promise<void> {
-  const config = await api.call<Record<string, unknown>>('GET', `${pathOf({ node: host, vmid: vmId })}/config`);
+  const config = await readConfig(api, { host, vmId });
   const found = Object.keys(config).filter((key) => key.startsWith('unused') && ownerOf(fileIn(config[key])) === vmId);
   if (found.length === 0) return;
   throw new PreconditionFailed(
@@ -245,15 +252,15 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   const { vmid, node } = owner;
   const failed = (found: string, next?: string): PreconditionFailed =>
     wouldBeLost(user, volume, `VM ${holderName(user)} on ${host}, which owns it`, `VM ${vmid} on ${found}`, next);
-  const { name } = await api.call<{ name?: string }>('GET', `${pathOf(owner)}/config`);
+  const { name } = await readConfig(api, owner);
   if (name !== holderName(user)) return failed(node);
   if (node === host)
     return failed(
       `${node}, without its tags`,
       `on ${host}: qm set ${vmid} --tags '${holderTags(user).join(';')}'${THEN_ROLL}`,
     );
-  const images = `/nodes/${host}/storage/${volume.split(':')[0]}/content?content=images`;
-  const exists = (await api.call<{ volid: string }[]>('GET', images)).some(({ volid }) => volid === volume);
+  const images = await readVolumes(api, host, volume.split(':')[0] ?? '', 'images');
+  const exists = images.some(({ volid }) => volid === volume);
   const folder = (of: string): string => `/etc/pve/nodes/${of}/qemu-server/`;
   return failed(
     `${node}, with an old copy of the disk`,
@@ -265,23 +272,19 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
 
 /** Whether Proxmox backs the disk up with the VM, which ends when the disk gets its holder. */
 export async function losesBackups(api: Api, user: DiskUser): Promise<boolean> {
-  const { vmId, host } = user;
-  const config = await api.call<Record<string, unknown>>('GET', `${pathOf({ node: host, vmid: vmId })}/config`);
+  const config = await readConfig(api, user);
   const drives = eachDisk(user).map((disk) => config[keyOf(disk)]);
-  return drives.some((drive) => ownerOf(fileIn(drive)) === vmId && !/,backup=0/.test(String(drive)));
+  return drives.some((drive) => ownerOf(fileIn(drive)) === user.vmId && !/,backup=0/.test(String(drive)));
 }
 
 /** Writes what is only in the VM's memory to its disks. */
-export async function shutDown(api: Api, { vmId, host }: DiskUser): Promise<void> {
-  const vm = pathOf({ node: host, vmid: vmId });
-  await api.task(host, 'POST', `${vm}/status/shutdown?timeout=${SHUTDOWN}&forceStop=1`);
+export async function shutDown(api: Api, user: DiskUser): Promise<void> {
+  await api.task(user.host, 'POST', `${guestPath(user)}/status/shutdown?timeout=${SHUTDOWN}&forceStop=1`);
 }
 
 /** Proxmox would leave the disk's part of the snapshot behind, where no VM could delete it any more. */
 export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume: string): Promise<void> {
-  const all = await api.call<{ name: string }[]>('GET', `${pathOf({ node: host, vmid: vmId })}/snapshot`);
-  // `current` is the VM itself.
-  const names = all.map(({ name }) => name).filter((name) => name !== 'current');
+  const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return;
   throw new PreconditionFailed(
     `no snapshot of VM ${vmId} that includes the data disk of ${node} (${volume})`,
@@ -296,17 +299,16 @@ export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, 
  * @throws PreconditionFailed if a running VM has another data disk or none: storage would start with an empty one.
  */
 export async function takeBack(api: Api, user: DiskUser): Promise<boolean> {
-  const vm = pathOf({ node: user.host, vmid: user.vmId });
-  const isOff = (await api.call<{ status: string }>('GET', `${vm}/status/current`)).status === 'stopped';
+  const isOff = (await readStatus(api, user)) === 'stopped';
   for (const disk of eachDisk(user)) await attachAgain(api, disk, isOff);
-  if (isOff) await api.task(user.host, 'POST', `${vm}/status/start`);
+  if (isOff) await api.task(user.host, 'POST', `${guestPath(user)}/status/start`);
   return isOff;
 }
 
 async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: boolean): Promise<void> {
-  const { node, vmId, host, slot } = user;
-  const [vm, key] = [pathOf({ node: host, vmid: vmId }), keyOf(user)];
-  const attached = await attachedVolume(api, vm, user);
+  const { node, vmId, slot } = user;
+  const key = keyOf(user);
+  const attached = await attachedVolume(api, user, user);
   if (ownerOf(attached) === vmId) return;
   const holder = await findHolder(api, await machines(api), user);
   // A node can be rebooted while the stack file has a further disk that was not created yet.
@@ -323,7 +325,7 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
   if (attached !== undefined) return;
   // Proxmox backed it up while the VM owned it.
   const drive = new URLSearchParams({ [key]: driveOf(held, slot, true) });
-  await api.call('PUT', `${vm}/config?${drive.toString()}`);
+  await api.call('PUT', `${guestPath(user)}/config?${drive.toString()}`);
 }
 
 /** A data disk in the configuration of a VM, as the VM's provider sets it. */

@@ -1,10 +1,17 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { assertIdIsAllowed } from '../clients/proxmox/ids.js';
-import { ProxmoxError } from '../clients/proxmox/request.js';
+import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { eachDisk, holderName, keyOf, serialOf, type Slots } from '../clients/diskSlots.js';
+import {
+  type GuestConfig,
+  type GuestPlace,
+  guestPath,
+  readConfig,
+  readSnapshotNames,
+  readVolumes,
+} from '../clients/proxmox/reads.js';
 
 /**
  * A data disk belongs to its own VM, the holder, which never runs and is protected. Proxmox deletes a disk only with its
@@ -40,8 +47,6 @@ const OF_NODE = /^data(\d*)-of-(.+)$/;
 const OWNER = /[:/]vm-(\d+)-[^/]*$/;
 /** Proxmox CSI gives its volumes this owner by default. No such VM exists. */
 const CSI_OWNER = 9999;
-
-type Config = Record<string, unknown>;
 
 export type Api = Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
 
@@ -96,7 +101,7 @@ export async function otherUser(
   );
   const found = others.map(async (row) => {
     // The VMs of a host that is down cannot be read.
-    const config = await api.call<Config>('GET', `${pathOf(row)}/config`).catch((): Config => ({}));
+    const config = await readConfig(api, row).catch((): GuestConfig => ({}));
     const slot = Object.keys(config).find((key) => ATTACHED.test(key) && fileIn(config[key]) === volume);
     const detach = `shut VM ${row.vmid} down and detach the disk: qm set ${row.vmid} --delete ${slot}`;
     return slot === undefined ? [] : [{ row, detach }];
@@ -107,7 +112,7 @@ export async function otherUser(
 /** The data disk that the node's VM owns. @throws Error if its holder was deleted: a new one would have an empty disk. */
 async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Promise<string | undefined> {
   const vm = rows.find(({ vmid }) => vmid === order.vmId);
-  const volume = vm && (await attachedVolume(api, pathOf(vm), order));
+  const volume = vm && (await attachedVolume(api, vm, order));
   const owner = ownerOf(volume);
   if (owner === order.vmId) return volume;
   if (owner === undefined || isCsiVolume(volume, order.vmId) || rows.some(({ vmid }) => vmid === owner))
@@ -120,14 +125,13 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
 
 /** Whether this update replaces the VM, and Proxmox can give its disk to another VM: on the same host, without snapshots. */
 async function canMove(api: Api, order: DataDiskOrder, volume: string, isReplaced: boolean): Promise<boolean> {
-  const { vmId, host, description } = order;
+  const { description } = order;
   if (description === '') return false;
-  const path = pathOf({ node: host, vmid: vmId });
-  const config = await api.call<Config>('GET', `${path}/config`).catch(() => undefined);
-  const running = config?.['description'];
+  const config = await readConfig(api, order).catch(() => undefined);
+  const running = config?.description;
   if (fileIn(config?.[keyOf(order)]) !== volume) return false;
-  if (!isReplaced && (typeof running !== 'string' || running.trimEnd() === description)) return false;
-  return (await api.call<unknown[]>('GET', `${path}/snapshot`)).length === 1;
+  if (!isReplaced && (running === undefined || running.trimEnd() === description)) return false;
+  return (await readSnapshotNames(api, order)).length === 0;
 }
 
 /** The name that Proxmox gives to the first disk of another VM. */
@@ -181,7 +185,7 @@ export function isCsiVolume(drive: unknown, vmId: number): boolean {
   return owner !== undefined && owner !== vmId && (owner === CSI_OWNER || !/-disk-\d+(\.\w+)?$/.test(volume));
 }
 
-export function dataDiskIn(config: Config, disk: DiskUser): string | undefined {
+export function dataDiskIn(config: GuestConfig, disk: DiskUser): string | undefined {
   return isCsiVolume(config[keyOf(disk)], disk.vmId) ? undefined : fileIn(config[keyOf(disk)]);
 }
 
@@ -236,20 +240,10 @@ export async function createHolder(api: Api, order: DataDiskOrder, withDisk: boo
  */
 async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
   const { vmId, host, storage, node } = order;
-  const volumes = await api.call<{ vmid?: number; volid: string }[]>(
-    'GET',
-    `/nodes/${host}/storage/${storage}/content?content=images`,
-  );
+  const volumes = await readVolumes(api, host, storage, 'images');
   for (let id = holderId(vmId, order.slot); id < LAST_ID; id++) {
     await assertIdIsAllowed((path) => api.call('GET', path), id);
-    const free = await api.call('GET', `/cluster/nextid?vmid=${id}`).then(
-      () => true,
-      (error: unknown) => {
-        if (error instanceof ProxmoxError && error.status === 400) return false;
-        throw error;
-      },
-    );
-    if (!free) continue;
+    if (!(await isIdFree(api, id))) continue;
     const left = volumes.find(({ vmid }) => vmid === id);
     if (!left) return id;
     if (id === holderId(vmId, order.slot))
@@ -264,9 +258,9 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
 
 /** Detaches the disk from the holder, so that a start by accident cannot write to it, and protects the holder. */
 async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promise<string> {
-  const path = pathOf(holder);
+  const path = guestPath(holder);
   await api.untilUnlocked(path);
-  const config = await api.call<Config>('GET', `${path}/config`);
+  const config = await readConfig(api, holder);
   if (config['scsi0'] !== undefined) await api.call('PUT', `${path}/config?delete=scsi0`);
   if (config['protection'] !== 1) await api.call('PUT', `${path}/config?protection=1`);
   const volume = await heldVolume(api, holder);
@@ -279,7 +273,7 @@ async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promi
 
 /** @throws PreconditionFailed if the holder has a volume of an application instead. */
 export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string | undefined> {
-  const config = await api.call<Config>('GET', `${pathOf(holder)}/config`);
+  const config = await readConfig(api, holder);
   const volume = fileIn(config['unused0'] ?? config['scsi0']);
   if (!/vm-\d+-pvc-/.test(volume ?? '')) return volume;
   throw new PreconditionFailed(
@@ -289,15 +283,11 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
   );
 }
 
-/** The volume in the data disk's slot of a node's VM. @param vm its path in the API. */
-export async function attachedVolume(api: Api, vm: string, disk: Slots): Promise<string | undefined> {
-  return fileIn((await api.call<Config>('GET', `${vm}/config`))[keyOf(disk)]);
+/** The volume in the data disk's slot of a node's VM. */
+export async function attachedVolume(api: Api, vm: GuestPlace, disk: Slots): Promise<string | undefined> {
+  return fileIn((await readConfig(api, vm))[keyOf(disk)]);
 }
 
 export function fileIn(drive: unknown): string | undefined {
   return typeof drive === 'string' ? drive.split(',')[0]?.replace(/^file=/, '') : undefined;
-}
-
-export function pathOf({ node, vmid }: Pick<ProxmoxRow, 'node' | 'vmid'>): string {
-  return `/nodes/${node}/qemu/${vmid}`;
 }

@@ -1,7 +1,7 @@
 import { machines } from '../clients/proxmox/guests.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { handOverProblem } from './handOver.js';
-import { attachedVolume, findHolder, heldVolume, ownerOf, pathOf, type Api, type DiskUser } from './holder.js';
+import { attachedVolume, findHolder, heldVolume, ownerOf, type Api, type DiskUser } from './holder.js';
 import { holderName } from '../clients/diskSlots.js';
 
 /**
@@ -12,7 +12,7 @@ import { holderName } from '../clients/diskSlots.js';
  */
 export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolean): Promise<void> {
   const { node, vmId, host } = user;
-  const volume = await attachedVolume(api, pathOf({ node: host, vmid: vmId }), user);
+  const volume = await attachedVolume(api, { host, vmId }, user);
   if (ownerOf(volume) !== vmId) return;
   const expected = `the data disk of ${node} (${volume}) to outlive its VM`;
   const found = `VM ${vmId} owns it, so Proxmox would delete it`;

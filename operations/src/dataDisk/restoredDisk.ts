@@ -11,11 +11,11 @@ import {
   heldVolume,
   holderId,
   ownerOf,
-  pathOf,
   volumeAfterMove,
 } from './holder.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
+import { guestPath, readConfig, readStatus, readVolumes } from '../clients/proxmox/reads.js';
 
 /*
  * Proxmox restores a backup of a node as a VM that owns a copy of the data disk. That copy takes the place and the name of
@@ -32,8 +32,6 @@ export interface RestoredDisk extends DataDiskOrder {
   known: string | undefined;
   backup: boolean;
 }
-
-type Config = Record<string, string | undefined>;
 
 interface Found {
   source: ProxmoxRow;
@@ -59,7 +57,7 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
   if (source?.node !== host)
     throw new PreconditionFailed(`VM ${from} on ${host}`, source ? `it on ${source.node}` : 'no such VM', again);
   for (const row of vm ? [source, vm] : [source]) {
-    const { name, tags, lock } = await configOf(api, row);
+    const { name, tags, lock } = await readConfig(api, row);
     const isOfOtherCluster = tagsIn(tags).includes('prox-ops') && !tagsIn(tags).includes(cluster);
     if (lock !== undefined)
       throw new PreconditionFailed(`VM ${row.vmid} without a lock`, lock, 'wait until its task ends');
@@ -69,7 +67,7 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
         `${name} (tags: ${tags ?? 'none'})`,
         again,
       );
-    const { status } = await api.call<{ status: string }>('GET', `${pathOf(row)}/status/current`);
+    const status = await readStatus(api, row);
     if (status !== 'stopped')
       throw new PreconditionFailed(
         `VM ${row.vmid} to be off`,
@@ -77,9 +75,9 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
         `on ${row.node}: qm shutdown ${row.vmid}`,
       );
   }
-  const config = await configOf(api, source);
+  const config = await readConfig(api, source);
   // Each restore gets a new generation id.
-  const found = { source, holder, vm, mark: `${MARK}${from}-${(config['vmgenid'] ?? '0').slice(0, 8)}` };
+  const found = { source, holder, vm, mark: `${MARK}${from}-${(config.vmgenid ?? '0').slice(0, 8)}` };
   const restored = fileIn(config[keyOf(disk)]);
   const held = holder && (await heldVolume(api, holder));
   if (restored === undefined || ownerOf(restored) !== from) {
@@ -108,13 +106,13 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
   const { source, vm, restored, mark, ...found } = await checkRestoredDisk(api, disk);
   const holder = found.holder ?? (await createHolder(api, disk, false));
   const set = (row: ProxmoxRow, options: Record<string, string>) =>
-    api.call('PUT', `${pathOf(row)}/config?${new URLSearchParams(options).toString()}`);
+    api.call('PUT', `${guestPath(row)}/config?${new URLSearchParams(options).toString()}`);
   if (restored !== undefined) {
     // It has the node's address, and would start with its host.
     if (source !== vm) await set(source, { onboot: '0' });
     await growDataDisk(api, { ...disk, vmId: source.vmid, host: source.node });
     await emptyHolder(api, holder, source, restored);
-    const tags = tagsIn((await configOf(api, holder))['tags']).filter((tag) => !/^restored-\d+-/.test(tag));
+    const tags = tagsIn((await readConfig(api, holder)).tags).filter((tag) => !/^restored-\d+-/.test(tag));
     await set(holder, { tags: [...tags, mark].join(';'), protection: '1' });
     await reassign(api, source, keyOf(disk), holder, 'unused0');
   }
@@ -125,7 +123,7 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
       volume ?? 'none',
       `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
     );
-  if (vm && fileIn((await configOf(api, vm))[keyOf(disk)]) !== volume)
+  if (vm && fileIn((await readConfig(api, vm))[keyOf(disk)]) !== volume)
     await set(vm, { [keyOf(disk)]: driveOf(volume, disk.slot, disk.backup) });
   return volume;
 }
@@ -134,15 +132,15 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
 async function emptyHolder(api: Api, holder: ProxmoxRow, source: ProxmoxRow, restored: string): Promise<void> {
   const held = await heldVolume(api, holder);
   if (held === undefined) return;
-  const path = `/nodes/${holder.node}/storage/${held.split(':')[0]}/content?content=images`;
-  const volumes = (await api.call<{ volid: string }[]>('GET', path)).map(({ volid }) => volid);
+  const storage = held.split(':')[0] ?? '';
+  const volumes = (await readVolumes(api, holder.node, storage, 'images')).map(({ volid }) => volid);
   // Removing the entry would delete a disk that exists. A list without the restored disk proves nothing.
   if (volumes.includes(restored) && !volumes.includes(held)) {
-    await api.call('PUT', `${pathOf(holder)}/config?protection=0`);
-    await api.call('PUT', `${pathOf(holder)}/config?delete=unused0`);
+    await api.call('PUT', `${guestPath(holder)}/config?protection=0`);
+    await api.call('PUT', `${guestPath(holder)}/config?delete=unused0`);
     return;
   }
-  const config = await configOf(api, source);
+  const config = await readConfig(api, source);
   let free = 0;
   while (config[`unused${free}`] !== undefined) free++;
   await reassign(api, holder, 'unused0', source, `unused${free}`);
@@ -152,10 +150,6 @@ function reassign(api: Api, from: ProxmoxRow, key: string, to: ProxmoxRow, targe
   return api.task(
     from.node,
     'POST',
-    `${pathOf(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`,
+    `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`,
   );
-}
-
-function configOf(api: Api, vm: ProxmoxRow): Promise<Config> {
-  return api.call<Config>('GET', `${pathOf(vm)}/config`);
 }

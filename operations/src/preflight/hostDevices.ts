@@ -1,4 +1,5 @@
-import type { MappingKind, ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { MappingKind } from '../clients/proxmox/reads.js';
 import type { Step } from '../step/step.js';
 import { kindOf } from '../vmOptions/optionTable.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';

@@ -10,7 +10,7 @@ import {
   takeBack,
   usesDataDisk,
 } from '../dataDisk/handOver.js';
-import { attachedVolume, pathOf, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
+import { attachedVolume, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
 import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
 import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
@@ -194,11 +194,10 @@ export async function reportMissingVolumes(step: Step): Promise<void> {
 }
 
 async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {
-  const { name, vmId, host } = step.node;
+  const { name, vmId } = step.node;
   const disks = eachDisk(userOf(step, step.node));
-  const vm = pathOf({ node: host, vmid: vmId });
   const volumes = await Promise.all(
-    disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, vm, disk)) ?? 'no disk'),
+    disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, disk, disk)) ?? 'no disk'),
   );
   throw new PreconditionFailed(
     `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`,

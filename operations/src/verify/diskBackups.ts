@@ -1,8 +1,9 @@
 import { type Check, fail, pass, skipped } from '../cluster/check.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { optionParts } from '../clients/proxmox/options.js';
-import { type Api, pathOf } from '../dataDisk/holder.js';
+import type { Api } from '../dataDisk/holder.js';
 import { keyOf } from '../clients/diskSlots.js';
+import { readConfig } from '../clients/proxmox/reads.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 
 /** A row of /cluster/backup. */
@@ -15,8 +16,6 @@ interface BackupJob {
   pool?: string;
   vmid?: string | number;
 }
-
-type Vm = ProxmoxRow & { pool?: string };
 
 /** Without proxmox.backupDataDisks it names the disks, but does not fail: their volumes may have other backups. */
 export function diskBackupsCheck({
@@ -40,18 +39,18 @@ export function diskBackupsCheck({
   };
 }
 
-async function uncovered(api: Api, node: ExpectedNode, vms: Vm[], jobs: BackupJob[]): Promise<string[]> {
+async function uncovered(api: Api, node: ExpectedNode, vms: ProxmoxRow[], jobs: BackupJob[]): Promise<string[]> {
   const { name, vmId, dataDisks = [] } = node;
   const vm = vms.find(({ vmid }) => vmid === vmId);
   if (!vm || !jobs.some((job) => covers(job, vm))) return [`${name} (no job for VM ${vmId})`];
-  const config = await api.call<Record<string, unknown>>('GET', `${pathOf(vm)}/config`);
+  const config = await readConfig(api, vm);
   return dataDisks.map(keyOf).flatMap((key) => {
     if (config[key] === undefined) return [`${name} (${key} is not attached)`];
     return /^(0|no|off|false)$/.test(optionParts(config[key])['backup'] ?? '') ? [`${name} (${key} has backup=0)`] : [];
   });
 }
 
-function covers({ enabled = 1, node, all, exclude, pool, vmid }: BackupJob, vm: Vm): boolean {
+function covers({ enabled = 1, node, all, exclude, pool, vmid }: BackupJob, vm: ProxmoxRow): boolean {
   const names = (ids: string | number = ''): boolean =>
     String(ids)
       .split(/[,; ]+/)

@@ -2,6 +2,7 @@ import { ProxmoxClient } from '../clients/proxmox/client.js';
 import { machines } from '../clients/proxmox/guests.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import type { Clock } from '../runtime/contract.js';
+import { type GuestPlace, guestPath, readConfig, readStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 
 export interface HalfMadeVm extends ProxmoxAccess {
@@ -26,16 +27,15 @@ export async function removeHalfMadeVm(
 ): Promise<string> {
   const row = (await machines(api)).find(({ vmid }) => vmid === vm.vmId);
   if (!row) return `VM ${vm.vmId} (${vm.name}) did not exist yet`;
-  const path = `/nodes/${row.node}/qemu/${vm.vmId}`;
-  const name = await nameOf(api, path);
+  const path = guestPath(row);
+  const name = await nameOf(api, row);
   if (name !== vm.name)
     throw new ForeignVmError(
       `VM ${vm.vmId} on ${row.node}: expected the half-made ${vm.name}, found ${name ?? 'a VM without a name'}, ` +
         `which is not ours. Nothing was changed. Next: set another id for ${vm.name} in the stack file, then prox-ops roll`,
     );
   await api.untilUnlocked(path);
-  const { status } = await api.call<{ status: string }>('GET', `${path}/status/current`);
-  if (status !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
+  if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);
   await api.task(row.node, 'DELETE', path);
   return `removed VM ${vm.vmId} (${vm.name}) on ${row.node}, which a killed run had left half made`;
 }
@@ -50,19 +50,18 @@ export async function isBegun(
   if (await (proxmox ?? new ProxmoxClient(endpoint, token)).isIdFree(vmId)) return false;
   const api = proxmox?.writer ?? new ProxmoxWriter(endpoint, token, clock);
   const row = (await machines(api)).find(({ vmid }) => vmid === vmId);
-  return row !== undefined && (await nameOf(api, `/nodes/${row.node}/qemu/${vmId}`)) === name;
+  return row !== undefined && (await nameOf(api, row)) === name;
 }
 
 /**
  * The name from the VM's configuration, which is empty until the first disk is copied. The cluster's list cannot be
  * used: it is up to 10 s old, and shows `VM <id>` during a clone.
  */
-async function nameOf(api: ProxmoxWriter, path: string): Promise<string | undefined> {
-  const config = () => api.call<{ name?: string; lock?: string }>('GET', `${path}/config`);
-  const { name, lock } = await config();
+async function nameOf(api: ProxmoxWriter, vm: GuestPlace): Promise<string | undefined> {
+  const { name, lock } = await readConfig(api, vm);
   if (name !== undefined || lock === undefined) return name;
-  await api.untilUnlocked(path);
-  return (await config()).name;
+  await api.untilUnlocked(guestPath(vm));
+  return (await readConfig(api, vm)).name;
 }
 
 /**

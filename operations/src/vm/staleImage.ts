@@ -1,5 +1,6 @@
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { realClock } from '../runtime/clock.js';
+import { readVolumes } from '../clients/proxmox/reads.js';
 import type { ProxmoxAccess } from './vmGuard.js';
 
 export interface ImageFile {
@@ -16,11 +17,14 @@ export interface ImageFile {
  */
 export async function removeStaleImage(access: ProxmoxAccess, image: ImageFile): Promise<void> {
   const api = new ProxmoxWriter(access.endpoint, access.token, realClock);
-  const content = `/nodes/${image.host}/storage/${image.storage}/content`;
-  const files = await api.call<{ volid: string }[]>('GET', `${content}?content=import`);
+  const files = await readVolumes(api, image.host, image.storage, 'import');
   const volid = `${image.storage}:import/${image.file}`;
   if (!files.some((file) => file.volid === volid)) return;
-  await api.task(image.host, 'DELETE', `${content}/${encodeURIComponent(volid)}`);
+  await api.task(
+    image.host,
+    'DELETE',
+    `/nodes/${image.host}/storage/${image.storage}/content/${encodeURIComponent(volid)}`,
+  );
 }
 
 /** The image factory builds a new image first. Proxmox waits for the same build. */

@@ -38,7 +38,7 @@ describe('what the machines of a stack file need', () => {
         '/cluster/mapping/dir': [{ id: 'media', map: [`node=${host},path=/srv`] }],
         '/nodes/thor/network?type=any_bridge': [{ iface: 'vmbr0', type: 'bridge', mtu }],
       };
-      const site = await readSite(<T>(path: string) => Promise.resolve((answers[path] ?? []) as T));
+      const site = await readSite({ get: <T>(path: string) => Promise.resolve((answers[path] ?? []) as T) });
       return missingDevices(site, change!).map(({ object }) => object);
     };
     assert.deepEqual(await missing('thor', 'k8s', '9000'), []);

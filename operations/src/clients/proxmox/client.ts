@@ -1,10 +1,12 @@
 import { realClock } from '../../runtime/clock.js';
 import { ProxmoxError, requestProxmox } from './request.js';
-import { type ProxmoxRow, readGuests, type ResourceRow } from './guests.js';
+import { type ProxmoxRow, readGuests, type ResourceRow, machines } from './guests.js';
 import { ProxmoxMemberships, type VmMemberships } from './memberships.js';
 import { uuidIn } from './options.js';
 import { type ProxmoxSite, readSite } from './site.js';
 import { ProxmoxWriter } from './writer.js';
+import { isIdFree } from './ids.js';
+import { readConfig, readStatus } from './reads.js';
 
 export { ProxmoxError } from './request.js';
 
@@ -56,60 +58,46 @@ export class ProxmoxClient {
     const row = await this.row(vmid);
     if (!row) return undefined;
     // The cluster's list may still have the name of an earlier VM with this id. The host has the current configuration.
-    const config = await this.get<{ name?: string; smbios1?: string }>(`/nodes/${row.node}/qemu/${vmid}/config`);
-    return {
-      vmid,
-      name: config.name ?? '',
-      host: row.node,
-      uuid: uuidIn(config.smbios1) ?? '',
-      config,
-    };
+    const config = await readConfig(this, row);
+    return { vmid, name: config.name ?? '', host: row.node, uuid: uuidIn(config['smbios1']) ?? '', config };
   }
 
   /** All guests that the token can see. */
   async list(): Promise<ProxmoxRow[]> {
-    return readGuests((path) => this.get(path), await this.get<ResourceRow[]>('/cluster/resources'));
+    return readGuests(this, await this.get<ResourceRow[]>('/cluster/resources'));
   }
 
   /** Whether no guest of any kind has the id, including guests that the token cannot see. */
-  async isIdFree(vmid: number): Promise<boolean> {
-    try {
-      await this.get<string | number>(`/cluster/nextid?vmid=${vmid}`);
-      return true;
-    } catch (error) {
-      if (error instanceof ProxmoxError && error.status === 400) return false;
-      throw error;
-    }
+  isIdFree(vmid: number): Promise<boolean> {
+    return isIdFree(this, vmid);
   }
 
   /** The configuration of a VM; undefined if the VM does not exist. */
   async configOf(vmid: number): Promise<Record<string, unknown> | undefined> {
     const row = await this.row(vmid);
-    return row && this.get<Record<string, unknown>>(`/nodes/${row.node}/qemu/${vmid}/config`);
+    return row && readConfig(this, row);
   }
 
   /** Whether an existing VM is stopped. @throws ProxmoxError if its host does not answer. */
   async isOff(vmid: number): Promise<boolean> {
     const row = await this.row(vmid);
     if (!row) throw new ProxmoxError(`Proxmox: expected VM ${vmid}, found none`);
-    const { status } = await this.get<{ status: string }>(`/nodes/${row.node}/qemu/${vmid}/status/current`);
-    return status === 'stopped';
+    return (await readStatus(this, row)) === 'stopped';
   }
 
-  private async row(vmid: number): Promise<{ node: string } | undefined> {
-    const rows = await this.get<{ vmid: number; type: string; node: string }[]>('/cluster/resources?type=vm');
-    return rows.find((candidate) => candidate.vmid === vmid && candidate.type === 'qemu');
+  private async row(vmid: number): Promise<ProxmoxRow | undefined> {
+    return (await machines(this)).find((row) => row.vmid === vmid);
   }
 
   async hostState(host: string): Promise<HostState> {
-    const hosts = await this.get<{ node: string; status?: string }[]>('/nodes');
+    const hosts = await this.get<ResourceRow[]>('/nodes');
     const found = hosts.find(({ node }) => node === host);
     return found ? (found.status === 'online' ? 'online' : 'offline') : 'removed';
   }
 
   /** Hosts, guests, storages and PCI mappings. */
   async site(): Promise<ProxmoxSite> {
-    return readSite((path) => this.get(path));
+    return readSite(this);
   }
 
   /** Sends a GET request. @param path below /api2/json. @throws ProxmoxError. */

@@ -1,4 +1,4 @@
-import type { ProxmoxWriter } from './writer.js';
+import { read, type Reader } from './reads.js';
 
 /** A row of /cluster/resources: a host, a storage or a guest. Sizes are in bytes. */
 export interface ResourceRow {
@@ -30,8 +30,8 @@ export interface ProxmoxRow extends ResourceRow {
 }
 
 /** All VMs. */
-export async function machines(api: Pick<ProxmoxWriter, 'call'>): Promise<ProxmoxRow[]> {
-  const rows = await api.call<ProxmoxRow[]>('GET', '/cluster/resources?type=vm');
+export async function machines(api: Reader): Promise<ProxmoxRow[]> {
+  const rows = await read<ProxmoxRow[]>(api, '/cluster/resources?type=vm');
   return rows.filter(({ type }) => type === 'qemu');
 }
 
@@ -41,14 +41,14 @@ type HostRow = Omit<ProxmoxRow, 'node' | 'type'>;
  * All guests, with current data from their hosts. In the cluster's own list, only ids, hosts and locks are current. The
  * other fields are updated every 10 s, so a new VM may have no name there, or that of an earlier VM with the same id.
  */
-export async function readGuests(get: <T>(path: string) => Promise<T>, rows: ResourceRow[]): Promise<ProxmoxRow[]> {
+export async function readGuests(api: Reader, rows: ResourceRow[]): Promise<ProxmoxRow[]> {
   const offline = new Set(
     rows.filter(({ type, status }) => type === 'node' && status === 'offline').map(({ node }) => node),
   );
   const guests = rows.filter(({ type }) => type === 'qemu' || type === 'lxc');
   const reachable = guests.filter((row) => !offline.has(row.node));
   const paths = [...new Set(reachable.map((row) => `/nodes/${row.node}/${row.type}`))];
-  const answers = await Promise.all(paths.map(async (path) => [path, await get<HostRow[]>(path)] as const));
+  const answers = await Promise.all(paths.map(async (path) => [path, await read<HostRow[]>(api, path)] as const));
   const current = new Map(answers.flatMap(([path, rows]) => rows.map((row) => [`${path}/${row.vmid}`, row])));
   return guests.map((row) => {
     const { vmid = 0, type, lock } = row;

@@ -1,4 +1,6 @@
 import { optionParts } from './options.js';
+import { read, type Reader } from './reads.js';
+import { ProxmoxError } from './request.js';
 
 /** The VM ids that Proxmox accepts for new guests. Since 9.3, the datacenter option `next-id` can enforce them. */
 export interface IdRules {
@@ -10,8 +12,9 @@ export interface IdRules {
 }
 
 /** Undefined if Proxmox accepts every free id. @throws ProxmoxError. */
-export async function readIdRules(get: <T>(path: string) => Promise<T>): Promise<IdRules | undefined> {
-  const { 'next-id': option = {} } = await get<{ 'next-id'?: string | Record<string, unknown> }>('/cluster/options');
+export async function readIdRules(api: Reader): Promise<IdRules | undefined> {
+  const options = await read<{ 'next-id'?: string | Record<string, unknown> }>(api, '/cluster/options');
+  const option = options['next-id'] ?? {};
   const { enforce, unique, lower = 100, upper = 1_000_000 } = typeof option === 'string' ? optionParts(option) : option;
   if (Number(enforce) !== 1) return undefined;
   return { lower: Number(lower), upper: Number(upper), unique: Number(unique) === 1 };
@@ -36,7 +39,18 @@ export function idProblem(
 
 /** Call before an id is looked up: Proxmox answers for a forbidden one as for a used one. @throws Error with the rule. */
 export async function assertIdIsAllowed(get: <T>(path: string) => Promise<T>, vmId: number): Promise<void> {
-  const problem = idProblem(await readIdRules(get), vmId);
+  const problem = idProblem(await readIdRules({ get }), vmId);
   if (problem)
     throw new Error(`VM id ${vmId}: expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`);
+}
+
+/** Whether no guest of any kind has the id, including guests that the token cannot see. */
+export async function isIdFree(api: Reader, vmId: number): Promise<boolean> {
+  try {
+    await read(api, `/cluster/nextid?vmid=${vmId}`);
+    return true;
+  } catch (error) {
+    if (error instanceof ProxmoxError && error.status === 400) return false;
+    throw error;
+  }
 }

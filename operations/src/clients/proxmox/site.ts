@@ -1,16 +1,20 @@
 import { readGuests, type ProxmoxRow, type ResourceRow } from './guests.js';
 import { readIdRules, type IdRules } from './ids.js';
-import { optionParts } from './options.js';
+import { type MappingKind, read, type Reader, readMappings, readStorages } from './reads.js';
 
-/** The state of the Proxmox cluster. Sizes are in bytes, and undefined if the host does not answer. */
-export interface ProxmoxSite {
-  /** Without a quorum, Proxmox refuses every change. A single host without a cluster always has one. */
-  quorate: boolean;
+/** What a Proxmox cluster has. Sizes are in bytes, and undefined if the host does not answer. */
+export interface Inventory {
   hosts: SiteHost[];
   guests: SiteGuest[];
   storages: SiteStorage[];
   /** PCI mappings by name, with the hosts that have such a device; undefined if the token cannot see them. */
   mappings: Map<string, string[]> | undefined;
+}
+
+/** The inventory, with all else that decides whether Proxmox can create a VM. */
+export interface ProxmoxSite extends Inventory {
+  /** Without a quorum, Proxmox refuses every change. A single host without a cluster always has one. */
+  quorate: boolean;
   usbMappings?: ProxmoxSite['mappings'];
   directoryMappings?: ProxmoxSite['mappings'];
   /** Resource pools that the token may see. */
@@ -33,8 +37,6 @@ export interface SiteHost {
   brokenMappings?: Record<string, string>;
 }
 
-export type MappingKind = 'pci' | 'usb' | 'dir';
-
 export interface SiteGuest {
   vmid: number;
   name: string;
@@ -45,6 +47,8 @@ export interface SiteGuest {
   /** Size of the system disk. */
   disk?: number;
   lock?: string;
+  container?: true;
+  pool?: string;
 }
 
 export interface SiteStorage {
@@ -66,17 +70,17 @@ export function canStore(storage: { kind?: string; content: string[] }, content:
   return storage.content.includes(content) && !READ_ONLY.includes(storage.kind ?? '');
 }
 
-type Get = <T>(path: string) => Promise<T>;
-
 /** The number of requests depends only on the number of hosts, not of guests. */
-export async function readSite(get: Get): Promise<ProxmoxSite> {
+export async function readSite(api: Reader): Promise<ProxmoxSite> {
+  // Reading mappings needs the privilege Mapping.Audit, which a token may not have.
+  const mappingsOf = (kind: MappingKind) => readMappedHosts(api, kind).catch(() => undefined);
   const [rows, status, mappings, usbMappings, directoryMappings, idRules] = await Promise.all([
-    get<ResourceRow[]>('/cluster/resources'),
-    get<{ type: string; quorate?: number }[]>('/cluster/status'),
-    readMappings(get, 'pci'),
-    readMappings(get, 'usb'),
-    readMappings(get, 'dir'),
-    readIdRules(get),
+    read<ResourceRow[]>(api, '/cluster/resources'),
+    read<{ type: string; quorate?: number }[]>(api, '/cluster/status'),
+    mappingsOf('pci'),
+    mappingsOf('usb'),
+    mappingsOf('dir'),
+    readIdRules(api),
   ]);
   const byKind = { pci: mappings, usb: usbMappings, dir: directoryMappings };
   const kindsOn = (host: string): MappingKind[] =>
@@ -84,8 +88,8 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
   const hosts = rows.filter(({ type }) => type === 'node');
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
-    hosts: await Promise.all(hosts.map((row) => readHost(get, row, kindsOn(row.node)))),
-    guests: (await readGuests(get, rows)).map(guestOf),
+    hosts: await Promise.all(hosts.map((row) => readHost(api, row, kindsOn(row.node)))),
+    guests: (await readGuests(api, rows)).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
     usbMappings,
@@ -95,43 +99,55 @@ export async function readSite(get: Get): Promise<ProxmoxSite> {
   };
 }
 
-/** Reading mappings needs the privilege Mapping.Audit, which a token may not have. */
-async function readMappings(get: Get, kind: MappingKind): Promise<Map<string, string[]> | undefined> {
-  try {
-    const found = await get<{ id: string; map: string[] }[]>(`/cluster/mapping/${kind}`);
-    return new Map(found.map(({ id, map }) => [id, map.flatMap((device) => optionParts(device)['node'] ?? [])]));
-  } catch {
-    return undefined;
-  }
+/** Needs fewer privileges than `readSite`. Names and states of guests may be 10 s old. @throws ProxmoxError. */
+export async function readInventory(api: Reader): Promise<Inventory> {
+  const rows = await read<ResourceRow[]>(api, '/nodes');
+  const online = rows.filter(({ status }) => status === 'online');
+  return {
+    mappings: await readMappedHosts(api, 'pci'),
+    guests: (await read<ProxmoxRow[]>(api, '/cluster/resources?type=vm')).map(guestOf),
+    hosts: await Promise.all(rows.map((row) => readHost(api, row, []))),
+    storages: (await Promise.all(online.map(({ node }) => readEnabledStorages(api, node)))).flat(),
+  };
 }
 
-/** The list is named `errors` for USB, and `checks` for the other kinds. */
-type CheckedMapping = { id: string } & Partial<Record<'errors' | 'checks', { severity: string; message: string }[]>>;
+async function readEnabledStorages(api: Reader, host: string): Promise<SiteStorage[]> {
+  const rows = await readStorages(api, host, { onlyEnabled: true });
+  return rows.map(({ storage, type, shared, active, content = '' }) => ({
+    name: storage,
+    host,
+    kind: type,
+    shared: shared === 1,
+    available: active === 1,
+    content: content.split(','),
+  }));
+}
 
-/** Asks the host whether its devices are still the mapped ones. It makes the same check when it starts a VM. */
-async function readBrokenMappings(get: Get, host: string, kinds: MappingKind[]): Promise<Record<string, string>> {
+async function readMappedHosts(api: Reader, kind: MappingKind): Promise<Map<string, string[]>> {
+  return new Map((await readMappings(api, kind)).map(({ id, hosts }) => [id, hosts]));
+}
+
+async function readBrokenMappings(api: Reader, host: string, kinds: MappingKind[]): Promise<Record<string, string>> {
   const broken: Record<string, string> = {};
   for (const kind of kinds)
-    for (const { id, errors, checks } of await get<CheckedMapping[]>(`/cluster/mapping/${kind}?check-node=${host}`)) {
-      const error = (errors ?? checks)?.find(({ severity }) => severity === 'error');
-      if (error) broken[`${kind}/${id}`] = error.message.replace(/^Invalid configuration: /, '').trim();
-    }
+    for (const { id, errors } of await readMappings(api, kind, host))
+      if (errors[0] !== undefined) broken[`${kind}/${id}`] = errors[0].replace(/^Invalid configuration: /, '');
   return broken;
 }
 
 /** @param mapped the kinds of mappings that have a device on this host. */
 async function readHost(
-  get: Get,
+  api: Reader,
   { node, status, maxcpu, maxmem, mem }: ResourceRow,
   mapped: MappingKind[],
 ): Promise<SiteHost> {
   const online = status === 'online';
-  const bridges = online ? await get<Bridge[]>(`/nodes/${node}/network?type=any_bridge`) : undefined;
+  const bridges = online ? await read<Bridge[]>(api, `/nodes/${node}/network?type=any_bridge`) : undefined;
   return {
     name: node,
     online,
     ...(bridges && { bridges: bridges.map(({ iface }) => iface).sort(), mtus: mtusOf(bridges) }),
-    ...(online && mapped.length > 0 && { brokenMappings: await readBrokenMappings(get, node, mapped) }),
+    ...(online && mapped.length > 0 && { brokenMappings: await readBrokenMappings(api, node, mapped) }),
     ...(maxcpu !== undefined && { cores: maxcpu }),
     ...(maxmem !== undefined && { memory: maxmem }),
     ...(mem !== undefined && { memoryUsed: mem }),
@@ -149,30 +165,24 @@ function mtusOf(bridges: Bridge[]): Record<string, number> {
   return Object.fromEntries(own.map(({ iface, mtu = 1500 }) => [iface, Number(mtu)]));
 }
 
-function guestOf({ vmid, name = '', node, template, status, maxmem = 0, maxdisk, lock }: ProxmoxRow): SiteGuest {
-  const running = status === 'running';
+function guestOf(row: ProxmoxRow): SiteGuest {
+  const { vmid, name = '', node, template, status, maxmem = 0, maxdisk, lock, type, pool } = row;
   return {
     vmid,
     name,
     host: node,
     template: template === 1,
-    running,
+    running: status === 'running',
     memory: maxmem,
     ...(maxdisk !== undefined && { disk: maxdisk }),
     ...(lock !== undefined && { lock }),
+    ...(type === 'lxc' && { container: true }),
+    ...(pool !== undefined && { pool }),
   };
 }
 
-function storageOf({
-  storage = '',
-  node,
-  plugintype = '',
-  status,
-  content = '',
-  shared,
-  maxdisk,
-  disk,
-}: ResourceRow): SiteStorage {
+function storageOf(row: ResourceRow): SiteStorage {
+  const { storage = '', node, plugintype = '', status, content = '', shared, maxdisk, disk } = row;
   return {
     name: storage,
     host: node,

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
+import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
 import { validate } from '../../../../config/validate';
 import { compose, type Composed } from '../../../../driver/features/adopt/compose';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
-import type { LiveProxmox, LiveVm } from '../../../../driver/features/adopt/liveProxmox';
 import { pairNodes } from '../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
 
@@ -13,7 +13,7 @@ const OPTIONS = { endpoint: 'https://pve.example:8006', imageFactory: undefined,
 
 interface Live {
   nodes: LiveNode[];
-  proxmox: LiveProxmox;
+  proxmox: Details;
 }
 
 /** Three control planes and two workers, one with a GPU. Names and sizes differ from the defaults of prox-ops. */
@@ -28,15 +28,16 @@ function live(): Live {
   const hosts = HOSTS.map((name) => ({
     name,
     memory: 262_144,
+    free: 100_000,
     cores: 32,
     bridges: ['vmbr0', 'vmbr1'],
     storages: [
-      { name: 'local', content: ['import', 'iso'] },
-      { name: 'ceph', content: ['images'] },
+      { name: 'local', kind: 'dir', shared: false, free: 0, content: ['import', 'iso'] },
+      { name: 'ceph', kind: 'rbd', shared: true, free: 0, content: ['images'] },
     ],
     pci: name === 'thor' ? ['thor-gpu'] : [],
   }));
-  return { nodes, proxmox: { hosts, vms: [...vms, ...templates], offline: [] } };
+  return { nodes, proxmox: { hosts, vms: [...vms, ...templates], containerIds: [], offline: [] } };
 }
 
 function node(number: number, role: LiveNode['role']): LiveNode {
@@ -80,7 +81,7 @@ function node(number: number, role: LiveNode['role']): LiveNode {
 
 function vm({ uuid }: LiveNode, vmId: number, host: string): LiveVm {
   const config = {
-    cores: '4',
+    cores: 4,
     memory: '8192',
     cpu: 'host',
     onboot: '1',
@@ -92,7 +93,7 @@ function vm({ uuid }: LiveNode, vmId: number, host: string): LiveVm {
 }
 
 function template(vmId: number, name: string, host: string): LiveVm {
-  return { vmId, name, host, template: true, config: { template: '1' }, uuid: '' };
+  return { vmId, name, host, template: true, config: { template: 1 }, uuid: '' };
 }
 
 function composed({ nodes, proxmox }: Live): { result: Composed; findings: Findings } {
@@ -151,7 +152,7 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.equal(composed(cluster).result.templates.size, 0);
     for (const { config } of cluster.proxmox.vms) config['description'] = 'Talos v1.11.3, schematic abc';
     Object.assign(cluster.proxmox.vms[5] ?? {}, { name: 'talos-v1-11-3-standard-odin' });
-    cluster.proxmox.containers = [9021];
+    cluster.proxmox.containerIds = [9021];
     const { templates, raw } = composed(cluster).result;
     assert.deepEqual([...templates.keys()], ['a-odin-standard']);
     assert.deepEqual(raw['proxmox']?.['templateIds'], { a: 9010, b: 9030 });

@@ -17,8 +17,14 @@ import { ensureTools } from '../../../../tools/index';
 import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../../../support/handmade';
 
 const HOSTS = ['baldar', 'odin'].map((name) => ({
-  ...{ name, memory: 65_536, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
-  storages: ['local', 'local-lvm', 'vms-ceph'].map((storage) => ({ name: storage, content: ['import', 'images'] })),
+  ...{ name, memory: 65_536, free: 0, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
+  storages: ['local', 'local-lvm', 'vms-ceph'].map((storage) => ({
+    name: storage,
+    kind: 'dir',
+    shared: false,
+    free: 0,
+    content: ['import', 'images'],
+  })),
 }));
 
 describe('adopt: the patches and VM arguments of home labs, rendered by talosctl', function () {
@@ -65,7 +71,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       );
       return { vmId, name, host, uuid, template: false, config: JSON.parse(created) as Record<string, string> };
     });
-    const [proxmox, findings] = [{ hosts: HOSTS, vms, offline: [] }, new Findings()];
+    const [proxmox, findings] = [{ hosts: HOSTS, vms, containerIds: [], offline: [] }, new Findings()];
     const pairs = pairNodes(nodes, proxmox, findings);
     const { raw } = compose(
       pairs,

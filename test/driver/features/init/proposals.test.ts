@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runtime } from '@pulumi/pulumi';
 import fc from 'fast-check';
+import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import { pins } from '../../../../config/pins';
 import { validate } from '../../../../config/validate';
 import { place, proposeSize, type Size } from '../../../../driver/features/init/placement';
-import type { Host, Storage } from '../../../../driver/features/init/site';
 import { stackText } from '../../../../driver/features/init/stackText';
 import { chooseStorages } from '../../../../driver/features/init/storages';
 import { Blocked } from '../../../../driver/run/exit';
@@ -16,20 +16,20 @@ import { cluster } from '../../../support/policy-cluster';
 import { rawText, REPOSITORY } from '../../../support/stack-files';
 
 const SETTINGS = JSON.parse(readFileSync(join(REPOSITORY, 'policies/config.json'), 'utf8')) as Record<string, object>;
-const LOCAL: Storage = { name: 'local', kind: 'dir', shared: false, content: ['iso', 'import'], free: 60 };
+const LOCAL: LiveStorage = { name: 'local', kind: 'dir', shared: false, content: ['iso', 'import'], free: 60 };
 
-function storage(kind: string, free: number, content = ['images']): Storage {
+function storage(kind: string, free: number, content = ['images']): LiveStorage {
   return { name: kind, kind, free, content, shared: ['rbd', 'cifs', 'esxi', 'iscsi'].includes(kind) };
 }
 
 /** The firmware and the kernel take some of the memory, and Proxmox uses some. */
-function host(name: string, cores: number, gigabytes: number, storages: Storage[], busy = 0): Host {
+function host(name: string, cores: number, gigabytes: number, storages: LiveStorage[], busy = 0): LiveHost {
   const memory = Math.floor(gigabytes * 1024 * 0.97);
   const free = Math.floor((memory - 1500) * (1 - busy));
   return { name, cores, memory, free, bridges: ['vmbr0'], pci: [], storages: [...storages, LOCAL] };
 }
 
-async function assertAccepted(hosts: Host[], size?: Size): Promise<void> {
+async function assertAccepted(hosts: LiveHost[], size?: Size): Promise<void> {
   const storages = chooseStorages(hosts);
   const raw = rawText(
     stackText({

@@ -1,0 +1,111 @@
+import { optionParts } from './options.js';
+
+/** The client, or the writer of a step. */
+export type Reader = { get<T>(path: string): Promise<T> } | { call<T>(method: string, path: string): Promise<T> };
+
+/** Sends one GET request, like each function below. @param path below /api2/json. @throws ProxmoxError. */
+export function read<T>(api: Reader, path: string): Promise<T> {
+  return 'get' in api ? api.get<T>(path) : api.call<T>('GET', path);
+}
+
+/** A VM as prox-ops describes it, or a guest as Proxmox lists it. */
+export type GuestPlace = { host: string; vmId: number } | { node: string; vmid: number; type: string };
+
+export function guestPath(guest: GuestPlace): string {
+  return 'vmId' in guest
+    ? `/nodes/${guest.host}/qemu/${guest.vmId}`
+    : `/nodes/${guest.node}/${guest.type}/${guest.vmid}`;
+}
+
+/** The options of a guest. An option with the default value is absent. */
+export interface GuestConfig extends Record<string, unknown> {
+  name?: string;
+  /** The name of a container. */
+  hostname?: string;
+  description?: string;
+  tags?: string;
+  lock?: string;
+  template?: number;
+  protection?: number;
+  cores?: number;
+  sockets?: number;
+  /** MiB. A VM has it as text, which may have parts: `current=4096`. */
+  memory?: string | number;
+  vmgenid?: string;
+}
+
+/** @param snapshot the name of a snapshot, to get the options that the guest had then. */
+export function readConfig(api: Reader, guest: GuestPlace, snapshot?: string): Promise<GuestConfig> {
+  return read(api, `${guestPath(guest)}${snapshot === undefined ? '' : `/snapshot/${snapshot}`}/config`);
+}
+
+/** `running` or `stopped`. */
+export async function readStatus(api: Reader, guest: GuestPlace): Promise<string> {
+  return (await read<{ status: string }>(api, `${guestPath(guest)}/status/current`)).status;
+}
+
+export async function readSnapshotNames(api: Reader, guest: GuestPlace): Promise<string[]> {
+  const all = await read<{ name: string }[]>(api, `${guestPath(guest)}/snapshot`);
+  // `current` is the guest itself.
+  return all.map(({ name }) => name).filter((name) => name !== 'current');
+}
+
+/** A storage as one host sees it. */
+export interface StorageRow {
+  storage: string;
+  type: string;
+  shared?: number;
+  enabled?: number;
+  active?: number;
+  /** For example `images,import`. */
+  content?: string;
+}
+
+export function readStorages(api: Reader, host: string, { onlyEnabled = false } = {}): Promise<StorageRow[]> {
+  return read(api, `/nodes/${host}/storage${onlyEnabled ? '?enabled=1' : ''}`);
+}
+
+/** A disk image or a file on a storage. */
+export interface VolumeRow {
+  volid: string;
+  vmid?: number;
+  size?: number;
+  /** LVM storages send it as text. */
+  ctime?: number | string;
+  /** The base image of a linked clone. */
+  parent?: string;
+}
+
+/** @param content a content type, like `images` or `import`. */
+export function readVolumes(api: Reader, host: string, storage: string, content: string): Promise<VolumeRow[]> {
+  return read(api, `/nodes/${host}/storage/${storage}/content?content=${content}`);
+}
+
+export type MappingKind = 'pci' | 'usb' | 'dir';
+
+/** The list of problems is named `errors` for USB, and `checks` for the other kinds. */
+type MappingRow = { id: string; map?: string[] } & Partial<
+  Record<'errors' | 'checks', { severity: string; message: string }[]>
+>;
+
+export interface DeviceMapping {
+  id: string;
+  /** The host of each of its devices. */
+  hosts: string[];
+  /** Why the host that was asked cannot use its device. */
+  errors: string[];
+}
+
+/** @param host checks whether its devices are still the mapped ones, as it does when it starts a VM. */
+export async function readMappings(api: Reader, kind: MappingKind, host?: string): Promise<DeviceMapping[]> {
+  const query = host === undefined ? '' : `?check-node=${host}`;
+  return (await read<MappingRow[]>(api, `/cluster/mapping/${kind}${query}`)).map(
+    ({ id, map = [], errors, checks }) => ({
+      id,
+      hosts: map.flatMap((device) => optionParts(device)['node'] ?? []),
+      errors: (errors ?? checks ?? [])
+        .filter(({ severity }) => severity === 'error')
+        .map(({ message }) => message.trim()),
+    }),
+  );
+}

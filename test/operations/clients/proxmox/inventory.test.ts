@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { readDetails } from '../../../../operations/src/clients/proxmox/details';
+import { readInventory, readSite } from '../../../../operations/src/clients/proxmox/site';
+
+const GIB = 2 ** 30;
+const HOSTS = [
+  { type: 'node', node: 'thor', status: 'online', maxcpu: 8, maxmem: 16 * GIB, mem: 4 * GIB },
+  { type: 'node', node: 'odin', status: 'offline' },
+];
+const GUESTS = [
+  { type: 'qemu', node: 'thor', vmid: 9000, name: 'an-earlier-vm' },
+  { type: 'qemu', node: 'thor', vmid: 100, pool: 'k8s' },
+  { type: 'lxc', node: 'thor', vmid: 101 },
+  { type: 'qemu', node: 'odin', vmid: 102 },
+];
+const CONFIGS = {
+  '/nodes/thor/qemu/100/config': { name: 'work-1', memory: '4096', smbios1: 'uuid=ABC' },
+  '/nodes/thor/qemu/9000/config': { name: 'talos', template: 1 },
+};
+const OF_ADOPT = {
+  '/nodes': HOSTS,
+  '/cluster/mapping/pci': [{ id: 'gpu', map: ['id=10de:2231,node=thor,path=0000:01:00.0'] }],
+  '/cluster/resources?type=vm': GUESTS,
+  '/nodes/thor/network?type=any_bridge': [{ iface: 'vmbr0', type: 'bridge' }],
+  '/nodes/thor/storage?enabled=1': [{ storage: 'nas', type: 'nfs', shared: 1, active: 0, content: 'images,iso' }],
+  ...CONFIGS,
+};
+const OF_PLAN = {
+  '/cluster/resources': [...HOSTS, ...GUESTS],
+  '/cluster/status': [],
+  '/cluster/options': {},
+  '/nodes/thor/network?type=any_bridge': [],
+  '/nodes/thor/qemu': [{ vmid: 100 }, { vmid: 9000 }],
+  '/nodes/thor/lxc': [{ vmid: 101 }],
+};
+
+/** Refuses all other paths, as Proxmox does for a token without the privilege. */
+function proxmox(answers: Record<string, unknown>): { get: <T>(path: string) => Promise<T>; asked: string[] } {
+  const asked: string[] = [];
+  const get = <T>(path: string): Promise<T> => {
+    asked.push(path);
+    return path in answers ? Promise.resolve(answers[path] as T) : Promise.reject(new Error(`${path}: 403`));
+  };
+  return { get, asked };
+}
+
+describe('the inventory of Proxmox', () => {
+  it('reads hosts and VMs for adopt without the options or the status of the cluster', async () => {
+    const api = proxmox(OF_ADOPT);
+    const { hosts, vms, containerIds, offline } = await readDetails(api, await readInventory(api));
+    assert.deepEqual(api.asked.sort(), Object.keys(OF_ADOPT).sort());
+    assert.deepEqual(
+      hosts.map(({ storages, ...host }) => ({ ...host, storages: storages.map(({ name }) => name) })),
+      [{ name: 'thor', memory: 16_384, free: 12_288, cores: 8, bridges: ['vmbr0'], storages: ['nas'], pci: ['gpu'] }],
+    );
+    assert.deepEqual(
+      vms.map(({ vmId, name, template, pool, uuid }) => [vmId, name, template, pool, uuid]),
+      [
+        [100, 'work-1', false, 'k8s', 'abc'],
+        [9000, 'talos', true, undefined, ''],
+      ],
+    );
+    assert.deepEqual({ containerIds, offline }, { containerIds: [101], offline: ['odin'] });
+  });
+
+  it('reads no configuration and no offline host for a plan, and needs no access to mappings', async () => {
+    const api = proxmox(OF_PLAN);
+    const { guests, mappings } = await readSite(api);
+    const optional = ['pci', 'usb', 'dir'].map((kind) => `/cluster/mapping/${kind}`);
+    assert.deepEqual(api.asked.sort(), [...Object.keys(OF_PLAN), ...optional].sort());
+    assert.deepEqual([guests.length, mappings], [4, undefined]);
+  });
+
+  it('adds only one request for each VM of an online host for init', async () => {
+    const site = await readSite(proxmox(OF_PLAN));
+    const api = proxmox(CONFIGS);
+    await readDetails(api, site);
+    assert.deepEqual(api.asked, Object.keys(CONFIGS));
+  });
+});

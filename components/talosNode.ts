@@ -1,7 +1,7 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
-import { stepsOf } from '@prox-ops/operations/runtime/table';
+import { STEP, stepsOf } from '@prox-ops/operations/runtime/table';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -81,9 +81,9 @@ export class TalosNode extends pulumi.ComponentResource {
     let inner = after(cni ? [cni] : [], [this.configured, controlPlane]);
     for (const step of stepsOf(node.role).reverse()) {
       const more = {
-        ...(step === 'gate' && config.cluster.cni === 'none' && { ownCni: true }),
-        ...(step === 'gate' && taints.length > 0 && { taints }),
-        ...(step === 'turn' && { deletesOnlyItself: true as const }),
+        ...(step === STEP.NodeReady && config.cluster.cni === 'none' && { ownCni: true }),
+        ...(step === STEP.NodeReady && taints.length > 0 && { taints }),
+        ...(step === STEP.HealthGate && { deletesOnlyItself: true as const }),
       };
       last = new LifecycleResource(step, { ...args, ...more }, { parent: this, dependsOn: inner });
       inner = [last];

@@ -1,6 +1,6 @@
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
-import { lifecycleType } from '@prox-ops/operations/runtime/table';
+import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { type ReadableStack } from './directRead';
@@ -13,9 +13,9 @@ import { backendPorts } from './ports';
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
 export const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
 /** The last step before the VM is deleted, and the first after it is created. */
-export const NODE_READY_TYPE = lifecycleType('gate');
+export const NODE_READY_TYPE = lifecycleType(STEP.NodeReady);
 /** The first step of a replacement, and the last one. */
-export const HEALTH_GATE_TYPE = lifecycleType('turn');
+export const HEALTH_GATE_TYPE = lifecycleType(STEP.HealthGate);
 export const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 export const DATA_DISK_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDisk';
 export const DATA_DISK_SIZE_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize';

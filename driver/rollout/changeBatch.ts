@@ -1,14 +1,13 @@
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
-import { isPatchRelease, type PlannedNode } from '../plan/plan';
+import type { PlannedNode } from '../plan/plan';
 import { changesSettings } from '../plan/settings';
 import type { Outcome } from '../run/events';
-import { KubernetesPartUpdate, talosRollback, TalosUpgrade, wantedRelease } from './methods/inPlace';
+import { kubernetesUpdate, talosUpgrade } from './methods/inPlace';
 import { Replacement } from './methods/replace';
 import { settingsMethod } from './methods/settings';
 import { procedureRun, type Place } from './procedureRun';
 import { leaveWithoutVm, repeatInterruptedLeave } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
-import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
 
 const SUCCESS: Record<PlannedNode['action'], Outcome> = {
@@ -42,7 +41,7 @@ export async function changeBatch(
 
 async function methodOf(options: ReplacementOptions, node: PlannedNode): Promise<Method[]> {
   if (changesSettings(node)) return [await settingsMethod(options, node)];
-  if (node.action === 'upgrade') return [await upgrade(options, node)];
+  if (node.action === 'upgrade') return [await talosUpgrade(options, node)];
   if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
   if (node.action === 'remove') await repeatInterruptedLeave(options, node.name);
   if (node.action === 'finish') await leaveWithoutVm(options, node.name);
@@ -58,21 +57,4 @@ export function replacements(options: ReplacementOptions, nodes: PlannedNode[]):
         : new Replacement(run, { ...node, action: 'roll back' }, withoutApi),
     );
   });
-}
-
-async function upgrade(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
-  const running = await runningNode(options.stack, node.name);
-  const release = await wantedRelease(options, running, node);
-  const method = new TalosUpgrade(options, node, running, release);
-  return withRollback(method, options, node, (run, { withoutApi }) => talosRollback(run, running, release, withoutApi));
-}
-
-async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
-  options.log.progress(node.why.join('; '), node.name);
-  const running = await runningNode(options.stack, node.name);
-  return withRollback(new KubernetesPartUpdate(options, node, running), options, node, (run, { slot, withoutApi }) =>
-    (withoutApi && node.part === 'control plane') || isPatchRelease(node.kubernetes?.from, node.kubernetes?.to)
-      ? new KubernetesPartUpdate(run, node, running, { slot, withoutApi })
-      : 'Kubernetes does not support a downgrade to an older minor release in place',
-  );
 }

@@ -31,8 +31,19 @@ export function isActive(stack: Stack, lease: RolloutLease | undefined): boolean
   return isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
 }
 
+/** A run. A plan has no id. */
+export interface Asker {
+  stack: Stack;
+  runId?: string;
+}
+
+/** Whether another run is at work. */
+export function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined): boolean {
+  return lease?.run !== runId && isActive(stack, lease);
+}
+
 /** False also when the cluster does not answer. */
-export async function isLeaseHeldByAnotherRun({ stack, runId }: { stack: Stack; runId: string }): Promise<boolean> {
+export async function isLeaseHeldByAnotherRun({ stack, runId }: Required<Asker>): Promise<boolean> {
   const lease = await tryReadLease(stack);
   return lease !== undefined && lease.holder !== '' && lease.run !== runId;
 }

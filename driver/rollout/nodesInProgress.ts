@@ -1,7 +1,7 @@
 import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
-import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
+import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
@@ -11,14 +11,11 @@ import { stackConfig } from '../stack/stackFile';
 import { isConfigurationPending, refuseRemoved } from './abort';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from './endRollout';
-import { isActive, tryReadLease } from './lease';
+import { isInUse, tryReadLease, type Asker } from './lease';
 import { Leftover } from './methods/replace';
 import { exitCodeOf } from './outcome';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
-
-/** A plan has no run. */
-type Asker = Pick<ReplacementOptions, 'stack'> & { runId?: string };
 
 /** What earlier runs have left out of service. Only the lease shows a change in place. */
 export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
@@ -73,10 +70,12 @@ export async function resume(
       node?.action === 'replace' &&
       !state.isPastLastCheck(name) &&
       (await isConfigurationPending(options, name));
-    const isNext = known[name] === undefined || (continues && !isStale);
+    const other = node && wasInPlace ? 'other change' : undefined;
+    const next = known[name] === undefined ? 'removal' : continues ? 'same change' : other;
     const method = new Leftover(options, name);
-    const { action } = decideRecovery(name, { ...(await method.inspect()), cause: 'resume', isNext });
-    if (node && (action === 'finish' || wasInPlace)) first.push(...own.slice(0, own.indexOf(node) + 1));
+    const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration: isStale };
+    const { action } = decideRecovery(name, facts);
+    if (node && (action === 'finish' || next === 'other change')) first.push(...own.slice(0, own.indexOf(node) + 1));
     if (action !== 'restore') continue;
     log.reconciled(
       `${name} was left in progress${isStale ? ' with an old machine configuration' : ''}: returning it to service`,
@@ -87,8 +86,8 @@ export async function resume(
       await method.restore();
     } catch (error) {
       const problem = stillOut(name, messageOf(error));
-      if (!node || !wasInPlace) throw failure(options, await tryReadLease(stack), 'unfinished', [problem, NO_OTHER]);
-      // Its replacement comes next, and may be the cure.
+      if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
+        throw failure(options, await tryReadLease(stack), 'unfinished', [problem, NO_OTHER]);
       log.progress(messageOf(error), name);
     }
   }
@@ -163,11 +162,6 @@ async function recover(
 
 function inBatchOf(lease: RolloutLease | undefined, name: string, options: ReplacementOptions): ReplacementOptions {
   return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
-}
-
-/** Whether another run is at work. */
-function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined): boolean {
-  return lease?.run !== runId && isActive(stack, lease);
 }
 
 function failure(

@@ -9,13 +9,12 @@ import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { refuseUncreatable } from './blockers';
 import { tryReadLease } from './lease';
-import { talosRollback } from './methods/inPlace';
 import { Replacement } from './methods/replace';
 import { exitCodeOf } from './outcome';
 import { forRollback, otherSlot, rollBack } from './rollback';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
-import { noWayBack } from './wayBack';
+import { noWayBack, talosRollback } from './wayBack';
 
 /** Gives a node the release of the other slot. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(

@@ -1,12 +1,18 @@
 import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
+import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { etcdOf } from '../../config/etcd';
+import { installerImage } from '../../config/plan';
 import { clusterAccess } from '../engine/access';
 import { etcdPathFindings } from '../plan/etcdPath';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from '../engine/ports';
+import { stepOptions } from './procedureRun';
+import type { RunningNode } from './runningNode';
+import type { ReplacementOptions } from './update';
 
 /**
  * Why etcd keeps a node from going back to a Talos release; undefined if it does not. Asks the cluster only if a release
@@ -37,4 +43,22 @@ export async function noWayBack(
       ? `expected the version of etcd, found: ${error.found}`
       : undefined;
   }
+}
+
+/** Installs the release that the state still has for the node. @param release the one that it was upgraded to. */
+export function talosRollback(
+  options: ReplacementOptions,
+  running: RunningNode,
+  release: ReleaseTarget,
+  withoutApi = false,
+): UpgradeRollback {
+  const { config, inputs, joined = inputs.release } = running;
+  const { name } = inputs.node;
+  const [etcd, newer] = [joined, release].map(({ talos }) => etcdOf(config, name, talos));
+  const previous = {
+    image: installerImage(config, joined.schematic, joined.talos),
+    release: joined,
+    ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
+  };
+  return new UpgradeRollback({ ...inputs, release }, stepOptions(options, name), previous, withoutApi);
 }

@@ -1,30 +1,18 @@
-import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
+import { LIFECYCLE, lifecycleType, type Phase } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { splitUrn } from './urn';
 
 /** The phases of a replacement, in order. Workers have none for etcd. */
-export const PHASES = [
-  'preflight',
-  'drain',
-  'evacuate',
-  'etcd leave',
-  'last check',
-  'delete VM',
-  'create VM',
-  'configure',
-  'join',
-  'etcd join',
-  'restore',
-  'uncordon',
-  'health',
-] as const;
+export const PHASES: readonly Phase[] = [
+  ...LIFECYCLE.map(({ leaving }) => leaving),
+  ...(['delete VM', 'create VM', 'configure'] as const),
+  ...LIFECYCLE.map(({ joining }) => joining).reverse(),
+];
 
-/** Phases of an in-place change, instead of those that delete and create the VM. */
-export const IN_PLACE_PHASES = ['pull', 'etcd quorum', 'change', 'roll back'] as const;
+/** With the phases of a change in place, which has them instead of those that delete and create the VM. */
+export const ALL_PHASES: readonly Phase[] = [...PHASES, 'pull', 'etcd quorum', 'change', 'roll back'];
 
-export const ALL_PHASES = [...PHASES, ...IN_PLACE_PHASES] as const;
-
-export type Phase = (typeof ALL_PHASES)[number];
+export type { Phase };
 
 const LEAVE: Record<string, Phase> = {
   ...Object.fromEntries(LIFECYCLE.map(({ step, leaving }) => [lifecycleType(step), leaving])),
@@ -63,7 +51,7 @@ export function phaseOf(event: EngineEvent): PhaseEvent | undefined {
   return phase && { phase, state };
 }
 
-/** Whether the VM still exists if this phase fails. Then the node can be restored. */
-export function isReversible(phase: Phase): boolean {
-  return ALL_PHASES.indexOf(phase) < ALL_PHASES.indexOf('delete VM');
+/** Whether the old VM is gone when this phase of a replacement begins. */
+export function followsDeletion(phase: Phase): boolean {
+  return ALL_PHASES.indexOf(phase) > ALL_PHASES.indexOf('delete VM');
 }

@@ -1,5 +1,5 @@
 // Only the table: the whole package would cost every update its loading time.
-import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/table';
+import { LIFECYCLE, lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 
 /** Type tokens of the resources that policies check. Importing the providers' SDKs would slow each update by a second. */
 export const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -8,11 +8,11 @@ export const MACHINE_CONFIG = 'talos:machine/configurationApply:ConfigurationApp
 export const SCHEMATIC = 'talos:imageFactory/schematic:Schematic';
 export const NODE = 'prox-ops:node:TalosNode';
 export const IDENTITY = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
-export const NODE_READY = lifecycleType('gate');
-export const ETCD = lifecycleType('etcd');
-export const EVACUATION = lifecycleType('evacuation');
-export const DRAIN = lifecycleType('drain');
-export const HEALTH_GATE = lifecycleType('turn');
+export const NODE_READY = lifecycleType(STEP.NodeReady);
+export const ETCD = lifecycleType(STEP.EtcdMembership);
+export const EVACUATION = lifecycleType(STEP.LinstorEvacuation);
+export const DRAIN = lifecycleType(STEP.NodeDrain);
+export const HEALTH_GATE = lifecycleType(STEP.HealthGate);
 
 /** The lifecycle steps of a node, in the order in which they are created. */
 export const LIFECYCLE_TYPES = LIFECYCLE.map(({ step }) => lifecycleType(step)).reverse();

@@ -12,7 +12,7 @@ import { preflightRequest } from '../../plan/preflightRequest';
 import { readSnapshot } from '../../plan/rolloutContext';
 import { refuseDrainedHost } from '../../rollout/drainedHost';
 import { cleanUpAfterCrash } from '../../rollout/endRollout';
-import { isActive, tryReadLease } from '../../rollout/lease';
+import { isActive, isInUse, tryReadLease } from '../../rollout/lease';
 import { stepOptions } from '../../rollout/procedureRun';
 import { nodeInputs } from '../../rollout/runningNode';
 import type { ReplacementOptions } from '../../rollout/update';
@@ -129,16 +129,13 @@ async function unitOf(
   host: string,
   names: string[],
 ): Promise<{ method: HostDrain; unit: Unit }> {
-  const { stack, runId } = run;
+  const { stack } = run;
   const known = await Promise.all(names.map((name) => nodeInputs(stack, name)));
   const method = new HostDrain(
     host,
     known.map(({ inputs }) => ({ inputs, options: stepOptions(run, inputs.node.name) })),
   );
   const nodes = known.map(({ planned: { name, role, release } }) => ({ name, role, talos: release.talos }));
-  const isLocked = async (): Promise<boolean> => {
-    const lease = await tryReadLease(stack);
-    return lease?.run !== runId && isActive(stack, lease);
-  };
+  const isLocked = async (): Promise<boolean> => isInUse(run, await tryReadLease(stack));
   return { method, unit: { command, stack: stack.name, nodes, isLocked } };
 }

@@ -1,117 +1,83 @@
-import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
-import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { Upgrade, UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
-import { etcdOf } from '../../../config/etcd';
 import { installerImage } from '../../../config/plan';
 import type { Slot } from '../../../config/schema';
 import { OWN_PACK } from '../../engine/policyPacks';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
-import type { PlannedNode } from '../../plan/plan';
+import { isPatchRelease, type PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/staleness';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { stepOptions } from '../procedureRun';
-import type { RunningNode } from '../runningNode';
+import { withRollback } from '../rollback';
+import { runningNode, type RunningNode } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
+import { talosRollback } from '../wayBack';
 import { recordInState } from './recordInState';
 
-/** The release of the stack file. The image factory chose its schematic's id, which is in the state by now. */
-export async function wantedRelease(
-  { stack }: ReplacementOptions,
-  { planned, inputs }: RunningNode,
-  { keepsRelease }: PlannedNode,
-): Promise<ReleaseTarget> {
-  const schematic = wantedSchematics(await readState(stack))[planned.variant];
+export async function talosUpgrade(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+  const { stack } = options;
+  const { name, keepsRelease } = node;
+  const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
+  const { config, planned, inputs } = running;
+  // The image factory chose the id of the schematic, which is in the state by now.
+  const schematic = wantedSchematics(state)[planned.variant];
   if (schematic === undefined)
     throw new CommandError(`Expected the schematic '${planned.variant}' in the stack's state, found none.`);
   // A new Kubernetes follows as another change.
-  return { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
-}
-
-export class TalosUpgrade extends Upgrade {
-  constructor(
-    private readonly options: ReplacementOptions,
-    private readonly node: PlannedNode,
-    private readonly running: RunningNode,
-    private readonly release: ReleaseTarget,
-  ) {
-    const { config, inputs } = running;
-    const image = installerImage(config, release.schematic, release.talos);
-    super({ ...inputs, release }, stepOptions(options, node.name), image);
-  }
-
-  override async join(): Promise<void> {
-    const { options, node, running, release } = this;
-    const { name } = node;
-    await super.join();
-    await recordInState(options, running.planned, node, {
+  const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
+  const image = installerImage(config, schematic, release.talos);
+  const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image);
+  method.record = async () => {
+    await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,
       again: `prox-ops upgrade ${name}`,
-      run: node.keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
+      run: keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
     });
-    await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), node.name);
-  }
-}
-
-/** Installs the release that the state still has for the node. @param release the one that it was upgraded to. */
-export function talosRollback(
-  options: ReplacementOptions,
-  running: RunningNode,
-  release: ReleaseTarget,
-  withoutApi = false,
-): Method {
-  const { config, inputs, joined = inputs.release } = running;
-  const { name } = inputs.node;
-  const [etcd, newer] = [joined, release].map(({ talos }) => etcdOf(config, name, talos));
-  const previous = {
-    image: installerImage(config, joined.schematic, joined.talos),
-    release: joined,
-    ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
+    await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
   };
-  return new UpgradeRollback({ ...inputs, release }, stepOptions(options, name), previous, withoutApi);
+  return withRollback(method, options, node, (run, { withoutApi }) => talosRollback(run, running, release, withoutApi));
 }
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
-export class KubernetesPartUpdate extends KubernetesUpdate {
-  /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
-  constructor(
-    private readonly options: ReplacementOptions,
-    private readonly node: PlannedNode,
-    private readonly running: RunningNode,
-    private readonly back?: { slot: Slot; withoutApi: boolean },
-  ) {
-    const { name, urns, part = 'kubelet' } = node;
-    const { config, planned, inputs } = running;
-    const { kubernetes } = (back && config.releases[back.slot]) ?? planned.release;
-    const apply = (): Promise<void> =>
-      applyUpdate(options, {
-        targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
-        run: {
-          onlyNodes: [name],
-          ...(part === 'control plane' && { keptKubelets: { [name]: inputs.release.kubernetes } }),
-          ...(back && { slots: { [name]: back.slot } }),
-        },
-        message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
-        signal: undefined,
-        // Our own policies refuse a node whose control plane and kubelet have different versions.
-        policyPacks: (options.policyPacks ?? []).filter((pack) => pack !== OWN_PACK),
-      });
-    super(
-      { ...inputs, release: { ...inputs.release, kubernetes } },
-      stepOptions(options, name),
-      { part, apply },
-      back?.withoutApi,
-    );
-  }
+export async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+  const { name, part, kubernetes } = node;
+  options.log.progress(node.why.join('; '), name);
+  const running = await runningNode(options.stack, name);
+  const method = kubernetesPart(options, node, running);
+  const what = `Kubernetes ${running.planned.release.kubernetes}`;
+  const recorded = { what, again: `prox-ops roll --nodes ${name}`, run: { upgradedInPlace: [name] } };
+  if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
+  return withRollback(method, options, node, (run, back) =>
+    (back.withoutApi && part === 'control plane') || isPatchRelease(kubernetes?.from, kubernetes?.to)
+      ? kubernetesPart(run, node, running, back)
+      : 'Kubernetes does not support a downgrade to an older minor release in place',
+  );
+}
 
-  override async join(): Promise<void> {
-    const { options, node, running } = this;
-    await super.join();
-    const what = `Kubernetes ${running.planned.release.kubernetes}`;
-    const record = { what, again: `prox-ops roll --nodes ${node.name}`, run: { upgradedInPlace: [node.name] } };
-    if (node.part === 'kubelet' && !this.back) await recordInState(options, running.planned, node, record);
-  }
+/** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
+function kubernetesPart(
+  options: ReplacementOptions,
+  { name, urns, part = 'kubelet' }: PlannedNode,
+  { config, planned, inputs }: RunningNode,
+  back?: { slot: Slot; withoutApi: boolean },
+): Method {
+  const { kubernetes } = (back && config.releases[back.slot]) ?? planned.release;
+  const apply = (): Promise<void> =>
+    applyUpdate(options, {
+      targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
+      run: {
+        onlyNodes: [name],
+        ...(part === 'control plane' && { keptKubelets: { [name]: inputs.release.kubernetes } }),
+        ...(back && { slots: { [name]: back.slot } }),
+      },
+      message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
+      signal: undefined,
+      // Our own policies refuse a node whose control plane and kubelet have different versions.
+      policyPacks: (options.policyPacks ?? []).filter((pack) => pack !== OWN_PACK),
+    });
+  const next = { ...inputs, release: { ...inputs.release, kubernetes } };
+  return new KubernetesUpdate(next, stepOptions(options, name), { part, apply }, back?.withoutApi);
 }

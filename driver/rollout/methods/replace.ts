@@ -3,12 +3,13 @@ import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inP
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
 import { Blocked } from '../../run/exit';
-import { isReversible, phaseOf, type Phase } from '../../run/phases';
+import { followsDeletion, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { abortNode, onlyForwards, refuseRemoved } from '../abort';
 import { tryReadLease } from '../lease';
@@ -19,11 +20,8 @@ import { reconcile } from '../../engine/repairs/reconcile';
 import { repeatSkippedSteps } from '../repeatInterruptedLeave';
 import { nodeInputs, runningNode } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
-import { talosRollback } from './inPlace';
+import { talosRollback } from '../wayBack';
 import { takeBackSettings } from './settings';
-
-/** In a batch, the driver runs these one node at a time. The engine, which works on all at once, finds them done. */
-const DRIVER_PHASES: readonly Phase[] = ['preflight', 'drain', 'evacuate', 'restore', 'uncordon', 'health'];
 
 /** A node that an earlier run has left out of service, with whatever method. It can only return as it is. */
 export class Leftover implements Method {
@@ -34,14 +32,6 @@ export class Leftover implements Method {
     readonly name: string,
   ) {
     this.tracker = new PhaseTracker(name, options.log);
-  }
-
-  leave(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  change(): Promise<void> {
-    return Promise.resolve();
   }
 
   join(): Promise<void> {
@@ -90,10 +80,11 @@ export class Leftover implements Method {
   }
 }
 
-/** Gives a node a new VM; also adds or removes one. For a node alone, one engine update runs all steps. */
+/** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */
 export class Replacement extends Leftover {
   /** The nodes whose VMs are replaced in the same update. */
   private batch: { members: Replacement[]; update?: Promise<void> } = { members: [this] };
+  private readonly driverSteps = driverSteps(this.options.batch !== undefined);
   /** The engine has finished with it. */
   private isUpdated = false;
   /** False if this run only continues what an earlier one has begun. */
@@ -118,19 +109,19 @@ export class Replacement extends Leftover {
     return this.tracker.done.includes('create VM');
   }
 
-  override async leave(): Promise<void> {
-    const { stack, log, batch } = this.options;
+  async leave(): Promise<void> {
+    const { stack, log } = this.options;
     this.hasBegun = true;
     if (this.withoutApi) await (await this.steps()).withoutLease('roll back', discardNewVm);
     if (this.node.action === 'roll back') await reconcile({ stack, log });
-    if (!batch) return this.repeatLeave(this.options.signal);
+    if (this.driverSteps.length === 0) return this.repeatLeave(this.options.signal);
     const steps = await this.steps();
     // Its disk does not follow it to another host.
     if (!this.node.keepsDataDisk) delete steps.inputs.node.keepsDataDisk;
-    await steps.leave(['turn', 'drain', 'evacuation'], { wantsNewVm: this.node.forced !== undefined });
+    await steps.leave(this.driverSteps, { wantsNewVm: this.node.forced !== undefined });
   }
 
-  override change(): Promise<void> {
+  change(): Promise<void> {
     return (this.batch.update ??= this.update(this.batch.members, this.options.signal));
   }
 
@@ -140,7 +131,7 @@ export class Replacement extends Leftover {
       await this.repeatLeave(new AbortController().signal);
       await this.update([this], undefined);
     }
-    if (this.options.batch) await (await this.steps()).finish();
+    if (this.driverSteps.length > 0) await (await this.steps()).finish(this.driverSteps);
   }
 
   override async inspect(): Promise<Progress> {
@@ -167,8 +158,7 @@ export class Replacement extends Leftover {
 
   private hasNoOldVm(): boolean {
     const { begun, done } = this.tracker;
-    const isJoining = begun.some((phase) => !isReversible(phase) && phase !== 'delete VM');
-    return isJoining || done.includes('delete VM') || this.node.action === 'finish';
+    return begun.some(followsDeletion) || done.includes('delete VM') || this.node.action === 'finish';
   }
 
   /** @param signal undefined: Ctrl-C does not interrupt it. */
@@ -212,8 +202,9 @@ export class Replacement extends Leftover {
   }
 
   private observe(event: EngineEvent): void {
-    const change = this.options.batch && phaseOf(event);
-    if (!change || change.state === 'failed' || !DRIVER_PHASES.includes(change.phase)) this.tracker.add(event);
+    const change = phaseOf(event);
+    const ofDriver = this.driverSteps.map(entryOf).flatMap(({ leaving, joining }): string[] => [leaving, joining]);
+    if (!change || change.state === 'failed' || !ofDriver.includes(change.phase)) this.tracker.add(event);
     else if (change.phase === 'health' && change.state === 'finished') this.isUpdated = true;
   }
 }

@@ -3,7 +3,6 @@ import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Undo } from '@prox-ops/operations/lease/leaseRecord';
 import { openStep, type StepInputs } from '@prox-ops/operations/step/step';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
-import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { SettingsChange, type NewSettings } from '@prox-ops/operations/methods/settings/settingsChange';
@@ -17,7 +16,7 @@ import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/plan';
-import { isActive, tryReadLease } from '../lease';
+import { isInUse, tryReadLease } from '../lease';
 import { stepOptions } from '../procedureRun';
 import { nodeInputs } from '../runningNode';
 import { applyUpdate, type ReplacementOptions } from '../update';
@@ -34,7 +33,7 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
       again: `prox-ops roll --nodes ${name}`,
       run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
     });
-  if (!settings) return new Recording(name, record);
+  if (!settings) return recording(name, record);
   // `up` grows a disk without a reboot.
   const method = node.action === 'apply' ? 'apply' : settings.method;
   const { vm } = settings;
@@ -52,14 +51,14 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   const steps = stepOptions(options, name);
   log.progress(node.why.join('; '), name);
   const why = await needsNoGate(options, inputs, steps, wanted);
-  if (why === undefined) return new RecordedChange(inputs, steps, wanted, record);
+  if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record });
   log.progress(why, name);
-  return new Recording(name, record);
+  return recording(name, record);
 }
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
 async function needsNoGate(
-  { stack, runId }: ReplacementOptions,
+  options: ReplacementOptions,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
   { method, configuration, previousVm: vm, grows }: NewSettings,
@@ -67,9 +66,9 @@ async function needsNoGate(
   const step = await openStep('apply', inputs, ctx, deps);
   const { name, address } = step.node;
   const isBroken = method === 'apply' && (await conditionOf(step)) !== 'working';
-  const lease = await tryReadLease(stack);
+  const lease = await tryReadLease(options.stack);
   // That run may be trying these settings, and take them back. The procedure refuses to start meanwhile.
-  if (lease?.run !== runId && isActive(stack, lease)) return undefined;
+  if (isInUse(options, lease)) return undefined;
   if (isBroken) return 'it does not work now, and its new settings may be the cure';
   const isInProgress = lease?.inProgress.some(({ node }) => node === name) === true;
   if (isInProgress) return method === 'apply' ? 'it is in progress, and is checked before it returns' : undefined;
@@ -78,37 +77,9 @@ async function needsNoGate(
   return live !== undefined && riskyChanges(live, configuration).length === 0 ? 'it has them already' : undefined;
 }
 
-/** The state gets new settings only after the node has passed the health gate. Until then, it has the way back. */
-class RecordedChange extends SettingsChange {
-  constructor(
-    inputs: StepInputs,
-    options: InPlaceOptions,
-    settings: NewSettings,
-    private readonly record: () => Promise<void>,
-  ) {
-    super(inputs, options, settings);
-  }
-
-  override async join(): Promise<void> {
-    await super.join();
-    await this.record();
-  }
-}
-
 /** Only updates the node's resources. Their hooks still check a machine that works and would change. */
-class Recording implements Method {
-  constructor(
-    readonly name: string,
-    readonly change: () => Promise<void>,
-  ) {}
-
-  leave = nothing;
-  join = nothing;
-  restore = nothing;
-
-  inspect(): Promise<Progress> {
-    return Promise.resolve({ machine: 'untouched' });
-  }
+function recording(name: string, change: () => Promise<void>): Method {
+  return { name, change, join: nothing, restore: nothing, inspect: () => Promise.resolve({ machine: 'untouched' }) };
 }
 
 function nothing(): Promise<void> {

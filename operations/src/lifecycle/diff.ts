@@ -14,6 +14,7 @@ import { realProcesses, type Processes } from '../runtime/processes.js';
 import { deviceId } from '../vmOptions/vmDifferences.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
 import { isTornDown } from '../runtime/teardown.js';
+import { STEP } from '../runtime/table.js';
 
 export interface LifecycleDiff {
   changes: boolean;
@@ -92,7 +93,7 @@ export function diffStep(
   processes.endWithEngine();
   if (olds.vm === news.vm) {
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
-    if (step === 'turn' && olds.release.kubernetes !== news.release.kubernetes)
+    if (step === STEP.HealthGate && olds.release.kubernetes !== news.release.kubernetes)
       announceReplacement(olds.node.name, env);
     const changes = differs(olds, news, COMPARED);
     return { changes, replaces: [], deleteBeforeReplace: true };
@@ -100,12 +101,12 @@ export function diffStep(
   const replaced = { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   // The engine asks this in a destroy, too, to find what depends on a deleted VM. Then all nodes go.
   if (isTornDown(olds.access.clusterName, env, processes)) return replaced;
-  if (step === 'turn') {
+  if (step === STEP.HealthGate) {
     refuseUnplanned(olds.node.name, env);
     announceReplacement(olds.node.name, env);
     refuseOldDelete(olds, env);
     refuseOnlyControlPlane(olds, env);
   }
-  if (step === 'evacuation') refuseUnguarded(olds.node.name, env);
+  if (step === STEP.LinstorEvacuation) refuseUnguarded(olds.node.name, env);
   return replaced;
 }

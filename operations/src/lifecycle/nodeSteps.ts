@@ -1,7 +1,7 @@
 import type { LifecycleStep, StepContext, Watch } from '../runtime/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../step/step.js';
 import { continueStep, join, leave, stepWithoutLease } from './steps.js';
-import { entryOf, type InPlacePhase } from '../runtime/table.js';
+import { entryOf, LIFECYCLE, stepsFor, type InPlacePhase } from '../runtime/table.js';
 
 export interface InPlaceOptions {
   /** Its signal stops the change only before the machine is touched; then the node is restored. */
@@ -11,8 +11,6 @@ export interface InPlaceOptions {
   watch?: number | undefined;
   onPhase?: (phase: InPlacePhase, state: 'started' | 'finished' | 'failed') => void;
 }
-
-const RETURNING: LifecycleStep[] = ['evacuation', 'drain', 'turn'];
 
 /** Runs lifecycle steps of a node in this process, without the engine, and reports their phases. All throw StepError. */
 export class NodeSteps {
@@ -51,19 +49,19 @@ export class NodeSteps {
         );
   }
 
-  /** A join does nothing when its leave never ran. */
+  /** Runs the steps from the bottom of the table up. A join does nothing when its leave never ran. */
   async join(steps: LifecycleStep[], inputs = this.inputs, ctx: Partial<StepContext> = {}): Promise<void> {
-    for (const step of steps)
-      await this.phase(entryOf(step).joining, () => join(step, inputs, { ...this.unstoppable, ...ctx }, this.deps));
+    for (const { step, joining } of LIFECYCLE.filter((one) => steps.includes(one.step)).reverse())
+      await this.phase(joining, () => join(step, inputs, { ...this.unstoppable, ...ctx }, this.deps));
   }
 
   /** Allows replicas and pods on a running node again, checks the cluster's health, and releases the lease. */
   undoDrain(): Promise<void> {
-    return this.join(RETURNING);
+    return this.join(stepsFor('lease', 'drain'));
   }
 
   /** The same for a node that was changed, which is watched before the lease is released. */
-  finish(steps = RETURNING): Promise<void> {
+  finish(steps = stepsFor('lease', 'drain')): Promise<void> {
     return this.join(steps, this.inputs, { watch: this.watch });
   }
 

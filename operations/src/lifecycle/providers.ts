@@ -8,6 +8,7 @@ import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from '../runtime/teardown.js';
 import type { StepDeps } from '../step/step.js';
+import { STEP } from '../runtime/table.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
@@ -30,7 +31,7 @@ export function lifecycleProvider(
   return storingAccessOnce(deps?.env, {
     create: async (inputs) => {
       const found = await join(step, inputs, ctx, deps);
-      if (step === 'gate' && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
+      if (step === STEP.NodeReady && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
       return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
     },
     diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news, deps?.processes, deps?.env)),

@@ -44,7 +44,7 @@ import { isDeferredToRun } from '../step/batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
 import { runContext } from '../runtime/runContext.js';
 import { orRollBack, stepError } from '../step/stepError.js';
-import { entryOf, stepsOf } from '../runtime/table.js';
+import { entryOf, STEP, stepsFor, stepsOf } from '../runtime/table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
   afterCtrlC,
@@ -76,8 +76,8 @@ interface StepActions {
 }
 
 /** Leaving runs from the top down, joining from the bottom up. */
-const STEPS: Record<LifecycleStep, StepActions> = {
-  turn: {
+const ACTIONS: Record<LifecycleStep, StepActions> = {
+  [STEP.HealthGate]: {
     leave: checkBeforeDrain,
     join: checkHealthThenRelease,
     undo: async (step, { wasInService }) => {
@@ -87,14 +87,14 @@ const STEPS: Record<LifecycleStep, StepActions> = {
       return 'lease released, nothing was changed';
     },
   },
-  drain: { leave: drainNode, join: returnToService, undo: undoDrain },
-  evacuation: { leave: evacuateNode, join: rejoinLinstor, undo: undoEvacuation },
-  etcd: {
+  [STEP.NodeDrain]: { leave: drainNode, join: returnToService, undo: undoDrain },
+  [STEP.LinstorEvacuation]: { leave: evacuateNode, join: rejoinLinstor, undo: undoEvacuation },
+  [STEP.EtcdMembership]: {
     leave: leaveEtcd,
     join: rejoinEtcd,
     undo: () => Promise.resolve('etcd members unchanged; a member that left rejoins when its node does'),
   },
-  gate: {
+  [STEP.NodeReady]: {
     leave: checkBeforeDelete,
     join: joinReady,
     undo: () => Promise.resolve('the VM still exists; its HA and replication settings return with the node'),
@@ -102,7 +102,7 @@ const STEPS: Record<LifecycleStep, StepActions> = {
 };
 
 /** After these steps of a join, storage systems and pods use the node's data disk. */
-const USES_DATA: readonly LifecycleStep[] = ['evacuation', 'drain'];
+const USES_DATA = stepsFor('drain');
 
 const AFTER_LEAVE =
   'fix the problem, then npx prox-ops roll; or npx prox-ops abort, which returns the node to service unchanged';
@@ -123,7 +123,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
   const [ctx, deps] = run;
   if (skipsForDestroy(stepName, inputs, run)) {
     // The VM is deleted next, and its id may belong to another machine by now.
-    if (stepName === 'gate') await prepareDestroy(inputs, run);
+    if (stepName === STEP.NodeReady) await prepareDestroy(inputs, run);
     return;
   }
   const current = withStepSettings(inputs, deps?.env ?? process.env);
@@ -135,7 +135,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     const step = await ofPresentDisk(opened);
     await assertNotRestored(step);
     const lease = await acquireLease(step);
-    let steps = [STEPS[lease.wasInService ? 'turn' : stepName]];
+    let steps = [ACTIONS[lease.wasInService ? STEP.HealthGate : stepName]];
     const act = async (): Promise<void> => {
       const { wantsNewVm = runContext(step.deps.env).requestedVms?.includes(step.node.name) } = step.ctx;
       if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
@@ -155,7 +155,9 @@ async function stepsUpTo(step: Step, stepName: LifecycleStep): Promise<StepActio
   const due = names.slice(0, names.indexOf(stepName) + 1);
   const registered = (await readNode(step)) !== undefined;
   return due.map((name) =>
-    name === 'turn' && !registered ? { ...STEPS.turn, leave: () => Promise.resolve() } : STEPS[name],
+    name === STEP.HealthGate && !registered
+      ? { ...ACTIONS[STEP.HealthGate], leave: () => Promise.resolve() }
+      : ACTIONS[name],
   );
 }
 
@@ -171,14 +173,14 @@ export async function join(
   inputs: StepInputs | LifecycleInputs,
   ...run: Run
 ): Promise<JoinResult> {
-  if (stepName === 'gate') {
+  if (stepName === STEP.NodeReady) {
     const [ctx, deps] = run;
     const current = withStepSettings(inputs, deps?.env ?? process.env);
     await restoreSavedEtcd(current, { ...ctx, report: reportTo(ctx) }, { ...realDeps, ...deps });
   }
   return withStepError(entryOf(stepName).joining, inputs, run, AGAIN, async (step) => {
     const pendingRestore = await isPendingRestore(step);
-    if (!pendingRestore) return { act: () => STEPS[stepName].join(step, false), undo: nothingToUndo };
+    if (!pendingRestore) return { act: () => ACTIONS[stepName].join(step, false), undo: nothingToUndo };
     const { progress } = await acquireLease(step);
     const act = async (): Promise<JoinResult> => {
       // It has its new VM, or returns with its old one because the user has aborted.
@@ -189,7 +191,7 @@ export async function join(
         return { run: 'left to the run' };
       }
       if (USES_DATA.includes(stepName)) await waitForData(step, boots);
-      return STEPS[stepName].join(step, true);
+      return ACTIONS[stepName].join(step, true);
     };
     const state = 'the rollout lease is still held for this node, so no other node is replaced';
     // If its storage does not return, another replacement would only move more data.
@@ -326,7 +328,7 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
       step.report(`skipped: ${host} does not answer, so it cannot delete the VM either`);
     else if (await plannedVm(step, next)) await saveDataDisk(step);
   };
-  await withStepError(entryOf('gate').leaving, inputs, [ctx, { ...deps, connect }], next, (step) =>
+  await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [ctx, { ...deps, connect }], next, (step) =>
     Promise.resolve({ act: () => check(step), undo: nothingToUndo }),
   );
 }

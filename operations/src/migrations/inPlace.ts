@@ -6,6 +6,7 @@ import { requireLease } from '../lease/rolloutLease.js';
 import type { LifecycleInputs } from '../runtime/contract.js';
 import { realReport } from '../step/step.js';
 import { changeNodes, type Method, type Run } from '../procedure/changeNodes.js';
+import { driverSteps } from '../runtime/table.js';
 
 // The functions with which formats 1 and 2 changed a node in place. They throw if it stays out of service.
 
@@ -45,7 +46,7 @@ export function changeKubernetes(
 }
 
 export function drainMember(inputs: LifecycleInputs, options: InPlaceOptions): Promise<void> {
-  return new NodeSteps(inputs, options).leave(['turn', 'drain', 'evacuation']);
+  return new NodeSteps(inputs, options).leave(driverSteps(true));
 }
 
 export function abortInPlace(inputs: LifecycleInputs, options: InPlaceOptions = {}): Promise<void> {

@@ -16,13 +16,15 @@ export interface Method {
   /** Whether `restore` also undoes `change`, so that the node is restored after any failure. */
   readonly isReversible?: boolean;
   /** Takes the lease, and the node out of service. May return early after Ctrl-C. */
-  leave(): Promise<void>;
+  leave?(): Promise<void>;
   /** Changes its machine, at the same time as the others of its batch. */
-  change(): Promise<void>;
+  change?(): Promise<void>;
   /** Returns the changed node to service, and releases the lease. */
   join(): Promise<void>;
   /** The same for a node whose machine is unchanged. */
   restore(): Promise<void>;
+  /** Follows `join`, and writes a change in place to the state. Until then, the state has the way back. */
+  record?: () => Promise<void>;
   inspect(): Promise<Progress>;
   /** Changes nothing. Absent if there is no previous release. */
   planRollback?: (failed: Progress['failed']) => Promise<Rollback>;
@@ -69,7 +71,7 @@ export async function takeOutOfService(batch: Method[], run: Run): Promise<Endin
   const open: Open[] = [];
   for (const method of batch) {
     run.started?.(method.name);
-    const node = await attempt(method, () => method.leave());
+    const node = await attempt(method, () => method.leave?.());
     open.push(node);
     if (node.cause || run.signal?.aborted) {
       const why = node.cause ? `${method.name} of the same batch could not be drained` : 'stopped by Ctrl-C';
@@ -79,7 +81,7 @@ export async function takeOutOfService(batch: Method[], run: Run): Promise<Endin
       );
     }
   }
-  const changed = await Promise.all(batch.map((method) => attempt(method, () => method.change())));
+  const changed = await Promise.all(batch.map((method) => attempt(method, () => method.change?.())));
   return changed.some(({ cause }) => cause) ? conclude(changed, run) : undefined;
 }
 
@@ -118,7 +120,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   for (const { method, error, reason } of due('finish')) {
     if (error !== undefined && reason !== undefined)
       run.report(`${reasonOf(error)}: ${reason}, so this node is finished first`, method.name);
-    const node = await attempt(method, () => method.join());
+    const node = await attempt(method, () => method.join().then(method.record));
     if (!node.cause) end(node, 'changed');
     else if (method.isReversible === true && (await decide(node, run)).action === 'restore') await restore(node);
     else failed.push(node);
@@ -139,8 +141,7 @@ async function decide({ method, cause }: Open, { signal }: Run): Promise<Decisio
     const progress = { ...(await method.inspect()), isReversible: method.isReversible };
     if (cause === 'failure' && signal?.aborted)
       return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: 'stopped by Ctrl-C' };
-    const isBystander = cause === 'failure' && progress.failed === undefined;
-    return decideRecovery(method.name, { ...progress, cause: isBystander ? 'stop' : cause });
+    return decideRecovery(method.name, { ...progress, cause });
   } catch (error) {
     // What cannot be decided counts as unsafe.
     return { action: 'hold', cause: 'stop', reason: messageOf(error) };
@@ -164,7 +165,7 @@ async function rollBackOrHold({ method, error }: Open, othersOut: boolean, run: 
   return 'unfinished';
 }
 
-async function attempt(method: Method, act: () => Promise<void>): Promise<Open> {
+async function attempt(method: Method, act: () => Promise<void> | undefined): Promise<Open> {
   try {
     await act();
     return { method };

@@ -7,9 +7,10 @@ export interface Progress {
    * - old: the node may be out of service, but its machine is as before.
    * - deleting: its VM exists, and may be gone at any moment.
    * - changed: its old VM is deleted, or runs something else.
+   * - off: the machines of a host or of the cluster are being shut down.
    */
-  machine: 'untouched' | 'old' | 'deleting' | 'changed';
-  /** The phase in which the node itself failed. */
+  machine: 'untouched' | 'old' | 'deleting' | 'changed' | 'off';
+  /** The phase in which the node itself failed. Undefined: the engine or another node of its batch has failed. */
   failed?: Phase | undefined;
   /** Why its old machine cannot return to service. */
   onlyForwards?: string | undefined;
@@ -26,13 +27,17 @@ export interface RollbackFacts {
 
 export interface Facts extends Progress {
   /**
-   * - failure: a phase of this node failed.
+   * - failure: its method has thrown.
    * - stop: Ctrl-C, or something else failed, such as another node of its batch.
    * - resume, abort, rollback: that command has found the node as it is.
    */
   cause: 'failure' | 'stop' | 'resume' | 'abort' | 'rollback';
-  /** The run continues with this node anyway. */
-  isNext?: boolean;
+  /** What the run that resumes does next with the node: it continues the interrupted change, begins another, or removes it. */
+  next?: 'same change' | 'other change' | 'removal' | undefined;
+  /** The stack file has another machine configuration by now. The old one may be why the cluster is not healthy. */
+  hasOldConfiguration?: boolean;
+  /** The run that resumes has tried to restore it. */
+  restoreFailed?: boolean;
   /** See `Method`. */
   isReversible?: boolean | undefined;
   /** Other nodes of its batch stay out of service. */
@@ -57,7 +62,8 @@ export function rollbackMayHelp(failed: Phase | undefined): boolean {
 
 /** What happens to a node whose change did not simply succeed. The first row that applies decides. */
 export function decideRecovery(node: string, facts: Facts): Decision {
-  const { cause, machine, failed, onlyForwards, isNext, isReversible, othersOut, rollback } = facts;
+  const { cause, machine, failed, onlyForwards, isReversible, othersOut, rollback } = facts;
+  const { next, hasOldConfiguration, restoreFailed } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
   const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: prox-ops roll`;
   const kept = (why = ''): string => `not rolled back: ${why}. The rollout lease is still held for it`;
@@ -65,11 +71,16 @@ export function decideRecovery(node: string, facts: Facts): Decision {
     [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],
     [cause === 'rollback', 'roll back'],
     [machine === 'untouched', 'refuse'],
-    [isNext, 'finish'],
+    [next === 'removal' || (next === 'same change' && !hasOldConfiguration), 'finish'],
+    // That change may be the cure.
+    [restoreFailed && next === 'other change', 'finish'],
+    [restoreFailed, 'hold'],
     [isReversible, 'restore'],
     [machine === 'old' && onlyForwards === undefined, 'restore'],
     [cause === 'abort', 'hold', noRestore],
-    [cause !== 'failure', 'finish', onlyForwards ?? 'its machine is changed already'],
+    // A failed shutdown starts no machine: the power may end at any moment.
+    [cause === 'failure' && machine === 'off', 'hold'],
+    [cause !== 'failure' || failed === undefined, 'finish', onlyForwards ?? 'its machine is changed already'],
     [machine === 'old', 'hold', noRestore],
     // Someone else has deleted it.
     [failed === 'delete VM' && machine === 'changed', 'finish'],

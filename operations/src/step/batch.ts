@@ -1,4 +1,4 @@
-import type { LifecycleStep } from '../runtime/contract.js';
+import { driverSteps, type LifecycleStep } from '../runtime/table.js';
 import { runContext } from '../runtime/runContext.js';
 import type { Step } from './step.js';
 
@@ -21,9 +21,7 @@ export function opensBatch({ ctx }: Step): boolean {
   return ctx.batch !== undefined;
 }
 
-const DEFERRED: readonly LifecycleStep[] = ['evacuation', 'drain', 'turn'];
-
 /** Whether the run itself does this step of a join, after the engine has finished the whole batch. */
 export function isDeferredToRun(step: Step, name: LifecycleStep): boolean {
-  return runContext(step.deps.env).wholeBatch === true && batchOf(step).length > 0 && DEFERRED.includes(name);
+  return runContext(step.deps.env).wholeBatch === true && driverSteps(batchOf(step).length > 0).includes(name);
 }

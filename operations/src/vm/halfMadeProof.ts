@@ -4,7 +4,7 @@ import { ProxmoxClient, type Proxmox } from '../clients/proxmox/client.js';
 import type { Session } from '../clients/session.js';
 import { TalosCli, TalosError, type Talos } from '../clients/talos.js';
 import type { Clock } from '../runtime/contract.js';
-import { entryOf } from '../runtime/table.js';
+import { entryOf, STEP } from '../runtime/table.js';
 import { until, type Look } from '../runtime/waiting.js';
 import type { HalfMadeVm } from './halfMadeVm.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
@@ -27,10 +27,8 @@ export interface Machines {
   talos: Pick<Talos, 'maintenanceStatus'>;
 }
 
-/**
- * Last steps of a drained node whose VM was about to be recreated, or has been. `gate`: in leases of earlier versions.
- */
-const AROUND_THE_VM: readonly string[] = [entryOf('gate').leaving, entryOf('gate').joining, 'gate'];
+/** Last phases of a drained node whose VM was about to be recreated, or has been. Earlier versions wrote the step. */
+const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.NodeReady).joining, STEP.NodeReady];
 
 /** Milliseconds that a machine may take to boot into maintenance mode. */
 const BOOTS = 120_000;

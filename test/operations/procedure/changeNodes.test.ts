@@ -7,7 +7,7 @@ import {
   type Method,
   type Run,
 } from '../../../operations/src/procedure/changeNodes';
-import type { Progress } from '../../../operations/src/procedure/recovery';
+import { decideRecovery, type Decision, type Facts, type Progress } from '../../../operations/src/procedure/recovery';
 
 type Call = 'leave' | 'change' | 'join' | 'restore';
 
@@ -92,6 +92,37 @@ describe('the procedure for a batch of nodes', function () {
       'changed',
     );
   });
+
+  it('finishes a changed node if none of its own phases has failed, but starts no machine after a failed shutdown', async () => {
+    assert.equal(await changeNodes([method('a', { machine: 'changed' }, 'change')], run), 'changed');
+    assert.equal(await changeNodes([method('host', { machine: 'off' }, 'change')], run), 'unfinished');
+    assert.deepEqual(calls.slice(-3), ['leave host', 'change host', 'host unfinished']);
+  });
+
+  it('records a change only after the node has joined', async () => {
+    const record = async (): Promise<void> => void calls.push('record');
+    await changeNodes(
+      [
+        { ...method('a'), record },
+        { ...method('b', { machine: 'changed' }, 'join'), record },
+      ],
+      run,
+    );
+    assert.deepEqual(calls.slice(4), ['join a', 'record', 'a changed', 'join b', 'b unfinished']);
+  });
+
+  const RESUMED: [string, Partial<Facts>, Decision['action']][] = [
+    ['finishes a node whose change the run continues', { next: 'same change' }, 'finish'],
+    ['first restores one with an old configuration', { next: 'same change', hasOldConfiguration: true }, 'restore'],
+    ['does not restore a node that is removed', { next: 'removal' }, 'finish'],
+    ['restores a node before another change', { next: 'other change' }, 'restore'],
+    ['tries that change if the restore fails', { next: 'other change', restoreFailed: true }, 'finish'],
+    ['holds any other node that cannot be restored', { restoreFailed: true }, 'hold'],
+  ];
+  for (const [title, facts, action] of RESUMED)
+    it(`${title}, when it resumes`, () => {
+      assert.equal(decideRecovery('a', { cause: 'resume', machine: 'old', ...facts }).action, action);
+    });
 
   it('holds a node whose state cannot be read', async () => {
     const unknown = { ...method('a', UNHEALTHY, 'change'), inspect: () => Promise.reject(new Error('no answer')) };

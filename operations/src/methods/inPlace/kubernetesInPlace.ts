@@ -7,6 +7,7 @@ import { InPlace } from './inPlace.js';
 import type { InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Step } from '../../step/step.js';
 import type { KubernetesPart } from '../../cluster/kubernetesParts.js';
+import { stepsFor } from '../../runtime/table.js';
 
 export interface KubernetesChange {
   part: KubernetesPart;
@@ -56,11 +57,11 @@ export class KubernetesUpdate extends InPlace {
 
   override async join(): Promise<void> {
     if (this.steps.failed === 'join') await this.steps.underLease('kubernetes', (step) => this.awaitVersion(step));
-    await this.steps.finish(['turn']);
+    await this.steps.finish(stepsFor('lease'));
   }
 
   override restore(): Promise<void> {
-    return this.steps.join(['turn']);
+    return this.steps.join(stepsFor('lease'));
   }
 
   private awaitVersion(step: Step): Promise<void> {

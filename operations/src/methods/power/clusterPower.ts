@@ -8,6 +8,7 @@ import type { Progress } from '../../procedure/recovery.js';
 import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import { until, type Look } from '../../runtime/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
+import { stepsFor, stepsOf } from '../../runtime/table.js';
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
@@ -31,10 +32,6 @@ export class ClusterPower implements Method {
   readonly name = 'cluster';
 
   constructor(private readonly options: ClusterPowerOptions) {}
-
-  leave(): Promise<void> {
-    return Promise.resolve();
-  }
 
   async change(): Promise<void> {
     const { clock, deadline } = this.options;
@@ -62,7 +59,8 @@ export class ClusterPower implements Method {
     const all = [...controlPlanes, ...workers].map(
       (node) => new NodeSteps({ ...inputs, node }, stepOptions(node.name)),
     );
-    for (const steps of all) await steps.join(steps.inputs.node.role === 'worker' ? ['gate'] : ['gate', 'etcd']);
+    for (const steps of all)
+      await steps.join(stepsFor('machine').filter((step) => stepsOf(steps.inputs.node.role).includes(step)));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
   }
 
@@ -70,9 +68,8 @@ export class ClusterPower implements Method {
     return this.join();
   }
 
-  /** A shutdown that has failed is never undone: the power may end at any moment. */
   inspect(): Promise<Progress> {
-    return Promise.resolve({ machine: 'changed', failed: 'change' });
+    return Promise.resolve({ machine: 'off' });
   }
 
   private of(role: NodeTarget['role']): NodeTarget[] {

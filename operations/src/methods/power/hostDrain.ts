@@ -13,6 +13,7 @@ import type { Progress } from '../../procedure/recovery.js';
 import { restoreSettings } from '../../storageSteps/storageSettings.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
+import { stepsFor } from '../../runtime/table.js';
 
 /** Milliseconds for a drained machine to shut down. */
 const STOPS_WITHIN = 300_000;
@@ -43,19 +44,19 @@ export class HostDrain implements Method {
     const off = await this.alreadyOff();
     this.running = this.nodes.filter((node) => !off.includes(node));
     for (const node of this.running) {
-      await node.leave(['turn']);
-      this.machine = off.length > 0 ? 'changed' : 'old';
+      await node.leave(stepsFor('lease'));
+      this.machine = off.length > 0 ? 'off' : 'old';
     }
     // First all, so that no pod moves to another node of this host.
     await this.untilStopped((node) => node.underLease('drain', cordonNode));
-    await this.untilStopped((node) => node.leave(['drain', 'evacuation']));
+    await this.untilStopped((node) => node.leave(stepsFor('drain')));
     await this.untilStopped((node) => node.phase('etcd quorum', () => node.underLease('etcd', checkBeforeStop)));
     await this.untilStopped((node) => node.underLease('etcd', (step) => this.assertMajority(step)));
   }
 
   /** Also those that are off: Proxmox HA may not know yet that they must stay off. */
   async change(): Promise<void> {
-    this.machine = 'changed';
+    this.machine = 'off';
     const stop = async (step: Step): Promise<void> => {
       await waitForVmLock(step);
       // That and the workers may have taken minutes.
@@ -70,7 +71,7 @@ export class HostDrain implements Method {
   }
 
   async join(): Promise<void> {
-    this.machine = 'changed';
+    this.machine = 'off';
     const out = await this.outOfService();
     const start = (step: Step): Promise<void> => powerOn(powerOf(step), step.session.proxmox);
     const failures = new Map<NodeSteps, unknown>();
@@ -80,16 +81,16 @@ export class HostDrain implements Method {
         await act(node).catch((error: unknown) => failures.set(node, error));
     };
     await forEach((node) => node.phase('change', () => node.underLease('start', start)));
-    await forEach((node) => node.join(['gate', 'etcd']));
-    await forEach((node) => node.join(['evacuation', 'drain']));
+    await forEach((node) => node.join(stepsFor('machine')));
+    await forEach((node) => node.join(stepsFor('drain')));
     if (failures.size > 0) throw [...failures.values()][0];
-    for (const node of out) await node.join(['turn']);
+    for (const node of out) await node.join(stepsFor('lease'));
   }
 
   async restore(): Promise<void> {
     const out = await this.outOfService();
-    for (const node of out) await node.join(['evacuation', 'drain']);
-    for (const node of out) await node.join(['turn']);
+    for (const node of out) await node.join(stepsFor('drain'));
+    for (const node of out) await node.join(stepsFor('lease'));
   }
 
   /**
@@ -110,7 +111,7 @@ export class HostDrain implements Method {
 
   inspect(): Promise<Progress> {
     const failed = this.nodes.map((node) => node.failed).find((phase) => phase !== undefined);
-    return Promise.resolve({ machine: this.machine, failed: failed ?? 'change' });
+    return Promise.resolve({ machine: this.machine, failed });
   }
 
   private async assertMajority(step: Step): Promise<void> {

@@ -15,6 +15,7 @@ import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
 import { restartsApiServer, tryConfiguration } from './trial.js';
+import { stepsFor } from '../../runtime/table.js';
 
 /** From the gentlest on. apply: the node keeps its pods. reboot, restart: it is drained. A restart also stops its VM. */
 export type SettingsMethod = 'apply' | 'reboot' | 'restart';
@@ -111,7 +112,7 @@ export class SettingsChange extends InPlace {
       this.step(async (step) => before?.machine.awaitWorking(step, settings.timeout));
     await this.explained(async () => {
       if (this.isDrained) {
-        await steps.join(['gate', 'etcd']);
+        await steps.join(stepsFor('machine'));
         await steps.phase('join', awaitMachine);
         return steps.finish();
       }
@@ -201,7 +202,7 @@ export class SettingsChange extends InPlace {
 
   /** The failures of a boot are not those of the configuration that is tried next. */
   private async awaitBoot(before: Before): Promise<void> {
-    await this.steps.join(['gate', 'etcd']);
+    await this.steps.join(stepsFor('machine'));
     before.failures = await this.step((step) => NewFailures.fromNow(step));
   }
 

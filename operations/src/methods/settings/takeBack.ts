@@ -10,6 +10,7 @@ import type { Step } from '../../step/step.js';
 import { needsReboot, riskyChanges } from './differences.js';
 import { awaitConfiguration, hasTakenApiDown, rebootWith, restartVm, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
+import { stepsFor } from '../../runtime/table.js';
 
 /** The step in the lease while a node gets new settings without a drain. */
 export const APPLY_STEP = 'apply';
@@ -48,7 +49,7 @@ export async function takeBack(
   if (undo.drained) {
     // The steps of a join read the lease.
     await steps.withoutLease(NAME, awaitStaticPods);
-    await steps.join(['gate', 'etcd']);
+    await steps.join(stepsFor('machine'));
     return steps.undoDrain();
   }
   await steps.phase('health', () =>
@@ -101,6 +102,6 @@ async function drainAgain(steps: NodeSteps): Promise<void> {
     return node !== undefined && holds(node, 'Ready') && !(cordonedByUs(node) && node.spec?.unschedulable === true);
   });
   if (!hasPods) return;
-  await steps.leave(['drain', 'evacuation'], { keepsVm: true });
+  await steps.leave(stepsFor('drain'), { keepsVm: true });
   await steps.underLease('etcd', checkBeforeStop);
 }

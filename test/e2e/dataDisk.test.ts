@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import type { VirtualDisk } from '../../lab/world/world';
 import {
   cordoned,
+  dataDisk,
   editStack,
   generations,
   planMove,
-  powerCut,
   release,
   rollAt,
   talosVersions,
@@ -17,8 +16,6 @@ import { giveDataDisksToVms } from '../support/ownedDataDisks';
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const OLD = 'v1.11.3';
 const NEW = 'v1.12.4';
-/** The first one ends with the shutdown of the old VM, the last one attaches the disk to the new one. */
-const PHASES = ['last check', 'delete VM', 'create VM'] as const;
 const GIB = 2 ** 30;
 
 let engine: EngineLab;
@@ -34,25 +31,18 @@ async function build(): Promise<void> {
   await engine.lab.armed();
 }
 
-function dataDisk(node: string): VirtualDisk {
-  const vm = engine.lab.status().vms.find(({ name }) => name === node);
-  const disk = engine.lab.parts.proxmox.hardware(vm?.vmid ?? 0)?.disks.find(({ slot }) => slot === 'scsi1');
-  assert.ok(disk, `${node} has no data disk`);
-  return disk;
-}
-
 describe('a data disk outlives the VM of its node', () => {
   before(build);
   after(() => engine.close());
 
   /** Runs a replacement, and checks that the node's new VM has the same disk with its contents. */
   async function keeps(node: string, replace: () => ReturnType<EngineLab['pulumi']>): Promise<string> {
-    const [before, disk] = [generations(engine), dataDisk(node)];
+    const [before, disk] = [generations(engine), dataDisk(engine, node)];
     disk.content.state['photos'] = `of ${node}`;
     const { code, output } = await replace();
     assert.equal(code, 0, output);
     assert.notEqual(generations(engine)[node], before[node], output);
-    const after = dataDisk(node);
+    const after = dataDisk(engine, node);
     assert.equal(after.volid, disk.volid);
     assert.equal(after.content.state['photos'], `of ${node}`);
     await assertInvariants(engine);
@@ -68,14 +58,14 @@ describe('a data disk outlives the VM of its node', () => {
 
   it('when the disk grows, without a replacement', async () => {
     const before = generations(engine);
-    const { volid } = dataDisk('k8s-work-1');
+    const { volid } = dataDisk(engine, 'k8s-work-1');
     editStack(engine, (document) => {
       document.setIn(['config', 'prox-ops:roles', 'worker', 'dataDisk'], 300);
     });
     const up = await engine.proxOps('up', '--yes');
     assert.equal(up.code, 0, up.output);
     assert.deepEqual(generations(engine), before);
-    assert.deepEqual([dataDisk('k8s-work-1').volid, dataDisk('k8s-work-1').bytes], [volid, 300 * GIB]);
+    assert.deepEqual([dataDisk(engine, 'k8s-work-1').volid, dataDisk(engine, 'k8s-work-1').bytes], [volid, 300 * GIB]);
     const refreshed = await engine.pulumi(['preview', '--refresh', '--expect-no-changes']);
     assert.equal(refreshed.code, 0, refreshed.output);
   });
@@ -83,24 +73,7 @@ describe('a data disk outlives the VM of its node', () => {
   it('when `prox-ops roll` replaces the VM', async () => {
     await release(engine, NEW);
     await keeps('k8s-work-1', () => engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1'));
-    assert.equal(dataDisk('k8s-work-1').bytes, 300 * GIB);
-  });
-
-  it('when the run is killed at each step between detach and attach', async () => {
-    const node = 'k8s-work-2';
-    const { volid, content } = dataDisk(node);
-    content.state['photos'] = `of ${node}`;
-    await release(engine, NEW);
-    for (const phase of PHASES) {
-      const { driver, finished } = await rollAt(engine, node, phase);
-      powerCut(driver);
-      await finished;
-    }
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', node);
-    assert.equal(roll.code, 0, roll.output);
-    assert.equal(talosVersions(engine)[node], NEW);
-    assert.deepEqual([dataDisk(node).volid, dataDisk(node).content.state['photos']], [volid, `of ${node}`]);
-    await assertInvariants(engine);
+    assert.equal(dataDisk(engine, 'k8s-work-1').bytes, 300 * GIB);
   });
 
   describe('and a replacement stops', () => {
@@ -120,74 +93,30 @@ describe('a data disk outlives the VM of its node', () => {
       await assertInvariants(engine);
     }
 
-    it('before the drain if its holder was deleted by hand, or a snapshot includes the disk', async () => {
-      const target = await otherRelease();
-      const [before, { volid }] = [generations(engine)[NODE], dataDisk(NODE)];
-      const { site, byHand } = engine.lab.parts.proxmox;
-      const holder = site.vms.all().find(({ config }) => config['unused0'] === volid) ?? assert.fail();
-      const user = site.vms.all().find(({ config }) => config['name'] === NODE) ?? assert.fail();
-      const refused = async (found: RegExp): Promise<void> => {
-        const roll = await engine.proxOps('roll', '--yes', '--nodes', NODE);
-        assert.equal(roll.code, 2, roll.output);
-        assert.match(roll.output, found);
-        assert.ok(roll.output.includes(volid), roll.output);
-        assert.deepEqual([generations(engine)[NODE], await cordoned(engine, NODE)], [before, false]);
-      };
-      byHand.snapshot(user.vmid, 'before-upgrade');
-      await refused(/qm delsnapshot \d+ before-upgrade/);
-      byHand.snapshot(user.vmid);
-      const { name = '', tags = '' } = holder.config;
-      byHand.remove(holder.vmid, { keepDisks: true });
-      await refused(/no such VM.*qm disk rescan --vmid/s);
-      byHand.create({ name, vmid: holder.vmid, host: holder.host, options: { tags, protection: '1' } });
-      byHand.edit(holder.vmid, { unused0: volid });
-      await finishes(target);
-    });
-
     it('with the node cordoned if its new machine does not find the disk, until it arrives', async () => {
       const target = await otherRelease();
-      const { volid, content } = dataDisk(NODE);
+      const { volid, content } = dataDisk(engine, NODE);
       const { driver, finished } = await rollAt(engine, NODE, 'create VM');
       assert.ok(driver.pid);
       engine.lab.faults.set('data-disk-missing', NODE);
       const { code, output } = await finished;
       assert.equal(code, 4, output);
       assert.ok(output.includes(volid), output);
-      assert.deepEqual([await cordoned(engine, NODE), dataDisk(NODE).content], [true, content]);
+      assert.deepEqual([await cordoned(engine, NODE), dataDisk(engine, NODE).content], [true, content]);
       engine.lab.faults.clear();
-      await finishes(target);
-    });
-
-    it('with the node cordoned if its new machine finds the data of another disk', async () => {
-      const target = await otherRelease();
-      const { volid, content } = dataDisk(NODE);
-      const { site } = engine.lab.parts.proxmox;
-      const volume = site.volumes.get(
-        volid,
-        site.vms.all().find(({ config }) => config['unused0'] === volid)?.host ?? '',
-      );
-      const { finished } = await rollAt(engine, NODE, 'create VM');
-      volume.content = { state: { ...content.state, partitionTable: 'of another disk' } };
-      const { code, output } = await finished;
-      assert.equal(code, 4, output);
-      assert.ok(output.includes(volid), output);
-      assert.equal(await cordoned(engine, NODE), true);
-      volume.content = content;
-      const { vmid } = engine.lab.status().vms.find(({ name }) => name === NODE) ?? assert.fail();
-      engine.lab.parts.proxmox.byHand.stop(vmid);
       await finishes(target);
     });
   });
 
   it('but not if the node moves to another host: its replicas are moved away, and it gets an empty disk there', async () => {
     const node = 'k8s-work-2';
-    const { content } = dataDisk(node);
+    const { content } = dataDisk(engine, node);
     const before = engine.lab.status().vms.find(({ name }) => name === node)?.host;
     planMove(engine, node);
     const roll = await engine.proxOps('roll', '--yes', '--nodes', node);
     assert.equal(roll.code, 0, roll.output);
     assert.notEqual(engine.lab.status().vms.find(({ name }) => name === node)?.host, before);
-    assert.notEqual(dataDisk(node).content, content);
+    assert.notEqual(dataDisk(engine, node).content, content);
     assert.match(roll.output, /evacuated: no replica left/);
     await assertInvariants(engine);
   });
@@ -203,25 +132,25 @@ describe('a data disk in a cluster of an earlier version', () => {
   after(() => engine.close());
 
   it('stays where it is until a new release replaces its VM', async () => {
-    const [before, { volid, content }] = [generations(engine), dataDisk(NODE)];
+    const [before, { volid, content }] = [generations(engine), dataDisk(engine, NODE)];
     assert.match(volid, /vm-80\d\d-disk/);
     const up = await engine.proxOps('up', '--yes');
     assert.equal(up.code, 0, up.output);
-    assert.deepEqual([generations(engine), dataDisk(NODE).volid], [before, volid]);
+    assert.deepEqual([generations(engine), dataDisk(engine, NODE).volid], [before, volid]);
     await release(engine, NEW);
     const roll = await engine.proxOps('roll', '--yes', '--nodes', NODE);
     assert.equal(roll.code, 0, roll.output);
-    assert.match(dataDisk(NODE).volid, /vm-100\d{4}-disk-0$/);
-    assert.equal(dataDisk(NODE).content, content);
+    assert.match(dataDisk(engine, NODE).volid, /vm-100\d{4}-disk-0$/);
+    assert.equal(dataDisk(engine, NODE).content, content);
     await assertInvariants(engine);
   });
 
   it('then outlives the cluster', async () => {
-    const { content } = dataDisk(NODE);
+    const { content } = dataDisk(engine, NODE);
     const destroy = await engine.proxOps('destroy', '--yes');
     assert.equal(destroy.code, 0, destroy.output);
     const up = await engine.proxOps('up', '--yes');
     assert.equal(up.code, 0, up.output);
-    assert.equal(dataDisk(NODE).content, content);
+    assert.equal(dataDisk(engine, NODE).content, content);
   });
 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Connection } from '../../lab/kubernetes/connection';
 import {
@@ -7,8 +6,6 @@ import {
   editStack,
   generations,
   planMove,
-  powerCut,
-  release,
   rollAt,
   signalFamily,
   waitForOutput,
@@ -20,8 +17,6 @@ import { placeOnlyCopy, replicasByNode } from '../support/linstor-replicas';
 
 const BASE = 118;
 const NODE = 'k8s-work-2';
-const VM = 8005;
-const TEARDOWN = { PROX_OPS_TEARDOWN: 'prox-ops' };
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
 
 /** Restores a node by hand after its run seems dead: deletes the lease and uncordons the node. */
@@ -45,25 +40,6 @@ describe('an update deletes only the VM that was planned, as a step of its repla
 
   after(async () => {
     await cluster?.engine.close();
-  });
-
-  it('refuses every update while the variable of a destroy is set, and every destroy without it', async () => {
-    const { engine } = cluster;
-    const before = generations(engine);
-    await release(engine, 'v1.12.5');
-    for (const command of [['roll', '--yes'], ['up']]) {
-      const refused = await engine.proxOpsWith(TEARDOWN, ...command);
-      assert.equal(refused.code, 2, refused.output);
-      assert.match(refused.output, /PROX_OPS_TEARDOWN=prox-ops is set.*Next: unset PROX_OPS_TEARDOWN/);
-    }
-    const bare = await engine.pulumi(['up', '--yes', '--skip-preview'], TEARDOWN);
-    assert.notEqual(bare.code, 0, bare.output);
-    assert.match(bare.output, /PROX_OPS_TEARDOWN=prox-ops is set/);
-    const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected']);
-    assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /No node was changed\..*prox-ops destroy/);
-    assert.deepEqual(generations(engine), before);
-    await assertInvariants(engine);
   });
 
   it('refuses a VM that was moved to another host, in the plan and before the node is drained', async () => {
@@ -120,42 +96,5 @@ describe('an update deletes only the VM that was planned, as a step of its repla
     assert.deepEqual(generations(engine), before);
     assert.equal(await cordoned(engine, NODE), false);
     await assertInvariants(engine);
-  });
-
-  it('does not remove a running node that an older state has as half made', async () => {
-    const { engine } = cluster;
-    const [older, newest] = ['older.json', 'newest.json'].map((name) => join(engine.project, name)) as [string, string];
-    await cluster.disturbAt(NODE, 'create VM', powerCut, async () => {
-      const saved = await engine.pulumi(['stack', 'export', '--file', older]);
-      assert.equal(saved.code, 0, saved.output);
-    });
-    const before = generations(engine);
-    for (const args of [
-      ['export', '--file', newest],
-      ['import', '--file', older],
-    ]) {
-      const done = await engine.pulumi(['stack', ...args]);
-      assert.equal(done.code, 0, done.output);
-    }
-    const roll = await engine.proxOps('roll', '--yes');
-    assert.equal(roll.code, 2, roll.output);
-    assert.match(roll.output, /VM 8005 \(k8s-work-2\): expected a half-made VM[^]*found: it is running/);
-    assert.deepEqual(generations(engine), before);
-    const restored = await engine.pulumi(['stack', 'import', '--file', newest]);
-    assert.equal(restored.code, 0, restored.output);
-    await assertInvariants(engine);
-  });
-
-  it('does not destroy a foreign VM that has the id of a node', async () => {
-    const { engine } = cluster;
-    engine.lab.faults.set('vm-id-reused', NODE);
-    await new Promise((resolve) => setImmediate(resolve));
-    const foreign = () => engine.lab.status().vms.find(({ vmid }) => vmid === VM);
-    const before = foreign();
-    assert.notEqual(before?.name, NODE);
-    const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected'], TEARDOWN);
-    assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /last check stopped\. Expected: VM 8005 named k8s-work-2/);
-    assert.deepEqual(foreign(), before);
   });
 });

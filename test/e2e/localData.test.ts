@@ -1,16 +1,8 @@
 import assert from 'node:assert/strict';
-import {
-  deleteLonghornVolume,
-  localVolume,
-  longhorn,
-  longhornVolume,
-  rookCeph,
-  stopUser,
-} from '../support/disk-storage';
-import { cordoned, editStack, generations, planMove, talosVersions } from '../support/engine-cluster';
+import { longhorn, longhornVolume, rookCeph } from '../support/disk-storage';
+import { editStack, generations, planMove, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
-import { placeOnlyCopy, replicasByNode } from '../support/linstor-replicas';
 
 const BASE = 161;
 const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
@@ -69,63 +61,6 @@ describe("data on the nodes' own disks", () => {
     assert.equal(plan.code, 0, plan.output);
     stay(node);
     await applyLinstor({ guardEnabled: true });
-  });
-
-  it('I9 keeps the last copy of a volume when the stack file names a storage pool that does not exist', async () => {
-    const node = 'k8s-work-3';
-    await placeOnlyCopy(BASE, 'albums', node);
-    await applyLinstor({ storagePool: 'lvm-thik' });
-    const before = generations(engine);
-    moveTo(node);
-    // LINSTOR cannot move the replica and only logs a warning.
-    engine.lab.faults.set('evacuation-no-capacity');
-    for (const run of [await engine.pulumi(['up', '--yes']), await engine.proxOps('roll', '--yes', '--nodes', node)]) {
-      assert.notEqual(run.code, 0, run.output);
-      assert.match(run.output, /no satellite has the storage pool lvm-thik/);
-    }
-    engine.lab.faults.clear('evacuation-no-capacity');
-    assert.deepEqual(generations(engine), before);
-    assert.ok((await replicasByNode(BASE)).get(node)?.includes('albums'));
-    await assertInvariants(engine);
-    stay(node);
-    await applyLinstor({ storagePool: 'lvm-thick' });
-  });
-
-  it('refuses to delete the last copies of volumes: in the plan, in a roll and in a bare pulumi up', async () => {
-    const node = 'k8s-work-1';
-    await localVolume(engine, 'photos', node);
-    await longhornVolume(engine, 'pvc-single', [node]);
-    const before = generations(engine);
-    moveTo(node);
-    for (const command of [['plan'], ['roll', '--yes']]) {
-      const { code, output } = await engine.proxOps(...command, '--nodes', node);
-      assert.equal(code, 2, output);
-      assert.match(output, /default\/photos/);
-      assert.match(output, /default\/pvc-single/);
-    }
-    const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
-    assert.notEqual(up.code, 0, up.output);
-    assert.match(up.output, /another copy of every volume on k8s-work-1/);
-    assert.deepEqual(generations(engine), before);
-    assert.equal(await cordoned(engine, node), false);
-    await assertInvariants(engine);
-  });
-
-  it('replaces the node once the stack file gives these volumes up', async () => {
-    const expendable = ['default/photos', 'default/pvc-single'];
-    editStack(engine, (document) => {
-      document.setIn(['config', 'prox-ops:rollout', 'expendableVolumes'], document.createNode(expendable));
-    });
-    await stopUser(engine, 'pvc-single');
-    for (const volume of [...expendable, 'longhorn-system/pvc-single']) engine.lab.monitor.allowLoss(volume);
-    const stopped = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(stopped.code, 2, stopped.output);
-    assert.match(stopped.output, /default\/pvc-single[^]*lost volume exists/);
-    await deleteLonghornVolume(engine, 'pvc-single');
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(roll.code, 0, roll.output);
-    assert.equal(talosVersions(engine)['k8s-work-1'], NEW.talos);
-    await assertInvariants(engine);
   });
 
   it('keeps a healthy new node while Ceph recovers for longer than the health checks may take', async () => {

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { parseDocument, type Document } from 'yaml';
 import type { Phase } from '../../driver/run/phases';
+import type { VirtualDisk } from '../../lab/world/world';
 import type { EngineLab, Finished } from './engine-lab';
 import { production } from './stack-files';
 
@@ -187,4 +188,12 @@ function parentsOfAll(): [pid: number, parent: number][] {
         return [];
       }
     });
+}
+
+/** The first data disk of the node's VM. */
+export function dataDisk(engine: EngineLab, node: string): VirtualDisk {
+  const vm = engine.lab.status().vms.find(({ name }) => name === node);
+  const disk = engine.lab.parts.proxmox.hardware(vm?.vmid ?? 0)?.disks.find(({ slot }) => slot === 'scsi1');
+  assert.ok(disk, `${node} has no data disk`);
+  return disk;
 }

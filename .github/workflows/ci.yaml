@@ -11,10 +11,9 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  check:
-    name: lint and types
+  gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 90
     permissions:
       contents: read
     steps:
@@ -24,44 +23,13 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           lab: true
-      - run: npm run --silent lint
-      - run: npm run --silent lint:workflows
-      - run: npm run --silent lint:workflows:security
-      - run: npm run --silent lint:renovate
-      - run: npm run --silent typecheck
-
-  test:
-    name: tests
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-        with:
-          lab: true
-      - run: npm test
-
-  policies:
-    name: policies on a preview
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-        with:
-          lab: true
-      - run: npm run --silent policy -- --out policies.md policies.sarif policies.json
+      - name: Prepare the host for real Talos nodes
+        run: |
+          sudo modprobe --all br_netfilter vxlan
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
+          sudo ln --symbolic "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
+      # Real Talos nodes need root. HOME has the cache of the tools.
+      - run: sudo --preserve-env=CI,HOME env "PATH=$PATH" bash .ci/run
+      # The step that saves the cache runs without root.
       - if: always()
-        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
-        with:
-          name: policies
-          path: policies.*
-          if-no-files-found: ignore
+        run: sudo chown --recursive "$USER" "$HOME/.cache"

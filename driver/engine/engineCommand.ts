@@ -7,6 +7,7 @@ import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
 import { ownEngines } from './locks/owner';
 import { enginePrograms } from './programs';
+import { fallsSilent } from './silentBucket';
 
 /** The Automation API's result of a CLI call. */
 interface CallResult {
@@ -22,7 +23,7 @@ const NOT_STARTED = -2;
 
 /** Calls that only read, so that they can be ended at any moment. The CLI itself waits for a silent backend without a limit. */
 const READS = /^(whoami|config (get|-)|stack (export|select|output|history|ls))/;
-/** Milliseconds. */
+/** Milliseconds for a read. Other calls end when their bucket has been silent that long. */
 const READ_TIMEOUT = 300_000;
 
 type Listener = ((text: string) => void) | undefined;
@@ -47,8 +48,7 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
 export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
   const run: Run = (args, cwd, environment, onOutput, onError, signal) => {
-    const timeout = READS.test(args.join(' ')) ? readTimeout : undefined;
-    return call(cli.command, args, cwd, environment, onOutput, onError, { signal, timeout });
+    return call(cli.command, args, cwd, environment, onOutput, onError, { signal, timeout: readTimeout });
   };
   return Object.assign(cli, { run });
 }
@@ -60,7 +60,7 @@ function call(
   environment: NodeJS.ProcessEnv,
   onOutput: Listener,
   onError: Listener,
-  { signal, timeout }: { signal: AbortSignal | undefined; timeout: number | undefined },
+  { signal, timeout }: { signal: AbortSignal | undefined; timeout: number },
 ): Promise<CallResult> {
   return new Promise((resolve, reject) => {
     const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
@@ -75,18 +75,28 @@ function call(
     const stderr = collected(child.stderr, onError);
     const interrupt = () => child.kill('SIGINT');
     signal?.addEventListener('abort', interrupt);
-    const giveUp = (limit: number): void => {
+    // After SIGINT, the engine would still wait to write the state. The next run cleans up as after a crash.
+    const giveUp = (why: string): void => {
       child.kill('SIGKILL');
-      const message = `Pulumi could not read the state within ${limit / 1000} s. Check its server and the network, then run the command again.`;
-      reject(new CommandError(message));
+      reject(
+        new CommandError(`${why} ${timeout / 1000} s. Check its server and the network, then run the command again.`),
+      );
     };
-    const timer = timeout === undefined ? undefined : setTimeout(giveUp, timeout, timeout);
+    const watch = new AbortController();
+    const isRead = READS.test(args.join(' '));
+    const timer = isRead ? setTimeout(giveUp, timeout, 'Pulumi could not read the state within') : undefined;
+    if (!isRead)
+      void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {
+        if (isSilent) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
+      });
     child.on('error', (error) => {
       clearTimeout(timer);
+      watch.abort();
       reject(failed(NOT_STARTED, `${command}: ${error.message}`, error));
     });
     child.on('close', (code, ended) => {
       clearTimeout(timer);
+      watch.abort();
       signal?.removeEventListener('abort', interrupt);
       if (code === 0) resolve({ stdout: stdout().replace(/\r?\n$/, ''), stderr: stderr(), code });
       else {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { LocalWorkspace, PulumiCommand } from '@pulumi/pulumi/automation';
+import { LocalWorkspace, PulumiCommand, Stack } from '@pulumi/pulumi/automation';
 import { version } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { engineCommand } from '../../driver/engine/engineCommand';
@@ -22,7 +22,7 @@ describe('the Pulumi CLI with a bucket that does not answer', function () {
     server.close();
   });
 
-  it('is ended when it reads the state', async () => {
+  async function workspace(): Promise<LocalWorkspace> {
     writeFileSync(join(project.directory, 'Pulumi.yaml'), 'name: prox-ops\nruntime: nodejs\n');
     const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
     symlinkSync(pulumi, join(project.directory, 'pulumi'));
@@ -39,10 +39,20 @@ describe('the Pulumi CLI with a bucket that does not answer', function () {
     });
     // Without a usable CLI on PATH, engineCommand would download one.
     await PulumiCommand.get({ version: new SemVer(version) });
-    const workspace = await LocalWorkspace.create({
-      workDir: project.directory,
-      pulumiCommand: await engineCommand(2000),
-    });
-    await assert.rejects(workspace.exportStack('home'), /Pulumi could not read the state within 2 s/);
+    return LocalWorkspace.create({ workDir: project.directory, pulumiCommand: await engineCommand(2000) });
+  }
+
+  it('is ended when it reads the state', async () => {
+    await assert.rejects((await workspace()).exportStack('home'), /Pulumi could not read the state within 2 s/);
   });
+
+  for (const command of ['preview', 'up'] as const)
+    it(`is ended in ${command}`, async () => {
+      // Selecting the stack is a read, which would fail first.
+      const stack = await Stack.select(
+        'home',
+        Object.assign(await workspace(), { selectStack: () => Promise.resolve() }),
+      );
+      await assert.rejects(stack[command](), /the bucket of the state has not answered for 2 s/);
+    });
 });

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { fallsSilent } from '../../../driver/engine/silentBucket';
+
+describe('the bucket of the state during a preview or an update', function () {
+  this.timeout(60_000);
+  const own = process.env;
+  let server: Server;
+
+  beforeEach(async () => {
+    process.env = { AWS_ACCESS_KEY_ID: 'dummy', AWS_SECRET_ACCESS_KEY: 'dummy', AWS_EC2_METADATA_DISABLED: 'true' };
+    server = createServer();
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+  });
+  afterEach(() => {
+    process.env = own;
+    server.close().closeAllConnections();
+  });
+
+  /** The call of the CLI ends with the twelfth request. @param status undefined: no answer. */
+  function watch(status: (request: number) => number | undefined, limit: number): Promise<boolean> {
+    const cli = new AbortController();
+    let requests = 0;
+    server.on('request', (_request, response) => {
+      const code = status(++requests);
+      if (code !== undefined) response.writeHead(code).end();
+      if (requests === 12) cli.abort();
+    });
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const PULUMI_BACKEND_URL = `s3://states?endpoint=${endpoint}&s3ForcePathStyle=true&region=x`;
+    return fallsSilent('/nowhere', { PULUMI_BACKEND_URL }, limit, cli.signal);
+  }
+
+  it('counts as silent when it stops answering', async () => {
+    assert.equal(await watch((request) => (request < 2 ? 200 : undefined), 600), true);
+  });
+
+  it('does not if it answers again, even with an error', async () => {
+    assert.equal(await watch((request) => (request <= 3 ? undefined : 403), 2400), false);
+  });
+
+  it('is not asked for a state in a folder', async () => {
+    assert.equal(
+      await fallsSilent('/nowhere', { PULUMI_BACKEND_URL: 'file://.' }, 1, new AbortController().signal),
+      false,
+    );
+  });
+});

@@ -199,7 +199,7 @@ export async function reconcileFirst(stack: Stack, session: Session, yes = false
   const halfMade = await reconcile({ ...run, keepHalfMade: true });
   if (halfMade.length === 0) return refuseStaleState(stack);
   const names = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`).join(', ');
-  const question = `Remove ${names}, which a killed run left half made?`;
+  const question = `Remove ${names}, which an earlier run left half made?`;
   if (!(await session.aside(() => confirmed(question, 'yes', yes))))
     throw new CommandError('Not confirmed. Nothing was changed.', ExitCode.interrupted);
   await reconcile(run);

@@ -1,4 +1,6 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfMadeProof';
@@ -6,7 +8,7 @@ import { isBegun, isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectCluster, proxmoxToken, savedEtcd } from './access';
-import { nodeOf } from '../run/urn';
+import { isUsersResource, nodeOf } from '../run/urn';
 import { Blocked, messageOf } from '../run/exit';
 import { VM_TYPE, type StackState, type StateResource } from './state';
 import { stackConfig } from '../stack/stackFile';
@@ -54,7 +56,7 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
     ...(vm.node && { node: vm.node.name }),
     object: `VM ${vm.vmId} (${vm.name})`,
     expected: inUse === undefined ? 'a complete VM' : 'a half-made VM, as in the state',
-    found: inUse ?? 'a half-made VM of a killed run',
+    found: inUse ?? 'a half-made VM of an earlier run',
     remedy:
       inUse === undefined
         ? 'none: a roll removes it after you confirm'
@@ -78,17 +80,34 @@ function begun(state: StackState): Vm[] {
 
 /**
  * Clones that were never configured. The state has them as a VM with an error, which the engine would update in place.
- * Their node could then be neither replaced nor restored, because the machine is not the planned one.
+ * Their node could then be neither replaced nor restored, because the machine is not the planned one. The same holds for
+ * templates that were never finished.
  */
 async function unconfigured(stack: Stack, state: StackState): Promise<Vm[]> {
   const found: Vm[] = [];
   for (const resource of state.failedVms()) {
     const { uuid } = (resource.inputs.smbios ?? {}) as { uuid?: unknown };
-    if (typeof uuid !== 'string') continue;
     const vm = await suspect(stack, resource);
-    if (await isUnconfigured({ ...vm, uuid }, proxmoxOf(stack, vm))) found.push(resource);
+    const proxmox = proxmoxOf(stack, vm);
+    const isHalfMade =
+      resource.inputs.template === true
+        ? !isUsersResource(resource.urn) && (await isUnfinishedTemplate(vm.vmId, resource.inputs, proxmox))
+        : typeof uuid === 'string' && (await isUnconfigured({ ...vm, uuid }, proxmox));
+    if (isHalfMade) found.push(resource);
   }
   return found;
+}
+
+/** A complete template stays, even if its last update has failed: it may have linked clones. */
+async function isUnfinishedTemplate(vmId: number, inputs: Vm['inputs'], proxmox: ProxmoxClient): Promise<boolean> {
+  // A template on a host that is offline must not block nodes on other hosts.
+  const live = await proxmox.vm(vmId).catch((error: unknown) => {
+    if (!(error instanceof ProxmoxError)) throw error;
+  });
+  const config = live?.config;
+  if (!config) return false;
+  const disks = (inputs.disks ?? []) as { interface: string; size: number }[];
+  return Number(config['template']) !== 1 || disks.some((disk) => (sizeIn(config[disk.interface]) ?? 0) < disk.size);
 }
 
 async function whyInUse(stack: Stack, state: StackState, vm: HalfMadeSuspect): Promise<string | undefined> {

@@ -163,7 +163,7 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
   if (vm.template && config?.['name'] === vm.name)
     throw new Error(
       `The template ${vm.name} (VM ${vm.vmId}) is incomplete, because its creation failed: ${missing.join('; ')}. ` +
-        `Next: delete it on ${vm.host} with qm destroy ${vm.vmId}; then npx prox-ops up, which creates it again`,
+        `Next: npx prox-ops up, which removes it and creates it again. If that stops here, too, first run qm destroy ${vm.vmId} on ${vm.host}`,
     );
   const next = vm.template
     ? 'if you do not need this VM, delete it in Proxmox; then npx prox-ops up'

@@ -99,7 +99,7 @@ function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { va
   return { ...(values && { values }), problems: [...problems, ...inValues] };
 }
 
-function isPath(chart: string): boolean {
+export function isPath(chart: string): boolean {
   return !/^(oci|https?):/.test(chart);
 }
 

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { Connection } from '../../lab/kubernetes/connection';
 import { applyCilium } from '../../lab/kubernetes/workloads/index';
@@ -64,6 +66,22 @@ describe('the first network of a cluster', () => {
     assert.equal(handedOver.code, 0, handedOver.output);
     assert.equal((await releases.last('kube-system', 'cilium'))?.version, 2);
     assert.equal(await readyNodes(engine), NODES.length);
+  });
+
+  it('follows a local chart that was renamed, and does not change Cilium', async () => {
+    engine = await EngineLab.start(LAB);
+    const useChart = (chart: string): void =>
+      editStack(engine, (document) => document.setIn(['config', 'prox-ops:cilium', 'chart'], chart));
+    cpSync(join(engine.project, 'lab/charts/cilium'), join(engine.project, 'old'), { recursive: true });
+    useChart('old');
+    assert.equal((await engine.proxOps('up')).code, 0);
+    renameSync(join(engine.project, 'old'), join(engine.project, 'new'));
+    useChart('new');
+    const up = await engine.proxOps('up');
+    assert.equal(up.code, 0, up.output);
+    const again = await engine.pulumi(['preview', '--expect-no-changes']);
+    assert.equal(again.code, 0, again.output);
+    assert.equal((await (await helmReleases(engine)).last('kube-system', 'cilium'))?.version, 1);
   });
 
   it('refuses a Cilium chart that does not exist before it builds anything', async () => {

@@ -6,6 +6,7 @@ import type { RunLog } from '../../run/runLog';
 import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
 import { StackState, VM_TYPE, type StateResource } from '../state';
 import { changeState } from '../stateChange';
+import { followMovedChart } from './movedChart';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
 
@@ -33,6 +34,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
   const report: Report = options.log.reconciled;
   let kept: HalfMade[] = [];
   await changeState(stack, { report, signal }, async (exported) => {
+    const moved = await followMovedChart(stack, exported);
     const state = new StackState(exported);
     const found = await readVms(stack, state);
     if (found) await refuseOtherProxmox(stack, state, found);
@@ -49,11 +51,13 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     if (state.hadEarlierTypes) report('lifecycle resources got their current names in the state');
     const retried = state.forgetFailedCni();
     if (retried) report('the installation of Cilium failed before: the next update repeats it');
+    if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
     const lost = found ? await forgetLostHosts(state, found, report) : 0;
     const deleted = await noteDeletedVms(stack, state, report);
     const cleared = state.pendingOperations().length;
     if (cleared > 0) report(`cleared ${cleared} pending operation(s) of a killed run`);
-    const corrected = cleared + deleted + lost + spared + halfMade.length > 0 || retried || state.hadEarlierTypes;
+    const corrected =
+      cleared + deleted + lost + spared + halfMade.length > 0 || retried || moved || state.hadEarlierTypes;
     return corrected ? state.withoutPending() : undefined;
   });
   return kept;

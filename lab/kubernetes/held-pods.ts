@@ -9,7 +9,8 @@ import type { Session } from './session.js';
 /**
  * The fault pod-never-terminates: the first pod that is deleted on the node stays Terminating until the fault is
  * cleared or the pod is force-deleted. All pods of the node are marked in advance, because a mark after the deletion
- * could be too late. Once one was deleted, the others lose their mark.
+ * could be too late. Once one was deleted, the others lose their mark. With the subject NODE/WORKLOAD, only pods of that
+ * workload count.
  */
 export class HeldPods {
   /** UID of the pod that stays Terminating, by node. */
@@ -39,8 +40,9 @@ export class HeldPods {
 
   private async update(): Promise<void> {
     if (this.session.signal.aborted) return;
+    const faults = this.world.faults.list().filter(({ name }) => name === 'pod-never-terminates');
     for (const node of [...this.heldPods.keys()])
-      if (!this.world.faults.has('pod-never-terminates', node)) this.heldPods.delete(node);
+      if (!faults.some(({ subject }) => subject.split('/')[0] === node)) this.heldPods.delete(node);
     const pods = this.session.pods.list();
     for (const pod of pods) this.choosePod(pod);
     for (const pod of pods) await this.mark(pod);
@@ -62,7 +64,9 @@ export class HeldPods {
   }
 
   private isFaulty(pod: V1Pod): boolean {
-    return this.world.faults.has('pod-never-terminates', pod.spec?.nodeName ?? '');
+    const node = pod.spec?.nodeName ?? '';
+    const subjects = [node, `${node}/${pod.metadata?.labels?.['app.kubernetes.io/name']}`];
+    return subjects.some((subject) => this.world.faults.has('pod-never-terminates', subject));
   }
 }
 

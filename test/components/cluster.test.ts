@@ -297,9 +297,17 @@ describe('the resources of the production cluster', () => {
       }
     });
 
-    it('wait for a valid configuration without a further copy of a resource in an output', () => {
-      for (const { name, dependsOn } of nodeVms(recording))
-        assert.equal(dependsOn.filter((one) => one.endsWith('-identity')).length, 1, name);
+    it('wait until their configuration is valid', async () => {
+      const { created } = await Recording.of(configuration(), undefined, { slowValidation: true });
+      const order = created.filter((name) => name === 'validation' || name.endsWith('-vm'));
+      assert.deepEqual([order[0], order.length], ['validation', 2 * 15]);
+    });
+
+    it('depend on no output whose value is a resource, which the SDK would search through', () => {
+      for (const { name, dependsOn } of nodeVms(recording)) {
+        const others = dependsOn.filter((one) => !one.startsWith('template-a-'));
+        assert.deepEqual([others, dependsOn.length], [[name.replace(/vm$/, 'identity')], 2]);
+      }
     });
 
     it('keep their dependencies in a preview that does not know the schematic yet', async () => {

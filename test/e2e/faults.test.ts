@@ -159,19 +159,29 @@ describe('a fault in the middle of a replacement ends the run as expected, and a
     return resources.filter(({ flags = [] }) => flags.length === 0).map(({ node_name }) => node_name);
   }
 
-  it('pod-never-terminates: exits with 3, or with 4 if the pod keeps its successor from starting', async () => {
+  /** Replaces a node on which one pod of this workload stays Terminating. */
+  async function withStuckPod(workload: string): ReturnType<RolloutCluster['disturbAt']> {
     const { faults } = cluster.engine.lab;
-    const node = await subjectOf('pods');
-    const { code, output } = await cluster.disturbAt(
+    const [node = assert.fail(`no pod of ${workload}`)] = await nodesOf(cluster.engine, 'shop', workload);
+    const first = await cluster.disturbAt(
       node,
       'preflight',
-      () => faults.set('pod-never-terminates', node),
+      () => faults.set('pod-never-terminates', `${node}/${workload}`),
       () => void faults.clear(),
     );
-    // The lab holds the pod that is evicted first, which may be one of a StatefulSet or one with an anti-affinity.
-    const [, pod] = /Found: 1 pods left: (\S+) \(terminating\)/.exec(output) ?? assert.fail(output);
-    const [, missing] = /abort failed: .*?workloads: \w+ (\S+) has /.exec(output) ?? [];
-    assert.equal(code, missing !== undefined && pod?.startsWith(`${missing}-`) ? 4 : 3, output);
+    assert.match(first.output, new RegExp(String.raw`Found: 1 pods? left: shop/${workload}-\S+ \(terminating\)`));
+    return first;
+  }
+
+  it('pod-never-terminates: exits with 3 if the successor of the pod runs', async () => {
+    const { code, output } = await withStuckPod('web');
+    assert.equal(code, 3, output);
+  });
+
+  it('pod-never-terminates: exits with 4 if the anti-affinity of the pod keeps its successor from starting', async () => {
+    const { code, output } = await withStuckPod('api');
+    assert.equal(code, 4, output);
+    assert.match(output, /abort failed: .*workloads: \w+ shop\/api has 2 of 3 pods Ready/);
   });
 
   it('stays-in-maintenance: exits with 4 without a reboot, and a rollback restores the node', async () => {

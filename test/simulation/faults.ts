@@ -148,7 +148,6 @@ export class Faults {
         process.driver.interrupt.abort();
         return {};
       case 'sleep':
-        world.truth.hadSleep = true;
         for (const one of world.processes.values()) if (one.host === process.host) one.suspend(1000 * fault.seconds);
         return {};
       case 'clock':

@@ -141,8 +141,10 @@ export class SimulatedSite implements Site {
 
   /** Runs `prox-ops shutdown --yes`. */
   shutdown(): Run {
+    const seconds = 180;
+    this.world.truth.workersUntil = this.world.clock.now() + (1000 * seconds) / 2;
     return this.run('laptop', 'shutdown', (options) =>
-      this.exitCodeOf(() => shutDownCluster({ ...options, access: this.access() }, 180)),
+      this.exitCodeOf(() => shutDownCluster({ ...options, access: this.access() }, seconds)),
     );
   }
 

@@ -40,8 +40,8 @@ export class Truth {
   /** A request was late or failed. The VIP may then stay on a node that leaves, or return to it. */
   hadTrouble = false;
   hadPowerCut = false;
-  /** A driver was suspended. In a shutdown, the time of the workers may have passed meanwhile. */
-  hadSleep = false;
+  /** In a shutdown: when the workers' half of the time ends. Then control planes stop, also if workers still run. */
+  workersUntil = Infinity;
   /** Nodes whose VM a run has deleted, until they serve again. */
   private readonly deleted = new Set<string>();
 
@@ -248,7 +248,8 @@ export class Truth {
     this.world.tell(`${process.name} shuts ${vm.name} down`);
     if (isDrain) this.checkPods(vm, 'shut down');
     const working = plan.nodes.filter(({ name, role }) => role === 'worker' && machines.serves(name));
-    if (!isDrain && vm.node?.role === 'controlplane' && working.length > 0 && !this.hadTrouble && !this.hadSleep)
+    const isEarly = working.length > 0 && this.world.clock.now() < this.workersUntil;
+    if (!isDrain && vm.node?.role === 'controlplane' && isEarly && !this.hadTrouble)
       this.violate(`${vm.name} was shut down before the workers`);
     machines.shutDown(vm);
     // Another member may fail between the last check and the request.

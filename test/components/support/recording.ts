@@ -47,11 +47,14 @@ export class Recording {
     readonly created: string[],
   ) {}
 
-  /** @param unknownSchematic records a preview in which the schematic is not known yet, because an extension was added. */
+  /**
+   * @param unknownSchematic records a preview in which the schematic is not known yet, because an extension was added.
+   * @param slowValidation no validation ends while other resources are still created.
+   */
   static async of(
     config: StackConfig,
     plan = planCluster(config),
-    { beforeKubernetes = false, unknownSchematic = false } = {},
+    { beforeKubernetes = false, unknownSchematic = false, slowValidation = false } = {},
   ): Promise<Recording> {
     const inputs = new Map<string, Record<string, any>>();
     const calls: Recording['calls'] = [];
@@ -68,7 +71,11 @@ export class Recording {
         calls.push({ token, inputs: given });
         if (token === VALIDATION) {
           created.push('validating');
-          await aWhile();
+          let before: number;
+          do {
+            before = inputs.size;
+            await aWhile();
+          } while (slowValidation && inputs.size > before);
           created.push('validation');
         }
         return { ...given, machineConfiguration: RENDERED, talosConfig: 'context: test' };

@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
+import { startProgram } from '@prox-ops/operations/runtime/startProgram';
 import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 
@@ -19,26 +19,21 @@ export async function importState(
 }
 
 /** Runs the Pulumi CLI. Pass secrets only in `input`, never in `args`. @throws CommandError with the CLI's error. */
-export function runPulumi(args: string[], cwd: string, environment: NodeJS.ProcessEnv, input = ''): Promise<string> {
+export async function runPulumi(
+  args: string[],
+  cwd: string,
+  environment: NodeJS.ProcessEnv,
+  input = '',
+): Promise<string> {
   const all = [...args, '--non-interactive', '--color', 'never'];
   const env = cliEnvironment(args, environment);
-  return new Promise((resolvePromise, reject) => {
-    // In a separate process group, so that Ctrl-C does not interrupt it while it writes the state.
-    const child = spawn('pulumi', all, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] });
-    const out: Buffer[] = [];
-    const errors: Buffer[] = [];
-    child.stdout.on('data', (chunk: Buffer) => out.push(chunk));
-    child.stderr.on('data', (chunk: Buffer) => errors.push(chunk));
-    child.on('error', (error) => reject(new CommandError(`Could not start the Pulumi CLI: ${error.message}`)));
-    child.on('close', (code) => {
-      const text = Buffer.concat(out).toString();
-      if (code === 0) return resolvePromise(text);
-      const reason = errorIn(`${text}\n${Buffer.concat(errors).toString()}`);
-      reject(new CommandError(`pulumi ${args.slice(0, 2).join(' ')} failed:\n${reason}`));
-    });
-    child.stdin.on('error', () => undefined);
-    child.stdin.end(input);
-  });
+  const { code, stdout, stderr } = await startProgram('pulumi', all, { cwd, env, input }).ended.catch(
+    (error: Error) => {
+      throw new CommandError(`Could not start the Pulumi CLI: ${error.message}`);
+    },
+  );
+  if (code === 0) return stdout;
+  throw new CommandError(`pulumi ${args.slice(0, 2).join(' ')} failed:\n${errorIn(`${stdout}\n${stderr}`)}`);
 }
 
 /** The CLI's output from its first error on. Its last lines when there is none. */

@@ -34,6 +34,16 @@ export async function secretFile(name: string, text: string): Promise<SecretFile
   return { path, remove: () => removeDirectory(directory) };
 }
 
+/** Keeps the file only while `use` runs. */
+export async function withSecretFile<T>(name: string, text: string, use: (path: string) => Promise<T>): Promise<T> {
+  const file = await secretFile(name, text);
+  try {
+    return await use(file.path);
+  } finally {
+    file.remove();
+  }
+}
+
 function removeDirectory(directory: string): void {
   rmSync(directory, { recursive: true, force: true });
   present.delete(directory);

@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { messageOf } from '../runtime/errors.js';
+import { startProgram } from '../runtime/startProgram.js';
 import type { KubeObject } from './kubernetesObjects.js';
-import { secretFile } from './secretFile.js';
+import { withSecretFile } from './secretFile.js';
 import * as output from './talosOutput.js';
 
 export const TALOS_PORT = 50_000;
@@ -197,13 +197,10 @@ export class TalosCli {
    * again in another mode.
    */
   async applyConfiguration(address: string, text: string, mode: ApplyMode, seconds?: number): Promise<void> {
-    const file = await secretFile('machine.yaml', text);
     const timeout = seconds === undefined ? [] : ['--timeout', `${seconds}s`];
-    try {
-      await this.run(address, ['apply-config', '--mode', mode, ...timeout, '--file', file.path], SLOW);
-    } finally {
-      file.remove();
-    }
+    await withSecretFile('machine.yaml', text, (path) =>
+      this.run(address, ['apply-config', '--mode', mode, ...timeout, '--file', path], SLOW),
+    );
   }
 
   /** The last lines of a service's log. @param source a service, or a container as NAMESPACE/POD:CONTAINER. */
@@ -269,75 +266,48 @@ export class TalosCli {
 
   /** Creates secrets.yaml from a control plane's machine configuration. Does not connect to a machine. */
   async secretsOf(configuration: string): Promise<string> {
-    const file = await secretFile('controlplane.yaml', configuration);
-    try {
-      return await this.spawn(['gen', 'secrets', '--from-controlplane-config', file.path, '-o', '-'], QUICK);
-    } finally {
-      file.remove();
-    }
+    return withSecretFile('controlplane.yaml', configuration, (path) =>
+      this.spawn(['gen', 'secrets', '--from-controlplane-config', path, '-o', '-'], QUICK),
+    );
   }
 
   /** Creates an administrator's talosconfig (YAML) with a new certificate. Does not connect to a machine. */
   async clientOf(secretsYaml: string): Promise<string> {
-    const file = await secretFile('secrets.yaml', secretsYaml);
-    try {
-      const command = ['gen', 'config', 'client', 'https://127.0.0.1:6443', '--with-secrets', file.path];
-      return await this.spawn([...command, '--output-types', 'talosconfig', '-o', '-'], QUICK);
-    } finally {
-      file.remove();
-    }
+    return withSecretFile('secrets.yaml', secretsYaml, (path) => {
+      const command = ['gen', 'config', 'client', 'https://127.0.0.1:6443', '--with-secrets', path];
+      return this.spawn([...command, '--output-types', 'talosconfig', '-o', '-'], QUICK);
+    });
   }
 
   private async run(address: string, args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
-    const file = await secretFile('talosconfig', this.talosconfig);
-    try {
-      const target = ['--talosconfig', file.path, '--endpoints', address, '--nodes', address];
-      return await this.spawn([...args, ...target], deadline, signal);
-    } finally {
-      file.remove();
-    }
+    return withSecretFile('talosconfig', this.talosconfig, (path) => {
+      const target = ['--talosconfig', path, '--endpoints', address, '--nodes', address];
+      return this.spawn([...args, ...target], deadline, signal);
+    });
   }
 
   private async spawn(args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
     const command = describeCall(args);
-    return new Promise((resolve, reject) => {
-      // In its own process group, so that Ctrl-C does not interrupt a running upgrade. The driver decides about that.
-      const child = spawn(this.program, args, { detached: true, signal, stdio: ['ignore', 'pipe', 'pipe'] });
-      const out: Buffer[] = [];
-      const err: Buffer[] = [];
-      let late = false;
-      const timer = setTimeout(() => {
-        late = true;
-        child.kill('SIGTERM');
-        setTimeout(() => child.kill('SIGKILL'), KILL_AFTER).unref();
-      }, deadline);
-      child.stdout.on('data', (chunk: Buffer) => out.push(chunk));
-      child.stderr.on('data', (chunk: Buffer) => err.push(chunk));
-      child.on('error', (error) => {
-        if (error.name === 'AbortError') return;
-        clearTimeout(timer);
-        reject(
-          new TalosError(
-            'other',
-            `could not start ${this.program}: ${messageOf(error)}; install talosctl in PATH, or set PROX_OPS_TALOSCTL to its path`,
-          ),
-        );
+    const { child, ended } = startProgram(this.program, args, { signal });
+    let late = false;
+    const timer = setTimeout(() => {
+      late = true;
+      child.kill('SIGTERM');
+      setTimeout(() => child.kill('SIGKILL'), KILL_AFTER).unref();
+    }, deadline);
+    const { code, stdout, stderr } = await ended
+      .finally(() => clearTimeout(timer))
+      .catch((error: unknown) => {
+        const next = 'install talosctl in PATH, or set PROX_OPS_TALOSCTL to its path';
+        throw new TalosError('other', `could not start ${this.program}: ${messageOf(error)}; ${next}`);
       });
-      child.on('close', (code) => {
-        clearTimeout(timer);
-        // With a configuration that it refuses, Talos sends the differences, which may have secrets.
-        const text = Buffer.concat(err)
-          .toString()
-          .replace(/\ndiff:.*/s, '')
-          .trim();
-        if (late) reject(new TalosError('unreachable', `${command}: no answer within ${deadline / 1000} s`));
-        else if (code !== 0) {
-          // The error is at the end, possibly after a help text.
-          const end = text.split('\n').slice(-4).join(' ').replace(/\s+/g, ' ').replace(NO_CONNECTION, '$1').trim();
-          reject(new TalosError(classify(text), `${command}: ${end || `exit code ${code}`}`));
-        } else resolve(Buffer.concat(out).toString());
-      });
-    });
+    if (late) throw new TalosError('unreachable', `${command}: no answer within ${deadline / 1000} s`);
+    if (code === 0) return stdout;
+    // With a configuration that it refuses, Talos sends the differences, which may have secrets.
+    const text = stderr.replace(/\ndiff:.*/s, '').trim();
+    // The error is at the end, possibly after a help text.
+    const end = text.split('\n').slice(-4).join(' ').replace(/\s+/g, ' ').replace(NO_CONNECTION, '$1').trim();
+    throw new TalosError(classify(text), `${command}: ${end || `exit code ${code}`}`);
   }
 }
 

@@ -3,6 +3,7 @@ import type * as StaleImage from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
+import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 
 /**
@@ -133,15 +134,9 @@ function mappingsIn(inputs: unknown, devices: string): string[] {
   );
 }
 
-/**
- * What the program sets for each disk, without its speed, whose changes are ignored. `__defaults` names the values that the
- * provider has added.
- */
+/** What the program sets for each disk, without its speed, whose changes are ignored. */
 function disksIn(inputs: unknown): object[] {
-  const disks = (field(inputs, 'disks') ?? []) as { __defaults?: string[] }[];
-  return disks.map(({ __defaults: defaults = [], ...disk }) =>
-    Object.fromEntries(Object.entries(disk).filter(([key]) => key !== 'speed' && !defaults.includes(key))),
-  );
+  return (withoutDefaults(field(inputs, 'disks') ?? []) as object[]).map((disk) => ({ ...disk, speed: undefined }));
 }
 
 /** The provider would fail only after it has changed other parts of the VM. @throws Error naming the disk. */

@@ -17,10 +17,16 @@ export interface VmChange {
 const OF_RELEASE = /^(description|clone)\b/;
 /** The machine does not notice them. A larger disk is noticed at the next boot. */
 const HARMLESS = /^(tags|onBoot|startup|poolId)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
-const RESTART = [
+/** The real provider powers a VM off for these, and a node keeps its VM. */
+const WHILE_OFF = [
   /^(agent|audioDevice|cpu|hostpcis|initialization|keyboardLayout|machine|memory|numas|operatingSystem)\b/,
-  /^(scsiHardware|serialDevices|smbios|tabletDevice|usbs|vga|virtiofs|watchdog)\b/,
-  /^disks\[\d+\]\.(aio|cache|discard|iothread|ssd)$/,
+  /^(scsiHardware|serialDevices|smbios|tabletDevice|usbs|vga|virtiofs|watchdog)\b|^disks\[\d+\]\.aio$/,
+];
+/** It also does for these, but no restart by prox-ops changes them. */
+const WHILE_OFF_OTHERWISE = /^(acpi|bios|bootOrders|efiDisk|kvmArguments|tpmState)\b|^disks\[\d+\]\.datastoreId$/;
+const RESTART = [
+  ...WHILE_OFF,
+  /^disks\[\d+\]\.(cache|discard|iothread|ssd)$/,
   /^networkDevices\[\d+\]\.(firewall|model|mtu|queues)$/,
   /^networkDevices\[0\]\.(bridge|vlanId)$/,
 ];
@@ -52,6 +58,11 @@ export function vmChangeOf(vm: Change | undefined): VmChange {
   };
   const withNeed = (need: keyof VmChange): string[] => paths.filter((path) => needOf(path) === need);
   return { replace: withNeed('replace'), restart: withNeed('restart'), live: withNeed('live') };
+}
+
+/** Whether the provider powers a running VM off and on for this path, unless `rebootAfterUpdate` is false. */
+export function needsPowerOff(path: string): boolean {
+  return [...WHILE_OFF, WHILE_OFF_OTHERWISE].some((pattern) => pattern.test(path));
 }
 
 /** `disks[0].cache` -> `disks` */

@@ -1,5 +1,6 @@
 import type { Change } from '../engine/changes';
 import { VM_TYPE } from '../engine/state';
+import { needsPowerOff } from './vmChange';
 
 /** What an in-place update does to a running VM, besides changing its configuration. */
 export interface VmEffect {
@@ -8,18 +9,6 @@ export interface VmEffect {
   /** Properties whose change has the effect. */
   why: string[];
 }
-
-/**
- * Whether a running VM must be powered off for a change of this property. The provider then powers it off and on,
- * unless `rebootAfterUpdate` is false. The list was measured with the real provider.
- * @param path of the property (`memory`) or of a part of it (`disks[0].aio`)
- */
-export function needsPowerOff(path: string): boolean {
-  return NEEDS_POWER_OFF.test(path);
-}
-
-const NEEDS_POWER_OFF =
-  /^(acpi|agent|audioDevice|bios|bootOrders|cpu|efiDisk|hostpcis|initialization|keyboardLayout|kvmArguments|machine|memory|numas|operatingSystem|scsiHardware|serialDevices|smbios|tabletDevice|tpmState|usbs|vga|virtiofs|watchdog)\b|^disks\[\d+\]\.(aio|datastoreId)$/;
 
 /** The effects of all in-place updates among the changes. A replacement has none of them. */
 export function vmEffects(changes: Change[]): VmEffect[] {

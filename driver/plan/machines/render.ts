@@ -19,8 +19,13 @@ export type RenderPorts = ReturnType<typeof renderPorts>;
 /** A secret. @param release what the node keeps of another release than that of the stack file. @throws Blocked. */
 export type NextConfiguration = (name: string, release?: Partial<ReleaseTarget>) => Promise<string>;
 
-/** The machine configurations that the nodes of a built cluster would get. */
-export function configurationsOf(stack: ReadableStack, config: StackConfig, state: StackState): NextConfiguration {
+/** The machine configurations that the nodes of a built cluster would get. @param known the stack's `nestedSecrets`. */
+export function configurationsOf(
+  stack: ReadableStack,
+  config: StackConfig,
+  state: StackState,
+  known?: Plaintexts,
+): NextConfiguration {
   let sources: Promise<[Plaintexts, string]> | undefined;
   const readSecrets = (): Promise<string> => {
     const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
@@ -30,7 +35,7 @@ export function configurationsOf(stack: ReadableStack, config: StackConfig, stat
     return clusterPorts(stack).talos(String(state.outputs()['talosconfig'])).secretsOf(applied);
   };
   return async (name, { schematic, ...release } = {}) => {
-    const [plaintexts, secrets] = await (sources ??= Promise.all([nestedSecrets(stack), readSecrets()]));
+    const [plaintexts, secrets] = await (sources ??= Promise.all([known ?? nestedSecrets(stack), readSecrets()]));
     const id = schematic ?? wantedSchematics(state)[config.nodes[name]?.variant ?? ''];
     return render(withPlaintexts(config, plaintexts), name, secrets, id, release, renderPorts(stack));
   };

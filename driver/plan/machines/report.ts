@@ -111,7 +111,7 @@ async function sourcesOf(
 ): Promise<Sources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
-  const render = configurationsOf(stack, config, state);
+  const render = configurationsOf(stack, config, state, plaintexts);
   const nextConfiguration: Sources['nextConfiguration'] = ({ name, variant }) => {
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
     return render(name, isNew ? { schematic: NEW_SCHEMATIC } : {});

@@ -96,33 +96,11 @@ export class StackState {
     return this.ofNode(node).some(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
   }
 
-  /**
-   * Whether a replacement has passed the last check before it deletes the VM. The VM may be gone at any moment then.
-   */
-  isPastLastCheck(node: string): boolean {
-    return this.ofNode(node).some(
-      ({ type, pendingReplacement }) => type === NODE_READY_TYPE && pendingReplacement === true,
-    );
-  }
-
-  /** Whether the node's VM was created after its last join. Apart from that, it looks like a VM that is about to be deleted. */
-  hasUnjoinedVm(node: string): boolean {
-    const createdAt = (wanted: string): number =>
-      Date.parse(this.ofNode(node).find(({ type }) => type === wanted)?.created ?? '') || 0;
-    return this.hasVm(node) && this.isPastLastCheck(node) && createdAt(VM_TYPE) > createdAt(NODE_READY_TYPE);
-  }
-
   /** Whether the node has a data disk that outlives its VM. */
   keepsDataDisk(node: string): boolean {
     return this.ofNode(node).some(
       ({ type, inputs }) => type === NODE_READY_TYPE && (inputs.node as NodeTarget | undefined)?.keepsDataDisk === true,
     );
-  }
-
-  /** Whether the node's VM exists, but not the first step of its replacement or removal. It is also false before a join. */
-  isLeaving(node: string): boolean {
-    const [gate] = this.ofNode(node).filter(({ type }) => type === HEALTH_GATE_TYPE);
-    return this.hasVm(node) && (gate === undefined || gate.pendingReplacement === true);
   }
 
   /** Outputs of the program. Never print them. */

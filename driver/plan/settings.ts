@@ -1,13 +1,13 @@
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { needsReboot, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { StackConfig } from '../../config/schema';
 import { isTouched, type Change } from '../engine/changes';
-import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, readState, VM_TYPE } from '../engine/state';
+import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
 import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { configurationsOf, type NextConfiguration } from './machines/render';
 import { byReplacementOrder, plannedNode, type PlannedNode, type PlannedSettings, type RollPlan } from './plan';
+import type { RolloutContext } from './rolloutContext';
 import { propertyOf, systemDiskGrowth, vmChangeOf } from './vmChange';
 
 /**
@@ -18,10 +18,9 @@ import { propertyOf, systemDiskGrowth, vmChangeOf } from './vmChange';
 export async function withSettings(
   stack: Stack,
   plan: RollPlan,
-  config: StackConfig,
+  { config, state }: Pick<RolloutContext, 'config' | 'state'>,
   mayKeepVm: (node: PlannedNode) => boolean,
 ): Promise<RollPlan> {
-  const state = await readState(stack);
   if (!state.isBootstrapped()) return plan;
   const render = configurationsOf(stack, config, state);
   const nodes = [...plan.nodes];

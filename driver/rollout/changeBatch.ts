@@ -6,7 +6,7 @@ import { kubernetesUpdate, talosUpgrade } from './methods/inPlace';
 import { Replacement } from './methods/replace';
 import { settingsMethod } from './methods/settings';
 import { procedureRun, type Place } from './procedureRun';
-import { leaveWithoutVm, repeatInterruptedLeave } from './repeatInterruptedLeave';
+import { repeatAllSteps } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
 import type { ReplacementOptions } from './update';
 
@@ -43,8 +43,7 @@ async function methodOf(options: ReplacementOptions, node: PlannedNode): Promise
   if (changesSettings(node)) return [await settingsMethod(options, node)];
   if (node.action === 'upgrade') return [await talosUpgrade(options, node)];
   if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
-  if (node.action === 'remove') await repeatInterruptedLeave(options, node.name);
-  if (node.action === 'finish') await leaveWithoutVm(options, node.name);
+  if (node.action === 'remove' || node.action === 'finish') await repeatAllSteps(options, node);
   return replacements(options, [node]);
 }
 

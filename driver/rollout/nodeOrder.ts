@@ -1,23 +1,22 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
 import type { StateEntry } from '../engine/deployment';
-import { readState } from '../engine/state';
 import { withEarlyDeletions } from '../plan/earlyDeletions';
-import { isOnlyDeleted, type PlannedNode, type RollPlan } from '../plan/plan';
+import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { RolloutContext } from '../plan/rolloutContext';
 import { changesSettings, withSettings } from '../plan/settings';
 import { ownNodeLast } from './ownNode';
 import { mayKeepVm, withStrategy, type StrategyOptions } from './strategy';
 
-/** The plan with the settings that change on each node. */
-export async function withMethods(
+/** Adds what a preview does not show: the settings that change on each node, and which deletions must come first. */
+export async function completePlan(
   stack: Stack,
-  plan: RollPlan,
-  config: StackConfig,
+  previewed: RollPlan,
+  known: Pick<RolloutContext, 'config' | 'state'>,
   options: StrategyOptions,
 ): Promise<RollPlan> {
-  const withAll = await withSettings(stack, plan, config, (node) => mayKeepVm(node, config, options));
-  if (!plan.inPlace.some(isOnlyDeleted)) return withAll;
-  return withEarlyDeletions(withAll, (await readState(stack)).resources() as StateEntry[]);
+  const plan = await withSettings(stack, previewed, known, (node) => mayKeepVm(node, known.config, options));
+  return withEarlyDeletions(plan, known.state.resources() as StateEntry[]);
 }
 
 /**

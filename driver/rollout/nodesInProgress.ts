@@ -5,15 +5,16 @@ import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recov
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { RolloutContext } from '../plan/rolloutContext';
 import { changesSettings } from '../plan/settings';
 import { CommandError, messageOf } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { isConfigurationPending, refuseRemoved } from './abort';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from './endRollout';
-import { isInUse, tryReadLease, type Asker } from './lease';
-import { Leftover } from './methods/replace';
+import { isInUse, leaseIn, tryReadLease, type Asker } from './lease';
+import { Leftover, refuseRemoved } from './methods/leftover';
 import { exitCodeOf } from './outcome';
+import { progressIn, type NodeProgress } from './progress';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
 
@@ -35,7 +36,7 @@ export async function abortRollout(options: ReplacementOptions, node?: string): 
   if (names.length === 0) log.progress('nothing to abort');
   const methods = names.map((name) => new Leftover(inBatchOf(lease, name, options), name));
   const { ending, problems } = await recover(options, methods, 'abort');
-  if (ending === 'unfinished') throw failure(options, await tryReadLease(stack), ending, problems);
+  if (ending === 'unfinished') throw await unfinished(options, problems);
   await cleanUpAfterCrash(options, await stackConfig(stack), 'aborted');
 }
 
@@ -43,54 +44,14 @@ export async function abortRollout(options: ReplacementOptions, node?: string): 
  * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
  * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
  */
-export async function resume(
-  options: ReplacementOptions,
-  plan: RollPlan,
-  nodes: PlannedNode[],
-): Promise<PlannedNode[]> {
-  const { stack, log } = options;
-  const lease = await tryReadLease(stack);
+export async function resume(run: ReplacementOptions, plan: RollPlan, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+  const lease = await tryReadLease(run.stack);
   const batch = lease?.batch ? namesInProgress(lease) : [];
-  const finished = batch.length > 0 ? await resumeBatch(options, lease, plan) : [];
-  const state = await readState(stack);
-  const halfReplaced = state.halfReplacedNodes();
-  const { nodes: known } = await stackConfig(stack);
+  const finished = batch.length > 0 ? await resumeBatch(run, lease, plan) : [];
+  const state = await readState(run.stack);
   const first: PlannedNode[] = [];
-  for (const name of namesInProgress(lease, halfReplaced).filter((one) => !batch.includes(one))) {
-    // A node may be in the list several times. Only its first change of release moves, with the settings before it.
-    const own = nodes.filter((one) => one.name === name);
-    const node = own.find((one) => !changesSettings(one));
-    const wasInPlace = !halfReplaced.includes(name);
-    const continues = wasInPlace
-      ? node?.action === 'upgrade' || node?.action === 'kubernetes'
-      : name === nodes[0]?.name;
-    // With a wrong machine configuration, it may keep the cluster from being healthy enough for its replacement.
-    const isStale =
-      continues &&
-      node?.action === 'replace' &&
-      !state.isPastLastCheck(name) &&
-      (await isConfigurationPending(options, name));
-    const other = node && wasInPlace ? 'other change' : undefined;
-    const next = known[name] === undefined ? 'removal' : continues ? 'same change' : other;
-    const method = new Leftover(options, name);
-    const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration: isStale };
-    const { action } = decideRecovery(name, facts);
-    if (node && (action === 'finish' || next === 'other change')) first.push(...own.slice(0, own.indexOf(node) + 1));
-    if (action !== 'restore') continue;
-    log.reconciled(
-      `${name} was left in progress${isStale ? ' with an old machine configuration' : ''}: returning it to service`,
-    );
-    try {
-      // Fails at once if its machine is off.
-      if (wasInPlace) await runningNode(stack, name);
-      await method.restore();
-    } catch (error) {
-      const problem = stillOut(name, messageOf(error));
-      if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
-        throw failure(options, await tryReadLease(stack), 'unfinished', [problem, NO_OTHER]);
-      log.progress(messageOf(error), name);
-    }
-  }
+  for (const name of namesInProgress(lease, state.halfReplacedNodes()))
+    if (!batch.includes(name)) first.push(...(await resumeNode(run, progressIn(state, name), nodes)));
   const others = nodes.filter((node) => !first.includes(node));
   return [
     ...first,
@@ -98,10 +59,47 @@ export async function resume(
   ];
 }
 
-/** Nodes for which an interrupted `roll --replace` has asked for a new VM, and this run has not. */
-export function stillRequested(options: Asker & { replace?: string[] }, lease: RolloutLease | undefined): string[] {
-  const requested = isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(({ wantsNewVm }) => wantsNewVm);
-  return requested.map(({ node }) => node).filter((name) => options.replace?.includes(name) !== true);
+/** Gives the recovery table the facts about a node, and does what it decides. @returns the changes that must come first. */
+async function resumeNode(run: ReplacementOptions, found: NodeProgress, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+  const { stack, log } = run;
+  const { name } = found;
+  // A node may be in the list several times. Only its first change of release moves, with the settings before it.
+  const own = nodes.filter((one) => one.name === name);
+  const node = own.find((one) => !changesSettings(one));
+  const next = name in (await stackConfig(stack)).nodes ? nextFor(found, node, nodes) : 'removal';
+  const method = new Leftover(run, name);
+  const mayWait = next === 'same change' && node?.action === 'replace' && !found.isPastLastCheck;
+  const hasOldConfiguration = mayWait && (await method.hasOldConfiguration(found));
+  const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
+  const { action } = decideRecovery(name, facts);
+  if (action === 'restore') {
+    const why = hasOldConfiguration ? ' with an old machine configuration' : '';
+    log.reconciled(`${name} was left in progress${why}: returning it to service`);
+    try {
+      // Fails at once if its machine is off.
+      if (!found.isHalfReplaced) await runningNode(stack, name);
+      await method.restore();
+    } catch (error) {
+      if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
+        throw await unfinished(run, [stillOut(name, messageOf(error)), NO_OTHER]);
+      log.progress(messageOf(error), name);
+    }
+  }
+  return node && (action === 'finish' || next === 'other change') ? own.slice(0, own.indexOf(node) + 1) : [];
+}
+
+/** A replacement continues only if the run begins with it. If only the lease has the node, it was changed in place. */
+function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: PlannedNode[]): Facts['next'] {
+  if (found.isHalfReplaced) return found.name === first?.name ? 'same change' : undefined;
+  return node && (node.action === 'upgrade' || node.action === 'kubernetes' ? 'same change' : 'other change');
+}
+
+/** Nodes for which an interrupted `roll --replace` has asked for a new VM that they do not have yet. */
+export function stillRequested(run: Asker, context: RolloutContext): string[] {
+  const lease = leaseIn(context);
+  const requested = isInUse(run, lease) ? [] : (lease?.inProgress ?? []).filter(({ wantsNewVm }) => wantsNewVm);
+  const names = requested.map(({ node }) => node);
+  return names.filter((name) => name in context.config.nodes && !progressIn(context.state, name).hasUnjoinedVm);
 }
 
 /** Nodes whose change of settings an earlier run has left unfinished. */
@@ -117,8 +115,7 @@ export async function takeBackInterrupted(options: ReplacementOptions, names: st
   options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
   const methods = names.map((name) => new Leftover(options, name));
   const { ending, problems } = await recover(options, methods, 'resume');
-  if (ending === 'unfinished')
-    throw failure(options, await tryReadLease(options.stack), ending, [...problems, NO_OTHER]);
+  if (ending === 'unfinished') throw await unfinished(options, [...problems, NO_OTHER]);
 }
 
 const NO_OTHER = 'No other node was changed. Fix this, then: prox-ops roll';
@@ -164,13 +161,9 @@ function inBatchOf(lease: RolloutLease | undefined, name: string, options: Repla
   return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
 }
 
-function failure(
-  options: ReplacementOptions,
-  lease: RolloutLease | undefined,
-  ending: Ending,
-  lines: string[],
-): CommandError {
-  return new CommandError(lines.join('\n'), exitCodeOf(isInUse(options, lease) ? 'locked' : ending));
+async function unfinished(run: ReplacementOptions, lines: string[]): Promise<CommandError> {
+  const isLocked = isInUse(run, await tryReadLease(run.stack));
+  return new CommandError(lines.join('\n'), exitCodeOf(isLocked ? 'locked' : 'unfinished'));
 }
 
 function stillOut(name: string, why: string): string {

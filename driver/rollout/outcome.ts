@@ -1,5 +1,28 @@
 import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
-import { ExitCode } from '../run/exit';
+import type { RunEvent } from '../run/events';
+import { CommandError, ExitCode } from '../run/exit';
+import type { OutOfTime } from './deadline';
+
+/** How a roll has ended. */
+export interface Result {
+  exitCode: ExitCode;
+  outcome: Extract<RunEvent, { type: 'run.finished' }>['outcome'];
+  message?: string;
+}
+
+export function stopped(exitCode: ExitCode, message?: string): Result {
+  return { outcome: 'stopped', exitCode, ...(message !== undefined && { message }) };
+}
+
+/** @throws the error if it is a defect. */
+export function stoppedBy(error: unknown): Result {
+  if (!(error instanceof CommandError)) throw error;
+  return stopped(error.exitCode, error.message);
+}
+
+export function outOfTime({ isFinal, message }: OutOfTime): Result {
+  return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
+}
 
 const EXIT_CODES: Record<Ending, ExitCode> = {
   changed: ExitCode.ok,

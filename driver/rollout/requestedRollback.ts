@@ -2,7 +2,6 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Slot } from '../../config/schema';
-import { readState, VM_TYPE } from '../engine/state';
 import { planRoll } from '../plan/plan';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
@@ -11,6 +10,7 @@ import { refuseUncreatable } from './blockers';
 import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
 import { exitCodeOf } from './outcome';
+import { readProgress } from './progress';
 import { forRollback, otherSlot, rollBack } from './rollback';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
@@ -27,7 +27,7 @@ export async function rollBackOnRequest(
   const config = await stackConfig(stack);
   const kept = config.nodes[name]?.release;
   // After a rollback that failed, the other slot is the one with the broken release.
-  if (kept !== undefined && (await readState(stack)).halfReplacedNodes().includes(name))
+  if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
     throw new Blocked(
       `${name}: its rollback to slot ${kept} is not finished. Nothing was changed. Next: prox-ops roll --nodes ${name}`,
     );
@@ -75,12 +75,6 @@ async function methodFor(
   const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
   if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}: nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
-  const vms = (await readState(stack)).ofNode(name).filter(({ type }) => type === VM_TYPE);
-  return methodFor(
-    options,
-    name,
-    slot,
-    to,
-    vms.map(({ urn }) => urn),
-  );
+  const { vm } = await readProgress(stack, name);
+  return methodFor(options, name, slot, to, vm ? [vm.urn] : []);
 }

@@ -1,94 +1,173 @@
-import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { kustomizations } from '../../config/kustomizations';
 import { planCluster } from '../../config/plan';
-import type { StackConfig } from '../../config/schema';
-import { planNextBatch } from '../plan/batches';
-import { cleanUpAfterCrash, endRollout } from './endRollout';
-import { Deadline, type OutOfTime } from './deadline';
 import { connectKubernetes } from '../engine/access';
-import { clusterPorts } from '../engine/ports';
-import { refuseFailedReleases } from './failedReleases';
-import { FluxSuspension } from './fluxSuspension';
-import { UpdateError } from '../engine/engine';
-import { readState, VM_TYPE } from '../engine/state';
+import type { Change } from '../engine/changes';
 import type { HalfMade } from '../engine/halfMade';
-import { Blocked, CommandError, ExitCode } from '../run/exit';
-import type { ExpectedDuration } from '../plan/history';
-import { changeBatch } from './changeBatch';
-import { linkableNodes } from './linkedClones';
-import { pullKubernetesImages } from './kubernetesImages';
-import { inOrder, withMethods } from './nodeOrder';
-import { interruptedSettings, namesInProgress, resume, stillRequested, takeBackInterrupted } from './nodesInProgress';
-import { afterSettings, exitCodeOf } from './outcome';
-import { enforceChangePolicies } from '../policyCheck/enforce';
-import { isDrained } from './ownNode';
-import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
-import { checkUnknownNodes } from './policyChecks';
-import { findBlockers } from './blockers';
-import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
-import { isLeaseHeldByAnotherRun, leaseIn, tryReadLease } from './lease';
+import { clusterPorts } from '../engine/ports';
 import { reconcile } from '../engine/repairs/reconcile';
 import { refuseStaleState } from '../engine/repairs/staleState';
-import { RolloutStatus } from './rolloutStatus';
-import { applyUpdate, contextOf, type RollOptions } from './update';
-import type { RunEvent } from '../run/runLog';
-import { settingsOf } from '../stack/settings';
-import { stackConfig } from '../stack/stackFile';
-import { changesSettings } from '../plan/settings';
-import { hasOutdatedComponents, plannedComponents, updateComponents } from './talosManifests';
-import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
+import { readState } from '../engine/state';
+import type { ExpectedDuration } from '../plan/history';
+import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { planPorts } from '../plan/ports';
+import type { PreflightReport } from '../plan/preflightReport';
+import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
+import { enforceChangePolicies } from '../policyCheck/enforce';
+import { Blocked, CommandError, ExitCode } from '../run/exit';
+import { stackConfig } from '../stack/stackFile';
+import { findBlockers } from './blockers';
+import { Deadline } from './deadline';
+import { cleanUpAfterCrash } from './endRollout';
+import { refuseFailedReleases } from './failedReleases';
+import { FluxSuspension } from './fluxSuspension';
+import { leaseIn } from './lease';
+import { linkableNodes } from './linkedClones';
+import { completePlan, inOrder } from './nodeOrder';
+import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from './nodesInProgress';
+import { outOfTime, stopped, stoppedBy, type Result } from './outcome';
+import { readProgress } from './progress';
+import { rollOut } from './rollOut';
+import { plannedComponents } from './talosManifests';
+import { contextOf, type RollOptions } from './update';
+import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
+
+/** `began`: the time limit counts from there, also if the run plans again. */
+type Request = RollOptions & { began: number };
+
+/** What a run knows for one plan. A stage that changes the cluster is the last one to use it. */
+interface Planning {
+  options: Request;
+  context: RolloutContext;
+  /** The nodes that earlier runs have left out of service. */
+  inProgress: string[];
+  halfMade: HalfMade[];
+  digest: string;
+  previewed: RollPlan;
+  /** Set by `chooseMethods`: all changes, and those of this run in their order. */
+  plan: RollPlan;
+  nodes: PlannedNode[];
+  /** Set by `preflight`. */
+  estimates: Pick<PreflightReport, 'expected' | 'replicas'>;
+  urgent: Change[];
+}
+
+/** What a run does next. With a request it plans again. A result ends it, unless that is `done` and more follows. */
+type Agenda = (Request | Result)[];
+
+const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'not confirmed');
+
+/** The first stage that returns an agenda is the last one for this plan. If none does, `rollOut` follows. */
+const STAGES = [
+  takeBackSettings,
+  keepRequests,
+  chooseMethods,
+  removeHalfMade,
+  endIfDone,
+  preflight,
+  endIfLate,
+  confirm,
+];
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
- * `parallel`. Failures are logged, not thrown. @returns the exit code.
+ * `parallel`. Nothing is changed before the user has confirmed it. Failures are logged, not thrown. @returns the exit code.
  */
 export async function roll(options: RollOptions): Promise<ExitCode> {
   const started = Date.now();
-  const { exitCode, outcome, message } = await run({ ...options, began: clusterPorts(options.stack).clock.now() });
-  const ms = Date.now() - started;
-  options.log.emit({ type: 'run.finished', outcome, ms, exitCode, message });
-  return exitCode;
+  const agenda: Agenda = [{ ...options, began: clusterPorts(options.stack).clock.now() }];
+  for (;;) {
+    const next = agenda.shift() as Request | Result;
+    if ('began' in next) agenda.unshift(...(await runStages(await readPlanning(next))));
+    else if (next.outcome !== 'done' || agenda.length === 0) {
+      const { outcome, exitCode, message } = next;
+      options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+      return exitCode;
+    }
+  }
 }
 
-/** `began`: the time limit counts from there, also if the run plans again. */
-type StartedRoll = RollOptions & { began: number };
-
-interface Result {
-  exitCode: ExitCode;
-  outcome: Extract<RunEvent, { type: 'run.finished' }>['outcome'];
-  message?: string;
-}
-
-/** Reconciles, plans, checks and asks. Nothing is changed before the user has confirmed the plan. */
-async function run(options: StartedRoll): Promise<Result> {
-  await refuseUnknownNodes(options.stack, options.nodes, options.replace && '--replace');
+/** Cleans up after a killed run, then reads the plan, the state and the cluster. */
+async function readPlanning(options: Request): Promise<Planning> {
+  const { stack, replace = [] } = options;
+  await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
   const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
-    if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(options.stack));
+    if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
     throw error;
   });
-  if (halfMade.length === 0) await refuseStaleState(options.stack);
-  const digest = planPorts(options.stack).planDigest(options.stack);
+  if (halfMade.length === 0) await refuseStaleState(stack);
+  const digest = planPorts(stack).planDigest(stack);
+  const forced = await Promise.all(replace.map(async (name) => (await readProgress(stack, name)).vm?.urn ?? []));
   const [previewed, context] = await Promise.all([
-    planRoll(
-      options.stack,
-      { ...contextOf(options), acceptUsedIds: halfMade.length > 0 },
-      options.policyPacks,
-      await vmsOf(options),
-    ),
-    readRolloutContext(options.stack),
+    planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, forced.flat()),
+    readRolloutContext(stack),
   ]);
+  const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
+  const later = { plan: previewed, nodes: [], estimates: { expected: {}, replicas: {} }, urgent: [] };
+  return { options, context, inProgress, halfMade, digest, previewed, ...later };
+}
+
+async function runStages(planning: Planning): Promise<Agenda> {
+  for (const stage of STAGES) {
+    const agenda = await stage(planning);
+    if (agenda) return agenda;
+  }
+  const { options, context, digest, plan, nodes, estimates, urgent } = planning;
+  const { config, snapshot } = context;
+  logStart(options, nodes, estimates.expected);
+  await configureFirst(options, urgent);
+  // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
+  const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
+  const run = { ...options, ...flux, planDigest: digest, linkable: linkableNodes(config, snapshot) };
+  return [await rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) })];
+}
+
+/** The plan was made with the half changed node, so a new one follows. */
+async function takeBackSettings({ options, context }: Planning): Promise<Agenda | undefined> {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
-  if (takenBack.length > 0) return takeBackFirst(options, config, takenBack);
-  const requested = stillRequested(options, leaseIn(context)).filter(
-    (name) => name in config.nodes && !context.state.hasUnjoinedVm(name),
+  if (takenBack.length === 0) return undefined;
+  if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack }))) return [NOT_CONFIRMED];
+  const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
+  try {
+    // The way back may drain the node again.
+    await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
+    await takeBackInterrupted(options, takenBack);
+    return [options];
+  } catch (error) {
+    return [stoppedBy(error)];
+  } finally {
+    await cleanUpAfterCrash(options, config);
+  }
+}
+
+/** A new plan has the VMs that an interrupted `roll --replace` has asked for. */
+function keepRequests({ options, context }: Planning): Agenda | undefined {
+  const { replace = [] } = options;
+  const requested = stillRequested(options, context).filter((name) => !replace.includes(name));
+  return requested.length > 0 ? [{ ...options, replace: [...replace, ...requested] }] : undefined;
+}
+
+async function chooseMethods(planning: Planning): Promise<undefined> {
+  const { options, context, previewed } = planning;
+  const { stack, nodes: wanted, role, maxNodes } = options;
+  planning.plan = await completePlan(stack, previewed, context, options);
+  const chosen = planning.plan.nodes.filter(
+    (node) => (wanted?.includes(node.name) ?? true) && (role === undefined || node.role === role),
   );
-  if (requested.length > 0) return run({ ...options, replace: [...(options.replace ?? []), ...requested] });
-  const plan = await withMethods(options.stack, previewed, config, options);
-  const nodes = inOrder(chosen(plan, options), config, options);
-  if (halfMade.length > 0) return removeHalfMadeFirst(options, { ...plan, nodes }, halfMade);
+  planning.nodes = inOrder(chosen.slice(0, maxNodes), context.config, options);
+}
+
+/** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
+async function removeHalfMade({ options, plan, nodes, halfMade }: Planning): Promise<Agenda | undefined> {
+  if (halfMade.length === 0) return undefined;
+  const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
+  if (!(await options.confirm({ ...plan, nodes, removed }))) return [NOT_CONFIRMED];
+  await reconcile(options);
+  return [{ ...options, confirm: () => Promise.resolve(true) }];
+}
+
+async function endIfDone({ options, context, plan, nodes }: Planning): Promise<Agenda | undefined> {
   // No preview shows a node that only has to return to service.
   const lease = leaseIn(context);
   const interrupted = namesInProgress(lease).some(
@@ -96,244 +175,69 @@ async function run(options: StartedRoll): Promise<Result> {
   );
   // Changes in place wait until no node is left to replace.
   const others = plan.nodes.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
-  const components = await plannedComponents(options.stack, plan, context);
-  if (!interrupted && nodes.length + others.length + components.length === 0) {
-    await cleanUpAfterCrash(options, config, 'nothing to do');
-    return { outcome: 'nothing to do', exitCode: ExitCode.ok };
-  }
-  const { blocked: found, ...estimates } = await findBlockers(options, { ...plan, nodes }, context);
-  const inProgress = namesInProgress(lease, context.state.halfReplacedNodes());
-  const { stack, timeLimit, began, unattended = false, failedReleases = [] } = options;
-  const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
-  const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, config) ?? found;
-  const urgent = urgentConfigurations(previewed, context, options);
-  if (blocked !== undefined)
-    return finishOnly(options, nodes, context, await configureBlocked(options, urgent, blocked));
-  const windows = unattended ? config.rollout.windows : [];
-  const deadline = new Deadline({ windows, timeLimit, began }, estimates, clusterPorts(stack).clock);
-  const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
-  if (!hasTime && inProgress.length === 0) {
-    const result = outOfTime(deadline.outOfTime(nodes, false));
-    const isPaused = result.outcome === 'paused';
-    await cleanUpAfterCrash(options, config, isPaused ? result.message : undefined, isPaused);
-    return result;
-  }
-  await enforceChangePolicies(options, plan, nodes);
-  if (!(await options.confirm({ ...plan, nodes, components }))) return stopped(ExitCode.interrupted, 'not confirmed');
-  logStart(options, nodes, estimates.expected);
-  await configureFirst(options, urgent);
-  // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
-  const flux = 'unbuilt' in context.snapshot && { suspendFlux: [] };
-  const linkable = linkableNodes(config, context.snapshot);
-  return rollOut({ ...options, ...flux, planDigest: digest, linkable }, config, plan, nodes, deadline);
+  plan.components = await plannedComponents(options.stack, plan, context);
+  if (interrupted || nodes.length + others.length + plan.components.length > 0) return undefined;
+  await cleanUpAfterCrash(options, context.config, 'nothing to do');
+  return [{ outcome: 'nothing to do', exitCode: ExitCode.ok }];
 }
 
-/** This run would not change these nodes, so it cannot finish them. */
-function adviceFor(inProgress: string[]): string {
-  const names = inProgress.join(', ');
-  return `An earlier run left ${names} out of service, which may be the reason. Next: prox-ops abort, then prox-ops roll`;
+async function preflight(planning: Planning): Promise<Agenda | undefined> {
+  const { options, context, inProgress, previewed, plan, nodes } = planning;
+  const { unattended = false, failedReleases = [] } = options;
+  const { blocked: found, ...estimates } = await findBlockers(options, { ...plan, nodes }, context);
+  const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
+  const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
+  planning.estimates = estimates;
+  planning.urgent = urgentConfigurations(previewed, context, options);
+  if (blocked === undefined) return undefined;
+  return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
 }
 
 /**
  * A node that is out of service must not wait for a blocker of another node: it may be the reason for that blocker. So
  * the run finishes it, and then stops.
  */
-async function finishOnly(
-  options: StartedRoll,
-  nodes: PlannedNode[],
-  context: RolloutContext,
-  blocked: string,
-): Promise<Result> {
-  const inProgress = namesInProgress(leaseIn(context), (await readState(options.stack)).halfReplacedNodes());
+async function finishOnly({ options, context, nodes }: Planning, blocked: string): Promise<Agenda> {
+  const lease = leaseIn(context);
+  // An update may have run since the plan.
+  const inProgress = namesInProgress(lease, (await readState(options.stack)).halfReplacedNodes());
   const planned = [...new Set(nodes.map(({ name }) => name))];
   const unfinished = planned.filter((name) => inProgress.includes(name));
   if (unfinished.length === 0 || unfinished.length === planned.length) {
-    const others = inProgress.filter((name) => !planned.includes(name));
+    // This run would not change them, so it cannot finish them.
+    const others = inProgress.filter((name) => !planned.includes(name)).join(', ');
     if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
-    const needsAdvice = others.length > 0 && leaseIn(context)?.host === undefined;
-    return stopped(ExitCode.blocked, needsAdvice ? `${blocked}\n${adviceFor(others)}` : blocked);
+    if (others === '' || lease?.host !== undefined) return [stopped(ExitCode.blocked, blocked)];
+    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: prox-ops abort, then prox-ops roll`;
+    return [stopped(ExitCode.blocked, `${blocked}\n${advice}`)];
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const result = await run({ ...options, nodes: unfinished });
-  if (result.outcome !== 'done') return result;
-  // No one reads the advice below in time. A new plan shows whether the others are still blocked.
-  if (options.unattended === true) return run(options);
-  return stopped(ExitCode.blocked, `${names} finished. Other nodes were blocked before that. Next: prox-ops roll`);
+  const end = stopped(ExitCode.blocked, `${names} finished. Other nodes were blocked before that. Next: prox-ops roll`);
+  // No one reads that advice in time. A new plan shows whether the others are still blocked.
+  return [{ ...options, nodes: unfinished }, options.unattended === true ? options : end];
 }
 
-/** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
-async function removeHalfMadeFirst(options: StartedRoll, plan: RollPlan, halfMade: HalfMade[]): Promise<Result> {
-  const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
-  if (!(await options.confirm({ ...plan, removed }))) return stopped(ExitCode.interrupted, 'not confirmed');
-  await reconcile(options);
-  return run({ ...options, confirm: () => Promise.resolve(true) });
+async function endIfLate(planning: Planning): Promise<Agenda | undefined> {
+  const { options, context, inProgress, nodes } = planning;
+  const deadline = deadlineOf(planning);
+  const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
+  if (hasTime || inProgress.length > 0) return undefined;
+  const result = outOfTime(deadline.outOfTime(nodes, false));
+  const isPaused = result.outcome === 'paused';
+  await cleanUpAfterCrash(options, context.config, isPaused ? result.message : undefined, isPaused);
+  return [result];
 }
 
-/** The plan was made with the half changed node, so a new one follows. */
-async function takeBackFirst(options: StartedRoll, config: StackConfig, takenBack: string[]): Promise<Result> {
-  if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack })))
-    return stopped(ExitCode.interrupted, 'not confirmed');
-  const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
-  try {
-    // The way back may drain the node again.
-    await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-    await takeBackInterrupted(options, takenBack);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return stopped(error.exitCode, error.message);
-  } finally {
-    await cleanUpAfterCrash(options, config);
-  }
-  return run(options);
+function deadlineOf({ options: { stack, timeLimit, began, unattended }, context, estimates }: Planning): Deadline {
+  const windows = unattended ? context.config.rollout.windows : [];
+  return new Deadline({ windows, timeLimit, began }, estimates, clusterPorts(stack).clock);
 }
 
-/** What a run reports to the cluster, asks of it, and has time for. */
-interface InCluster {
-  flux: FluxSuspension;
-  status: RolloutStatus;
-  deadline: Deadline;
-}
-
-/** Suspends Flux, changes the nodes, and resumes Flux however that ends. */
-async function rollOut(
-  options: RollOptions,
-  config: StackConfig,
-  plan: RollPlan,
-  nodes: PlannedNode[],
-  deadline: Deadline,
-): Promise<Result> {
-  const kubernetes = await connectKubernetes(options.stack, config);
-  const flux = new FluxSuspension(kubernetes, options);
-  const status = new RolloutStatus(kubernetes, options);
-  await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-  await status.reportStart(nodes.length);
-  let result = stopped(ExitCode.error, 'stopped by an unexpected error');
-  try {
-    const beforeUpdate = (): Promise<void> => flux.suspendAgain();
-    result = await prepareAndChange({ ...options, beforeUpdate }, plan, nodes, { flux, status, deadline });
-    return result;
-  } finally {
-    // Flux and the labels of nodes belong to the run that holds the lease.
-    if (!(await isLeaseHeldByAnotherRun(options)))
-      await endRollout(flux, status, result.exitCode, result.message ?? result.outcome, result.outcome === 'paused');
-  }
-}
-
-async function prepareAndChange(
-  options: RollOptions,
-  plan: RollPlan,
-  nodes: PlannedNode[],
-  cluster: InCluster,
-): Promise<Result> {
-  let checked: PlannedNode[];
-  try {
-    await prepare(options, plan);
-    checked = await checkUnknownNodes(options, nodes);
-    await pullKubernetesImages(options, nodes);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    const what = error instanceof UpdateError ? 'templates and images: ' : '';
-    return stopped(ExitCode.blocked, `${what}${error.message}\nNo node was changed. Fix this, then: prox-ops roll`);
-  }
-  try {
-    checked = await resume(options, plan, checked);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return stopped(error.exitCode, error.message);
-  }
-  return changeBatches(options, plan, checked, cluster);
-}
-
-function stopped(exitCode: ExitCode, message?: string): Result {
-  return { outcome: 'stopped', exitCode, ...(message !== undefined && { message }) };
-}
-
-function outOfTime({ isFinal, message }: OutOfTime): Result {
-  return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
-}
-
-function paused(before: string, why: string): Result {
-  return { outcome: 'paused', exitCode: ExitCode.ok, message: `The run stopped before ${before}, because ${why}` };
-}
-
-/** The nodes of a batch that the run has time for. One that an earlier run has left out of service cannot wait. */
-async function inTime({ stack }: RollOptions, batch: PlannedNode[], fitting: PlannedNode[]): Promise<PlannedNode[]> {
-  if (fitting.length > 0) return fitting;
-  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
-  return batch.filter(({ name }) => inProgress.includes(name));
-}
-
-async function changeBatches(
-  options: RollOptions,
-  plan: RollPlan,
-  nodes: PlannedNode[],
-  { flux, status, deadline }: InCluster,
-): Promise<Result> {
-  for (let left = nodes; left.length > 0;) {
-    const { nodes: next, alone } = await planNextBatch(options, left);
-    const pause = await options.whyPaused?.();
-    const batch = await inTime(options, next, pause === undefined ? deadline.fitting(next) : []);
-    if (batch.length === 0 && pause !== undefined) return paused(next.map(({ name }) => name).join(', '), pause);
-    if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
-    const stop = await stopBefore(options, batch, status);
-    if (stop) return stop;
-    if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, batch[0]?.name);
-    const names = batch.map(({ name }) => name).join(', ');
-    const index = nodes.length - left.length;
-    await status.reportReplacement(names, index, nodes.length);
-    await flux.suspendAgain();
-    const ending = await deadline.measure(batch, () =>
-      changeBatch(options, batch, [index, nodes.length], options.parallel),
-    );
-    const exitCode = exitCodeOf(ending, options.signal);
-    if (exitCode !== ExitCode.ok && batch.some(changesSettings))
-      return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
-    if (exitCode === ExitCode.interrupted)
-      return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
-    if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `${names}: not finished. Next: fix the cause, then: prox-ops roll`);
-    if (exitCode !== ExitCode.ok) return stopped(exitCode);
-    left = left.filter((node) => !batch.includes(node));
-  }
-  if (new Set(nodes.map(({ name }) => name)).size >= plan.nodes.length) {
-    const pause = await options.whyPaused?.();
-    const mustEnd = pause !== undefined || deadline.isOver();
-    if (mustEnd && (plan.inPlace.length > 0 || (await hasOutdatedComponents(options.stack))))
-      return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
-    await applyRemainingChanges(options, plan);
-    const failure = await updateComponents(options);
-    if (failure !== undefined) return stopped(options.signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
-  }
-  return { outcome: 'done', exitCode: ExitCode.ok };
-}
-
-/** The place between two batches where a run can end cleanly. @returns undefined to continue. */
-async function stopBefore(
-  options: RollOptions,
-  batch: PlannedNode[],
-  status: RolloutStatus,
-): Promise<Result | undefined> {
-  const [first] = batch as [PlannedNode];
-  if (options.signal.aborted)
-    return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: prox-ops roll`);
-  if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
-  return undefined;
-}
-
-/** The next node is the one that this driver runs on. A driver on another node has to continue. */
-async function handOver(name: string, status: RolloutStatus): Promise<Result> {
-  if (await status.keepDriversOff(name))
-    return stopped(
-      ExitCode.handedOver,
-      `stopped before ${name}, on which this run itself runs. To continue, run on another node: prox-ops roll`,
-    );
-  return stopped(
-    ExitCode.blocked,
-    `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in ${packagePath('docs/in-cluster.md')}, or run elsewhere: prox-ops roll`,
-  );
+async function confirm({ options, plan, nodes }: Planning): Promise<Agenda | undefined> {
+  await enforceChangePolicies(options, plan, nodes);
+  return (await options.confirm({ ...plan, nodes })) ? undefined : [NOT_CONFIRMED];
 }
 
 /** Without this check, a misspelt node name would end as "nothing to do". */
@@ -344,21 +248,6 @@ export async function refuseUnknownNodes(stack: Stack, nodes: string[] = [], opt
     throw new CommandError(
       `${option}: expected nodes of the stack (${known.join(', ')}), found ${unknown.join(', ')}.`,
     );
-}
-
-/** URNs of the VMs of `options.replace`. */
-async function vmsOf({ stack, replace = [] }: RollOptions): Promise<string[]> {
-  if (replace.length === 0) return [];
-  const state = await readState(stack);
-  return replace.flatMap((name) => state.ofNode(name).flatMap(({ type, urn }) => (type === VM_TYPE ? [urn] : [])));
-}
-
-function chosen(plan: RollPlan, options: RollOptions): PlannedNode[] {
-  const { nodes: wanted, role } = options;
-  const nodes = plan.nodes.filter(
-    (node) => (wanted?.includes(node.name) ?? true) && (role === undefined || node.role === role),
-  );
-  return nodes.slice(0, options.maxNodes ?? nodes.length);
 }
 
 function logStart(
@@ -375,29 +264,4 @@ function logStart(
   const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
   const atOnce = parallel !== undefined && parallel > 1 && { parallel };
   log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, ...atOnce });
-}
-
-/** Creates the new release's templates and images on every host, before the first node is drained. */
-async function prepare(options: RollOptions, plan: RollPlan): Promise<void> {
-  if (plan.prepare.length === 0) return;
-  const started = Date.now();
-  options.log.emit({ type: 'prepare.started', resources: plan.prepare.length });
-  const targets = plan.prepare.map((change) => change.urn);
-  const run = { onlyNodes: [] };
-  await applyUpdate(options, { targets, run, message: 'prox-ops roll: prepare', signal: options.signal });
-  options.log.emit({ type: 'prepare.finished', ms: Date.now() - started });
-}
-
-/**
- * Applies changes that replace no node, and deletes templates that are no longer used. It runs only when no node is
- * left to replace. Settings of only this run (`--set`) are in the state of the nodes that joined with them: this
- * update removes them.
- */
-async function applyRemainingChanges(options: RollOptions, plan: RollPlan): Promise<void> {
-  if (plan.inPlace.length === 0 && settingsOf(options.stack) === undefined) return;
-  await applyUpdate(options, {
-    run: { overrides: undefined },
-    message: 'prox-ops roll: apply remaining changes',
-    signal: options.signal,
-  });
 }

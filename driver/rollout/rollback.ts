@@ -10,7 +10,7 @@ import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
 import { procedureRun, stepOptions } from './procedureRun';
 import { nodeInputs } from './runningNode';
-import type { ReplacementOptions } from './update';
+import { unstoppable, type ReplacementOptions } from './update';
 import { noWayBack } from './wayBack';
 
 /** The method that gives a node the release of that slot back, or why there is none. */
@@ -23,7 +23,7 @@ export function otherSlot(config: StackConfig, node: string): Slot {
 
 /** A node is rolled back alone, and Ctrl-C does not interrupt that. */
 export function forRollback(options: ReplacementOptions): ReplacementOptions {
-  const alone = { ...options, signal: new AbortController().signal };
+  const alone = unstoppable(options);
   delete alone.batch;
   delete alone.watch;
   return alone;

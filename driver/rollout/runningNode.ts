@@ -7,7 +7,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
-import { HEALTH_GATE_TYPE, readState } from '../engine/state';
+import { HEALTH_GATE_TYPE, readState, type StackState } from '../engine/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from '../engine/ports';
@@ -32,8 +32,8 @@ export async function runningNode(stack: Stack, name: string): Promise<RunningNo
 }
 
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
-export async function nodeInputs(stack: Stack, name: string): Promise<KnownNode> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+export async function nodeInputs(stack: Stack, name: string, read?: StackState): Promise<KnownNode> {
+  const [config, state] = await Promise.all([stackConfig(stack), read ?? readState(stack)]);
   const { nodes } = planCluster(config);
   const planned = nodes.find((node) => node.name === name);
   if (!planned)

@@ -59,6 +59,11 @@ export function contextOf({ runId, batch }: Pick<ReplacementOptions, 'runId' | '
   return { runId, ...(batch && { batch }) };
 }
 
+/** For what must finish once it has begun: Ctrl-C does not interrupt it. */
+export function unstoppable(options: ReplacementOptions): ReplacementOptions {
+  return { ...options, signal: new AbortController().signal };
+}
+
 interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
   message: string;
   /** Undefined: Ctrl-C does not interrupt this update. */

@@ -9,7 +9,7 @@ import { groupedBy } from '../run/format';
 import { refuseLostSettings } from './blockers';
 import { changeBatch } from './changeBatch';
 import { tryReadLease } from './lease';
-import { withMethods, withWatchTimes } from './nodeOrder';
+import { completePlan, withWatchTimes } from './nodeOrder';
 import { interruptedSettings, takeBackInterrupted } from './nodesInProgress';
 import { afterSettings, exitCodeOf } from './outcome';
 import { stepOptions } from './procedureRun';
@@ -46,7 +46,8 @@ export async function planUp(
       `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: prox-ops roll`,
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
-  const plan = await withMethods(stack, interrupted.length > 0 ? await preview() : previewed, config, {});
+  const current = interrupted.length > 0 ? await preview() : previewed;
+  const plan = await completePlan(stack, current, { config, state: await readState(stack) }, {});
   const nodes = withStrategy(plan.nodes, config, { approveMajor: true }).map(withoutReboot);
   refuseRollout(nodes);
   await refuseLostSettings(stack, { ...plan, nodes });

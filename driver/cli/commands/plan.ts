@@ -12,7 +12,7 @@ import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
-import { inOrder, withMethods } from '../../rollout/nodeOrder';
+import { completePlan, inOrder } from '../../rollout/nodeOrder';
 import type { StrategyOptions } from '../../rollout/strategy';
 import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
@@ -38,7 +38,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   const stack = await openStack(projectFrom(options));
   await refuseUnknownNodes(stack, options.nodes);
   const [previewed, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
-  const all = await withMethods(stack, previewed, cluster.config, options);
+  const all = await completePlan(stack, previewed, cluster, options);
   const selected = selectNodes(all, options.nodes);
   const components = await plannedComponents(stack, all, cluster);
   const takenBack = interruptedSettings({ stack }, leaseIn(cluster));

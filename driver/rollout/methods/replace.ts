@@ -1,84 +1,17 @@
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
-import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
-import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
-import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
-import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
+import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
-import { Blocked } from '../../run/exit';
 import { followsDeletion, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
-import { abortNode, onlyForwards, refuseRemoved } from '../abort';
-import { tryReadLease } from '../lease';
-import { PhaseTracker } from '../phaseTracker';
 import { policyPacksFor } from '../policyChecks';
-import { stepOptions } from '../procedureRun';
-import { reconcile } from '../../engine/repairs/reconcile';
-import { repeatSkippedSteps } from '../repeatInterruptedLeave';
-import { nodeInputs, runningNode } from '../runningNode';
-import { applyUpdate, type ReplacementOptions } from '../update';
-import { talosRollback } from '../wayBack';
-import { takeBackSettings } from './settings';
-
-/** A node that an earlier run has left out of service, with whatever method. It can only return as it is. */
-export class Leftover implements Method {
-  protected readonly tracker: PhaseTracker;
-
-  constructor(
-    protected readonly options: ReplacementOptions,
-    readonly name: string,
-  ) {
-    this.tracker = new PhaseTracker(name, options.log);
-  }
-
-  join(): Promise<void> {
-    return Promise.reject(new Blocked('its replacement is not in the plan. Check it with: prox-ops plan'));
-  }
-
-  /** The engine recreates the steps that it has deleted. The driver undoes the others. */
-  async restore(): Promise<void> {
-    const { options, name } = this;
-    await refuseRemoved(options.stack, name);
-    const progress = (await tryReadLease(options.stack))?.inProgress.find(({ node }) => node === name);
-    const undo = progress && undoOf(progress);
-    if (undo) return takeBackSettings(options, name, undo);
-    if (progress?.installBoot && (await (await this.steps()).withoutLease('upgrade', hasPendingInstallation)))
-      return this.reinstall();
-    const isHalfReplaced = (await readState(options.stack)).halfReplacedNodes().includes(name);
-    if (isHalfReplaced) await abortNode(options, name);
-    if (!isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
-  }
-
-  async inspect(): Promise<Progress> {
-    const { stack } = this.options;
-    const state = await readState(stack);
-    if (!state.halfReplacedNodes().includes(this.name)) return { machine: 'old' };
-    if (!state.hasVm(this.name)) return { machine: 'changed' };
-    return { machine: 'old', onlyForwards: await onlyForwards(stack, this.name) };
-  }
-
-  /** Installs the release that it runs, over the one that its next boot would start. */
-  private async reinstall(): Promise<void> {
-    const options = { ...this.options, signal: new AbortController().signal };
-    const running = await runningNode(options.stack, this.name);
-    options.log.progress(
-      'an interrupted upgrade may have installed another Talos: installing its own again',
-      this.name,
-    );
-    const method = talosRollback(options, running, running.inputs.release);
-    await method.leave();
-    await method.change();
-    await method.join();
-  }
-
-  protected async steps(): Promise<NodeSteps> {
-    const { options, name, tracker } = this;
-    return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
-  }
-}
+import { readProgress } from '../progress';
+import { repeatLeftSteps } from '../repeatInterruptedLeave';
+import { applyUpdate, unstoppable, type ReplacementOptions } from '../update';
+import { Leftover } from './leftover';
 
 /** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */
 export class Replacement extends Leftover {
@@ -114,7 +47,7 @@ export class Replacement extends Leftover {
     this.hasBegun = true;
     if (this.withoutApi) await (await this.steps()).withoutLease('roll back', discardNewVm);
     if (this.node.action === 'roll back') await reconcile({ stack, log });
-    if (this.driverSteps.length === 0) return this.repeatLeave(this.options.signal);
+    if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
     const steps = await this.steps();
     // Its disk does not follow it to another host.
     if (!this.node.keepsDataDisk) delete steps.inputs.node.keepsDataDisk;
@@ -128,7 +61,7 @@ export class Replacement extends Leftover {
   override async join(): Promise<void> {
     this.tracker.failed = undefined;
     if (!this.isUpdated) {
-      await this.repeatLeave(new AbortController().signal);
+      await this.repeatLeave(unstoppable(this.options));
       await this.update([this], undefined);
     }
     if (this.driverSteps.length > 0) await (await this.steps()).finish(this.driverSteps);
@@ -143,17 +76,15 @@ export class Replacement extends Leftover {
       return { machine: 'untouched' };
     // The engine may have been killed, or the VM deleted by hand.
     if (tracker.isUnderWay || failed === 'delete VM') await reconcile({ stack, log });
-    const state = await readState(stack);
-    if (this.hasNoOldVm() || !state.hasVm(name)) return { machine: 'changed', failed };
-    const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : state.isPastLastCheck(name);
-    if (isDeleting) return { machine: 'deleting', failed };
-    return { machine: 'old', failed, onlyForwards: await onlyForwards(stack, name) };
+    const progress = await readProgress(stack, name);
+    if (this.hasNoOldVm() || !progress.hasVm) return { machine: 'changed', failed };
+    const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : progress.isPastLastCheck;
+    return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(progress)), failed };
   }
 
-  private async repeatLeave(signal: AbortSignal): Promise<void> {
-    const { options, node, tracker } = this;
-    if (replacedVms([node]).length === 0 || this.hasNoOldVm()) return;
-    await repeatSkippedSteps(options, node, stepOptions({ ...options, signal }, node.name, tracker));
+  private async repeatLeave(options: ReplacementOptions): Promise<void> {
+    const { node, tracker } = this;
+    if (replacedVms([node]).length > 0 && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
   }
 
   private hasNoOldVm(): boolean {

@@ -19,7 +19,7 @@ import type { PlannedNode } from '../../plan/plan';
 import { isInUse, tryReadLease } from '../lease';
 import { stepOptions } from '../procedureRun';
 import { nodeInputs } from '../runningNode';
-import { applyUpdate, type ReplacementOptions } from '../update';
+import { applyUpdate, unstoppable, type ReplacementOptions } from '../update';
 import { recordInState } from './recordInState';
 
 /** The method for an entry of the plan that changes settings. */
@@ -89,7 +89,7 @@ function nothing(): Promise<void> {
 /** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
 export async function takeBackSettings(options: ReplacementOptions, name: string, undo: Undo): Promise<void> {
   const [{ inputs, joined }, state] = await Promise.all([nodeInputs(options.stack, name), readState(options.stack)]);
-  const steps = new NodeSteps(inputs, stepOptions({ ...options, signal: new AbortController().signal }, name));
+  const steps = new NodeSteps(inputs, stepOptions(unstoppable(options), name));
   await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
   await takeBack(steps, undo, {
     configuration: undo.configured ? appliedConfiguration(state, name) : undefined,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
+import { progressIn } from '../../../driver/rollout/progress';
 
 describe('the state of an earlier version', () => {
   it('is corrected once, so that deleting a VM keeps disks that it does not use', () => {
@@ -60,7 +61,8 @@ describe('the state of a node', () => {
     });
     const ready = { ...entry(NODE_READY_TYPE, '2026-01-01T10:01:00.123456789Z'), pendingReplacement: true };
     const isNew = (created: string) =>
-      new StackState({ version: 3, deployment: { resources: [entry(VM_TYPE, created), ready] } }).hasUnjoinedVm('w1');
+      progressIn(new StackState({ version: 3, deployment: { resources: [entry(VM_TYPE, created), ready] } }), 'w1')
+        .hasUnjoinedVm;
     assert.deepEqual(['', '2026-01-01T10:00:00.5Z', '2026-03-01T08:00:00Z'].map(isNew), [false, false, true]);
   });
 

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Change } from '../../../driver/engine/changes';
-import { BOOTSTRAP_TYPE, DATA_DISK_SIZE_TYPE, VM_TYPE } from '../../../driver/engine/state';
+import { BOOTSTRAP_TYPE, DATA_DISK_SIZE_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
 import { withSettings } from '../../../driver/plan/settings';
 import { production } from '../../support/stack-files';
 
 describe('a larger disk', () => {
   const bootstrap = { urn: `urn:pulumi:lab::p::${BOOTSTRAP_TYPE}::bootstrap`, type: BOOTSTRAP_TYPE };
-  const state = { version: 3, deployment: { resources: [bootstrap] } };
-  const stack = { ports: { stateWithoutCli: () => Promise.resolve(state) } } as unknown as Stack;
+  const state = new StackState({ version: 3, deployment: { resources: [bootstrap] } });
   const CASES: Record<string, Pick<Change, 'type' | 'before' | 'after'>> = {
     system: { type: VM_TYPE, before: { disks: [{ size: 50 }] }, after: { disks: [{ size: 60 }] } },
     data: { type: DATA_DISK_SIZE_TYPE, before: { size: 20 }, after: { size: 30 } },
@@ -18,9 +17,9 @@ describe('a larger disk', () => {
     it(`is planned with a reboot, and the plan says why (${disk} disk)`, async () => {
       const changes: Change[] = [{ urn: disk, name: disk, node: 'k8s-work-1', ops: ['update'], ...sizes }];
       const plan = await withSettings(
-        stack,
+        {} as Stack,
         { nodes: [], prepare: [], inPlace: changes, changes },
-        production(),
+        { config: production(), state },
         () => true,
       );
       assert.deepEqual(

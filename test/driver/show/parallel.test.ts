@@ -14,6 +14,7 @@ import { contextOf } from '../../../driver/rollout/update';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
 import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
+import { progressIn } from '../../../driver/rollout/progress';
 
 function worker(name: string, vmId: number): PlannedNode {
   const release = { from: 'v1.11.3', to: 'v1.12.4' };
@@ -98,7 +99,7 @@ describe('driver: several workers at the same time', () => {
       });
     const cases = [stateOf(false, false), stateOf(true, false), stateOf(true, true)];
     assert.deepEqual(
-      cases.map((state) => [state.halfReplacedNodes().includes('w1'), state.hasVm('w1'), state.isPastLastCheck('w1')]),
+      cases.map((state) => progressIn(state, 'w1')).map((one) => [one.isHalfReplaced, one.hasVm, one.isPastLastCheck]),
       [
         [false, true, false],
         [true, true, false],

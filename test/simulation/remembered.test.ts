@@ -28,6 +28,16 @@ describe('an interrupted roll --replace', function () {
     assert.equal(newVms(), 2, site.story);
   });
 
+  it('is not advised to be aborted by the run that continues it', async () => {
+    const { site } = await interrupted('evacuate');
+    await site.expect(0, site.roll());
+    const warnings = site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
+    assert.deepEqual(
+      warnings.filter(({ found }) => found.includes('cordoned')).map(({ remedy }) => remedy),
+      ['nothing: this rollout continues with it'],
+    );
+  });
+
   it('is forgotten after an abort', async () => {
     const { site, newVms } = await interrupted('evacuate');
     await site.expect(0, site.abort());

@@ -39,14 +39,14 @@ describe('a folder that lacks a machine setting of another folder', function () 
     site.backend.entries = entries;
   });
 
-  it('is told so by a plan that changes no node', async () => {
+  it('gets a warning from a plan that changes no node', async () => {
     site.file.edit(/^ +kubelet: .*\n/m, '');
     const { blockers, warnings, differences } = await emptyPlan();
     assert.deepEqual([blockers, differences, warnings.map(({ node }) => node)], [[], [], NODES]);
     assert.match(`${warnings[0]?.object} ${warnings[0]?.found}`, LOST);
   });
 
-  it('does not take it from the nodes with a setting of its own', async () => {
+  it('does not take it from the nodes when it changes another setting', async () => {
     setKubelet("v: '3'");
     await assert.rejects(up(), LOST);
     await site.expect(2, site.change());

@@ -51,7 +51,7 @@ it('a state forgets a Cilium whose installation failed, so that it is repeated w
 });
 
 describe('the state of a node', () => {
-  it('tells a new VM that has not joined from an old one that is about to be deleted', () => {
+  it('distinguishes a new VM that has not joined from an old one that is about to be deleted', () => {
     const parent = 'urn:pulumi:lab::p::prox-ops:node:TalosNode::w1';
     const entry = (type: string, created: string) => ({
       urn: `urn:pulumi:lab::p::prox-ops:node:TalosNode$${type}::w1-part`,

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import type { BootNeed } from '@prox-ops/operations/preflight/bootNeeds';
+import type { BootNeed } from '@prox-ops/operations/runtime/contract';
 import { hostOf, shortForm } from './ip';
 import { patchLayers } from './machinePatches';
 import { planCluster, type NodePlan } from './plan';

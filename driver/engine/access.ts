@@ -2,9 +2,8 @@ import { existsSync } from 'node:fs';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Session } from '@prox-ops/operations/clients/session';
 import { snapshotForNextVm } from '@prox-ops/operations/etcd/onlyControlPlane';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import type { ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
-import type { BootSettings } from '@prox-ops/operations/preflight/bootNeeds';
 import { resolve } from 'node:path';
 import { linstorAccess } from '../../config/linstorAccess';
 import { bootNeeds } from '../../config/bootNeeds';
@@ -43,7 +42,7 @@ export async function talosAccess(stack: ReadableStack): Promise<string> {
 }
 
 /** The settings of the lifecycle steps. The engine runs them in the program's directory, which may not be the stack's. */
-export function settingsOfSteps(stack: ReadableStack, config: StackConfig): BootSettings {
+export function settingsOfSteps(stack: ReadableStack, config: StackConfig): Settings {
   const snapshotDirectory = resolve(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const hasCommand = config.rollout.checks.some(({ command }) => command !== undefined);
   return {

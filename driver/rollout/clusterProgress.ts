@@ -1,7 +1,7 @@
 import { LIFECYCLE } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { splitUrn } from '../run/urn';
-import { phaseOf, type Phase, type PhaseEvent } from '../run/phases';
+import { operationOf, phaseOf, type Phase, type PhaseEvent } from '../run/phases';
 import { PhaseTracker } from './phaseTracker';
 import type { RunLog, RunNode } from '../run/runLog';
 
@@ -20,7 +20,7 @@ export class ClusterProgress {
   ) {}
 
   add(event: EngineEvent): void {
-    const metadata = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata;
+    const metadata = operationOf(event);
     if (!metadata) return;
     const { name, type } = splitUrn(metadata.urn);
     const node = this.nodes.find((candidate) => candidate.name === NODE_RESOURCE.exec(name)?.[1]);

@@ -3,20 +3,21 @@ import { isHeld } from '@prox-ops/operations/preflight/lease';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes } from '../engine/access';
 import type { RolloutContext } from '../plan/rolloutContext';
+import { Blocked } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from '../engine/ports';
 
-/** The cluster's rollout lease. Undefined before the first rollout. @throws when the cluster does not answer. */
-async function readLease(stack: Stack): Promise<RolloutLease | undefined> {
-  const config = await stackConfig(stack);
-  return readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
-}
-
 /**
- * Undefined also when the cluster does not answer. The lifecycle step that needs the cluster then reports it better.
+ * The cluster's rollout lease. Undefined before the first rollout, and also when the cluster does not answer. The lifecycle
+ * step that needs the cluster then reports it better.
  */
-export function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
-  return readLease(stack).catch(() => undefined);
+export async function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
+  try {
+    const config = await stackConfig(stack);
+    return await readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
+  } catch {
+    return undefined;
+  }
 }
 
 /** The rollout lease when the plan was made. Undefined also when the cluster did not answer. */
@@ -46,4 +47,10 @@ export function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined
 export async function isLeaseHeldByAnotherRun({ stack, runId }: Required<Asker>): Promise<boolean> {
   const lease = await tryReadLease(stack);
   return lease !== undefined && lease.holder !== '' && lease.run !== runId;
+}
+
+/** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
+export function refuseDrainedHost(lease: RolloutLease | undefined): void {
+  if (lease?.host === undefined) return;
+  throw new Blocked(`Host ${lease.host} is drained. Nothing was changed. Next: prox-ops host resume ${lease.host}`);
 }

@@ -1,5 +1,5 @@
 import { LIFECYCLE, lifecycleType, type Phase } from '@prox-ops/operations/runtime/table';
-import type { EngineEvent } from '@pulumi/pulumi/automation';
+import type { EngineEvent, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { splitUrn } from './urn';
 
 /** The phases of a replacement, in order. Workers have none for etcd. */
@@ -36,16 +36,16 @@ export interface PhaseEvent {
 const DELETES = ['delete', 'delete-replaced'];
 const CREATES = ['create', 'create-replacement', 'update'];
 
+/** The operation on a resource that an engine event starts or ends. */
+export function operationOf(event: EngineEvent): StepEventMetadata | undefined {
+  return (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata;
+}
+
 /** The phase that an engine event starts or ends. */
 export function phaseOf(event: EngineEvent): PhaseEvent | undefined {
-  const [step, state] = event.resourcePreEvent
-    ? ([event.resourcePreEvent.metadata, 'started'] as const)
-    : event.resOutputsEvent
-      ? ([event.resOutputsEvent.metadata, 'finished'] as const)
-      : event.resOpFailedEvent
-        ? ([event.resOpFailedEvent.metadata, 'failed'] as const)
-        : ([undefined, 'failed'] as const);
+  const step = operationOf(event);
   if (!step) return undefined;
+  const state = event.resourcePreEvent ? 'started' : event.resOutputsEvent ? 'finished' : 'failed';
   const { type } = splitUrn(step.urn);
   const phase = DELETES.includes(step.op) ? LEAVE[type] : CREATES.includes(step.op) ? JOIN[type] : undefined;
   return phase && { phase, state };

@@ -1,6 +1,5 @@
 import { abortRollout } from '../../rollout/nodesInProgress';
-import { refuseDrainedHost } from '../../rollout/drainedHost';
-import { tryReadLease } from '../../rollout/lease';
+import { refuseDrainedHost, tryReadLease } from '../../rollout/lease';
 import { ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';

@@ -5,7 +5,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
-import { followsDeletion, phaseOf } from '../../run/phases';
+import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { policyPacksFor } from '../policyChecks';
 import { readProgress } from '../progress';
@@ -115,7 +115,7 @@ export class Replacement extends Leftover {
           ...(options.watch && { watch: options.watch }),
         },
         onEvent: (event) => {
-          const urn = (event.resourcePreEvent ?? event.resOutputsEvent ?? event.resOpFailedEvent)?.metadata.urn;
+          const urn = operationOf(event)?.urn;
           // An event without a resource is a line that a step printed. It names its node, so any tracker will do.
           const isAnyone = urn === undefined || members.length === 1;
           members.find(({ node }) => isAnyone || node.urns.includes(urn))?.observe(event);

@@ -9,7 +9,6 @@ import {
   NEED_WORDS,
   needsOf,
   ownServers,
-  type BootNeed,
   type OwnServer,
 } from '../preflight/bootNeeds.js';
 import { refuseBlockers } from '../runtime/finding.js';
@@ -20,6 +19,7 @@ import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { batchOf } from '../step/batch.js';
 import { waitFor, type Step } from '../step/step.js';
+import type { BootNeed } from '../runtime/contract.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;

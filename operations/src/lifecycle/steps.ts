@@ -87,7 +87,7 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
       return 'lease released, nothing was changed';
     },
   },
-  [STEP.NodeDrain]: { leave: drainNode, join: returnToService, undo: undoDrain },
+  [STEP.NodeDrain]: { leave: drainNode, join: uncordonAndRegister, undo: undoDrain },
   [STEP.LinstorEvacuation]: { leave: evacuateNode, join: rejoinLinstor, undo: undoEvacuation },
   [STEP.EtcdMembership]: {
     leave: leaveEtcd,
@@ -420,7 +420,7 @@ async function restoreAbandonedSteps(step: Step): Promise<void> {
   await uncordonIfOurs(step, true);
 }
 
-async function returnToService(step: Step, pendingRestore: boolean): Promise<JoinResult> {
+async function uncordonAndRegister(step: Step, pendingRestore: boolean): Promise<JoinResult> {
   const result = await uncordonIfOurs(step, pendingRestore);
   if (pendingRestore) await restoreMemberships(step);
   return result;

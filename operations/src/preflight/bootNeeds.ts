@@ -1,27 +1,13 @@
 import { fullName, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { podsBehind, type Exposed, type Service } from '../clients/services.js';
-import type { Settings } from '../runtime/contract.js';
+import type { BootNeed, Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
 import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
 
 const { blocker, warning } = findingsAbout('node');
-
-/** Servers of which one must answer while these nodes boot. */
-export interface BootNeed {
-  what: 'names' | 'time' | 'images';
-  /** Its key in the stack file. */
-  setting: string;
-  servers: { host: string; port: number }[];
-  nodes: string[];
-  /** They are mirrors, and Talos asks the registry itself if none answers. */
-  hasFallback?: true;
-}
-
-/** Only a run of prox-ops has the needs. They are not stored, because the next boot follows the current stack file. */
-export type BootSettings = Settings & { bootNeeds?: BootNeed[] };
 
 interface Cluster {
   nodes: Node[];
@@ -44,7 +30,7 @@ export const NEED_WORDS: Record<BootNeed['what'], string> = {
 };
 
 /** @param hasImages the machine boots the release that it runs now, from the same disk. */
-export function needsOf(node: string, settings: BootSettings, hasImages: boolean): BootNeed[] {
+export function needsOf(node: string, settings: Settings, hasImages: boolean): BootNeed[] {
   return (settings.bootNeeds ?? []).filter(
     ({ nodes, what }) =>
       nodes.includes(node) && !(hasImages && what === 'images') && !isAccepted(subjectOn(node, what), settings),

@@ -121,6 +121,19 @@ export interface Settings {
    * controller's pod. Absent: the default.
    */
   linstorReachTimeout?: number;
+  /** Only a run of prox-ops has them. They are not stored, because the next boot follows the current stack file. */
+  bootNeeds?: BootNeed[];
+}
+
+/** Servers of which one must answer while these nodes boot. */
+export interface BootNeed {
+  what: 'names' | 'time' | 'images';
+  /** Its key in the stack file. */
+  setting: string;
+  servers: { host: string; port: number }[];
+  nodes: string[];
+  /** They are mirrors, and Talos asks the registry itself if none answers. */
+  hasFallback?: true;
 }
 
 export interface ReleaseTarget {

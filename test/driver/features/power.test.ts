@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { adviceFor } from '../../../config/advice';
 import { leaseText } from '../../../driver/cli/commands/status';
 import { powerAccess } from '../../../driver/features/power/access';
-import { refuseDrainedHost } from '../../../driver/rollout/drainedHost';
+import { refuseDrainedHost } from '../../../driver/rollout/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
 

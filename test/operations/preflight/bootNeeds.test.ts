@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS, KubernetesError, leave, type NodeChange } from '../../../operations/src/index';
 import type { StepContext } from '../../../operations/src/runtime/contract';
-import type { BootNeed, BootSettings } from '../../../operations/src/preflight/bootNeeds';
+import type { BootNeed, Settings } from '../../../operations/src/runtime/contract';
 import { planHostDrain } from '../../../operations/src/preflight/host';
 import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
 import { deploy, of, STARTING } from '../support/controllers';
@@ -129,7 +129,7 @@ describe('what a machine needs to boot', () => {
       };
     };
 
-    const settings: Partial<BootSettings> = { bootNeeds: [NAMES] };
+    const settings: Partial<Settings> = { bootNeeds: [NAMES] };
 
     beforeEach(() => world.set(settings));
 

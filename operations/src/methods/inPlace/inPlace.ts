@@ -14,6 +14,7 @@ import type { Progress } from '../../procedure/recovery.js';
 import { keepsDataDisk, waitUntilDispensable } from '../../storageSteps/keptStorage.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
+import { stepsFor } from '../../runtime/table.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -36,7 +37,7 @@ export abstract class InPlace implements Method {
 
   async join(): Promise<void> {
     this.machine = 'changed';
-    await this.steps.join(['gate', 'etcd']);
+    await this.steps.join(stepsFor('machine'));
     await this.steps.finish();
   }
 
@@ -49,13 +50,13 @@ export abstract class InPlace implements Method {
   }
 
   protected async preflight(ctx: InPlaceOptions['ctx'] = {}): Promise<void> {
-    await this.steps.leave(['turn'], { keepsVm: true, ...ctx });
+    await this.steps.leave(stepsFor('lease'), { keepsVm: true, ...ctx });
     this.machine = 'old';
   }
 
   protected async drain(): Promise<void> {
     const { steps } = this;
-    await steps.leave(['drain', 'evacuation'], { keepsVm: true });
+    await steps.leave(stepsFor('drain'), { keepsVm: true });
     if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', checkBeforeStop));
   }
 }
@@ -183,7 +184,7 @@ export class UpgradeRollback extends InPlace {
 
   /** It gets pods only if it has come up by now. */
   override async restore(): Promise<void> {
-    await this.steps.join(['gate', 'etcd'], this.upgraded);
+    await this.steps.join(stepsFor('machine'), this.upgraded);
     await super.restore();
   }
 }

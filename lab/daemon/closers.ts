@@ -1,8 +1,15 @@
+import { setMaxListeners } from 'node:events';
+
 /** Cleanup functions, called in reverse order. */
 export class Closers {
   private readonly closers: (() => unknown)[] = [];
   private readonly end = new AbortController();
   private closing: Promise<void> | undefined;
+
+  constructor() {
+    // Every part of the lab listens, and so does each of its timers.
+    setMaxListeners(0, this.end.signal);
+  }
 
   /** Aborted before the first cleanup function runs, so that pending waits end and do not block it. */
   get signal(): AbortSignal {

@@ -12,6 +12,7 @@ import {
   type V1Node,
   type V1PodDisruptionBudget,
 } from '@kubernetes/client-node';
+import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CephCluster, CephCopies, localCopy, longhornCopy, type LonghornReplica } from './copies.js';
 import type { BudgetStatus, KubernetesSink, KubernetesSource, NodeStatus } from './kubernetes.js';
@@ -34,6 +35,8 @@ export class LiveKubernetes implements KubernetesSource {
 
   /** @param kubeconfig in YAML. */
   constructor(kubeconfig: string) {
+    // Each informer listens while it waits for its start, and there are more of them than Node expects.
+    setMaxListeners(0, this.stopping.signal);
     this.config.loadFromString(kubeconfig);
     this.core = this.config.makeApiClient(CoreV1Api);
     this.policy = this.config.makeApiClient(PolicyV1Api);

@@ -86,13 +86,15 @@ export class EmulatedBoot implements Boot {
 
   /** Runs the machine until the boot ends. @throws the signal's reason when the power is cut. */
   async live(signal: AbortSignal): Promise<Outcome> {
-    const cut = (): void => this.over.abort();
+    // The signal outlives this boot, so nothing that listens to it may remain.
+    const cut = (): void => this.over.abort(signal.reason);
+    if (signal.aborted) cut();
     signal.addEventListener('abort', cut, { once: true });
     const stop = this.fleet.world.faults.onChange(() => this.refresh());
     const finished = new Promise<Outcome>((resolve) => (this.resolveOutcome = resolve));
     let outcome: Outcome | undefined;
     try {
-      outcome = await Promise.race([finished, this.bootSystem(), forever(signal)]);
+      outcome = await Promise.race([finished, this.bootSystem(), forever(this.signal)]);
       return outcome;
     } finally {
       stop();

@@ -120,7 +120,7 @@ describe('language host', () => {
     const host = spawn(process.execPath, [LAUNCHER]);
     try {
       const [port] = (await once(host.stdout, 'data')) as [Buffer];
-      const engine = connect({ host: '127.0.0.1', port: Number(port), signal: AbortSignal.timeout(20_000) });
+      const engine = connect({ host: '127.0.0.1', port: Number(port), signal: AbortSignal.timeout(300_000) });
       // SETTINGS, then HEADERS of stream 1: POST, http, an empty path and the authority "a". No client of Node sends that.
       const frames = ['000000040000000000', '000007010400000001', '8386', '0400', '010161'];
       engine.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');

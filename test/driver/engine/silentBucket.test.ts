@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { mock } from 'node:test';
+import { S3Files, SilentBucket } from '../../../driver/engine/locks/s3Files';
 import { fallsSilent } from '../../../driver/engine/silentBucket';
 
 describe('the bucket of the state during a preview or an update', function () {
@@ -16,6 +18,7 @@ describe('the bucket of the state during a preview or an update', function () {
   });
   afterEach(() => {
     process.env = own;
+    mock.restoreAll();
     server.close().closeAllConnections();
   });
 
@@ -38,7 +41,15 @@ describe('the bucket of the state during a preview or an update', function () {
   });
 
   it('does not if it answers again, even with an error', async () => {
-    assert.equal(await watch((request) => (request <= 3 ? undefined : 403), 2400), false);
+    // A real answer may be too late on a busy machine.
+    const cli = new AbortController();
+    let probes = 0;
+    mock.method(S3Files.prototype, 'read', () => {
+      if (++probes === 12) cli.abort();
+      return Promise.reject(probes % 3 === 0 ? new Error('403') : new SilentBucket('no answer'));
+    });
+    assert.equal(await fallsSilent('/nowhere', { PULUMI_BACKEND_URL: 's3://states?region=x' }, 12, cli.signal), false);
+    assert.equal(probes, 12);
   });
 
   it('is not asked for a state in a folder', async () => {

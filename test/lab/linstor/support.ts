@@ -6,50 +6,11 @@ import type { Durations } from '../../../lab/world/durations.js';
 import { EventLog, type Recorded, type WorldEvent } from '../../../lab/world/events.js';
 import { Faults } from '../../../lab/world/faults.js';
 import type { Machine, World } from '../../../lab/world/world.js';
-import type { Clock } from '../../../lab/world/clock.js';
 import { LinstorController, startLinstor } from '../../../lab/linstor/index.js';
+import { ManualClock } from '../../support/manualClock';
 import { testAddress, testNetwork } from '../../support/network';
 
 const GIB = 1024 ** 3;
-
-/** A clock that only moves when the test calls `advance`. */
-export class ManualClock implements Clock {
-  private time = Date.UTC(2026, 10, 21, 14);
-  private timers: { at: number; wake: () => void; fail: (reason: unknown) => void }[] = [];
-
-  now(): number {
-    return this.time;
-  }
-
-  delay(ms: number, signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = { at: this.time + ms, wake: resolve, fail: reject };
-      this.timers.push(timer);
-      signal?.addEventListener('abort', () => reject(new DOMException('aborted', 'AbortError')), { once: true });
-    });
-  }
-
-  /** Advances the clock. Delays that end meanwhile resolve in order, one after the other. */
-  async advance(ms: number): Promise<void> {
-    const end = this.time + ms;
-    await turns();
-    for (;;) {
-      const next = this.timers.filter((timer) => timer.at <= end).sort((a, b) => a.at - b.at)[0];
-      if (next === undefined) break;
-      this.timers.splice(this.timers.indexOf(next), 1);
-      this.time = Math.max(this.time, next.at);
-      next.wake();
-      await turns();
-    }
-    this.time = end;
-    await turns();
-  }
-}
-
-/** Waits until no task is ready to run. */
-async function turns(): Promise<void> {
-  for (let i = 0; i < 3; i += 1) await new Promise((resolve) => setImmediate(resolve));
-}
 
 export interface Entry {
   /** A string, because the number has too many digits for JavaScript. */

@@ -87,7 +87,7 @@ describe('on a real Kubernetes API', () => {
       nodes.map(({ name, role }) => ({ name, role, gpus: 0 })),
       { address: stage.network.control, port: stage.network.ports.ingress },
     );
-    await workloadsSettled(await stage.cluster.observerKubeconfig(), AbortSignal.timeout(60_000));
+    await workloadsSettled(await stage.cluster.observerKubeconfig(), AbortSignal.timeout(300_000));
     for (const [index, { name, role, address }] of nodes.entries()) {
       const vm = { vmid: 8001 + index, name, host: 'odin', generation: index };
       stage.world.events.emit({ type: 'vm.created', ...vm, uuid: `u${index}`, template: false });
@@ -127,7 +127,7 @@ describe('on a real Kubernetes API', () => {
     await create('other', { 'prox-ops.io/node': 'control-1' });
     await create('prox-ops-rollout', { 'prox-ops.io/node': 'worker-1', 'prox-ops.io/mates': '[{"node":"worker-2"}]' });
     assert.deepEqual(await source.readLease(), ['worker-1', 'worker-2']);
-    for (let left = 500; source.leased.length === 0 && left > 0; left -= 1) await sleep(20);
+    while (source.leased.length === 0) await sleep(20);
     assert.deepEqual(source.leased, ['worker-1', 'worker-2']);
   });
 

@@ -5,8 +5,7 @@ const OVMF_WARNING = /WARN: no efidisk configured/;
 
 describe('Proxmox: errors', () => {
   let lab: Lab;
-  // A minute in the lab takes 30 ms, because lock files and guests time out after seconds.
-  before(async () => (lab = await Lab.start({ speed: 2000, durations: { clone: 60_000, destroy: 0, shutdown: 0 } })));
+  before(async () => (lab = await Lab.start({ stepped: true, durations: { clone: 60_000, destroy: 0, shutdown: 0 } })));
   after(() => lab.close());
   afterEach(() => {
     lab.world.faults.clear();
@@ -205,7 +204,7 @@ describe('Proxmox: errors', () => {
       await lab.ok('PUT', `${vm}/config`, { memory: 4096 });
       const started = new Promise((resolve) => lab.world.events.on('vm.started', resolve));
       assert.equal(await lab.task('POST', `${vm}/status/reboot`), 'OK');
-      await started;
+      await lab.passUntil(started);
       assert.equal(lab.cluster.hardware(vmid)!.memory, 4096 * 2 ** 20);
       lab.cluster.byHand.stop(vmid);
       assert.deepEqual(await refusal('POST', `${vm}/status/reboot`), [500, `VM ${vmid} not running`]);

@@ -2,16 +2,16 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { productionInventory } from '../../../lab/inventory/production.js';
 import { ProxmoxCluster, startProxmox, type ImageSource } from '../../../lab/proxmox/index.js';
 import { createAuthority, issue, type Authority } from '../../../lab/world/certificates.js';
-import type { Clock } from '../../../lab/world/clock.js';
+import { realClock } from '../../../lab/world/clock.js';
 import { FASTEST, type Durations } from '../../../lab/world/durations.js';
 import { EventLog, type Recorded, type WorldEvent } from '../../../lab/world/events.js';
 import { Faults } from '../../../lab/world/faults.js';
 import type { Inventory } from '../../../lab/world/inventory.js';
 import type { World } from '../../../lab/world/world.js';
+import { ManualClock } from '../../support/manualClock';
 import { testBase, testNetwork } from '../../support/network';
 
 export const TOKEN = 'root@pam!prox-ops=11111111-2222-3333-4444-555555555555';
@@ -31,6 +31,7 @@ type Params = Record<string, string | number | string[]>;
 /** A cluster on loopback with its HTTPS API, for one test file or test. */
 export class Lab {
   private readonly agent: Agent;
+  private openRequests = 0;
 
   private constructor(
     readonly world: World,
@@ -42,13 +43,15 @@ export class Lab {
     this.agent = new Agent({ keepAlive: true, ca: authority.crt });
   }
 
-  static async start(options: { durations?: Partial<Durations>; speed?: number; inventory?: Partial<Inventory> } = {}) {
+  /** With `stepped`, time passes only while the test waits for a task, and never during a request. */
+  static async start(options: { durations?: Partial<Durations>; stepped?: true; inventory?: Partial<Inventory> } = {}) {
     const network = testNetwork(102);
     const stop = new AbortController();
-    const clock = acceleratedClock(options.speed ?? 1);
+    const clock = options.stepped ? new ManualClock() : realClock;
     const world: World = {
       clock,
-      durations: { ...FASTEST, ...options.durations },
+      // No host reports in the middle of a test, however slowly it runs.
+      durations: { ...FASTEST, reporting: 3_600_000, ...options.durations },
       events: new EventLog(() => clock.now()),
       faults: new Faults(),
       network,
@@ -97,6 +100,7 @@ export class Lab {
     const host = hosts.find(({ name }) => name === options.host) ?? hosts[0]!;
     const token = options.token === undefined ? TOKEN : options.token;
     const query = inQuery && form !== '' ? `${path.includes('?') ? '&' : '?'}${form}` : '';
+    this.openRequests += 1;
     return new Promise<Answer>((resolve, reject) => {
       const req = request({
         host: host.address,
@@ -118,7 +122,7 @@ export class Lab {
         });
       });
       req.end(inQuery ? '' : form);
-    });
+    }).finally(() => (this.openRequests -= 1));
   }
 
   get(path: string, params: Params = {}): Promise<Answer> {
@@ -147,13 +151,23 @@ export class Lab {
       event.type === 'proxmox.task' && event.upid === upid;
     const past = this.world.events.all().find(ofTask);
     if (past) return past.exitstatus;
-    return await new Promise((resolve) => {
+    const ended = new Promise<string>((resolve) => {
       const stop = this.world.events.on('proxmox.task', (event) => {
         if (!ofTask(event)) return;
         stop();
         resolve(event.exitstatus);
       });
     });
+    return await this.passUntil(ended);
+  }
+
+  /** Lets time pass until something has happened. */
+  async passUntil<T>(happened: Promise<T>): Promise<T> {
+    const { clock } = this.world;
+    let isDone = false;
+    const result = happened.finally(() => (isDone = true));
+    while (clock instanceof ManualClock && !isDone) await clock.step(() => !isDone && this.openRequests === 0);
+    return await result;
   }
 }
 
@@ -167,15 +181,4 @@ function resolveImage(url: string): ImageSource | undefined {
 
 export function imageUrl(version: string, schematic = 'abc123'): string {
   return `http://127.${testBase(102)}.0.1:8080/image/${schematic}/${version}/nocloud-amd64.raw`;
-}
-
-/** Real time, accelerated: a minute in the lab takes 60 ms at speed 1000. */
-function acceleratedClock(speed: number): Clock {
-  const start = Date.now();
-  return {
-    now: () => start + (Date.now() - start) * speed,
-    delay: async (ms, signal) => {
-      await sleep(ms / speed, undefined, signal ? { signal } : undefined);
-    },
-  };
 }

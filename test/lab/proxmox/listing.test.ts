@@ -9,7 +9,7 @@ type Row = Record<string, unknown>;
 describe('Proxmox: stale cluster listing', () => {
   let lab: Lab;
   // The hosts only report when a test calls report().
-  beforeEach(async () => (lab = await Lab.start({ durations: { reporting: 3_600_000, clone: 500 } })));
+  beforeEach(async () => (lab = await Lab.start({ stepped: true })));
   afterEach(() => lab.close());
 
   const listed = async (vmid: number): Promise<Row | undefined> =>

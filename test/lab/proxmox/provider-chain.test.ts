@@ -6,7 +6,7 @@ import { testAddress, testBase } from '../../support/network';
 describe('Proxmox: calls of the provider plugin', () => {
   let lab: Lab;
   before(async () => {
-    lab = await Lab.start({ durations: { clone: 400 } });
+    lab = await Lab.start({ stepped: true });
     for (const host of lab.world.inventory.hosts) host.mtus = { vmbr1: 9000 };
   });
   after(() => lab.close());

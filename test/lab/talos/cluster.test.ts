@@ -30,8 +30,7 @@ describe('talos: a cluster and the real talosctl', () => {
       status: { ready: true, unmetConditions: [] },
     });
     site.kubernetes.unready.add('control-1');
-    await site.until('the Node is seen', () => site.fleet.byNode('control-1') !== undefined);
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await site.until('the Node is seen', async () => (await status()).stdout.includes('nodeReady'));
     const { status: found } = JSON.parse((await status()).stdout) as { status: { unmetConditions: object[] } };
     site.kubernetes.unready.delete('control-1');
     assert.deepEqual(found.unmetConditions, [{ name: 'nodeReady', reason: 'node "control-1" is not ready' }]);

@@ -110,7 +110,7 @@ describe('talos: maintenance mode and first configuration', () => {
     await site.until('it runs', () => site.running().includes('quiet'));
     site.world.faults.set('talos-unreachable', 'quiet');
     const call = () => site.run('version', '-n', site.address(38));
-    await new Promise((resolve) => setTimeout(resolve, 150));
+    await site.until('its API is closed', async () => (await call()).code !== 0);
     assert.match((await call()).stderr, /connection refused/);
     assert.equal(site.kubernetes.nodes.has('quiet'), true);
     site.world.faults.clear('talos-unreachable');

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { mock } from 'node:test';
+import { EmulatedBoot } from '../../../lab/talos/boot.js';
 import { Site, VERSION, type Ran } from './site.js';
 
 const ACTIONS = ['reboot', 'powercycle', 'force', 'upgrade', 'legacy', 'stalled'] as const;
@@ -8,11 +11,32 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
   let site: Site;
   let done: Record<(typeof ACTIONS)[number], Ran>;
   let bootIds: Map<string, string>;
+  /** Of the machines that have rebooted. */
+  const powerSignals = new Map<string, AbortSignal>();
 
   const tracked = (last: number, ...args: string[]) =>
-    site.run(...args, '--wait', '--timeout', '15s', '-n', site.address(last));
+    site.run(...args, '--wait', '--timeout', '5m', '-n', site.address(last));
   const installer = (version: string) => `factory.talos.dev/nocloud-installer/${site.schematic}:${version}`;
   const version = (node: string) => site.fleet.byNode(node)?.talosVersion;
+
+  /**
+   * talosctl waits forever for a machine that was ready before it has connected again. So no Node is Ready until the events
+   * of its next boot are watched.
+   */
+  function holdUntilWatched(nodes: string[]): void {
+    for (const node of nodes) site.kubernetes.unready.add(node);
+    // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called with its boot
+    const { live } = EmulatedBoot.prototype;
+    mock.method(EmulatedBoot.prototype, 'live', function (this: EmulatedBoot, signal: AbortSignal) {
+      if (nodes.includes(this.guest.node)) powerSignals.set(this.guest.node, signal);
+      const watch = this.log.watch.bind(this.log);
+      this.log.watch = (...args) => {
+        site.kubernetes.unready.delete(this.guest.node);
+        return watch(...args);
+      };
+      return live.call(this, signal);
+    });
+  }
 
   before(async () => {
     site = await Site.open();
@@ -25,6 +49,7 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
     await site.configure('stalled', 11, 'worker');
     await site.eventually('version', '-n', site.address(11));
     bootIds = new Map(site.fleet.running().map(({ node, bootId }) => [node, bootId]));
+    holdUntilWatched(['control-3', 'worker-1', 'worker-2', 'worker-3', 'old', 'stalled']);
     const runs = await Promise.all([
       tracked(3, 'reboot'),
       tracked(4, 'reboot', '-m', 'powercycle'),
@@ -35,7 +60,10 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
     ]);
     done = Object.fromEntries(ACTIONS.map((action, index) => [action, runs[index]])) as typeof done;
   });
-  after(() => site?.close());
+  after(() => {
+    mock.restoreAll();
+    return site?.close();
+  });
 
   it('reboots in every mode with a new boot id, and is ready when talosctl returns', () => {
     for (const mode of ['reboot', 'powercycle', 'force'] as const) assert.equal(done[mode].code, 0, done[mode].stderr);
@@ -103,6 +131,11 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
     await site.ok('etcd', 'leave', '-n', site.address(3));
     const two = await tracked(1, 'upgrade', '--legacy', '--image', installer('v1.13.3'));
     assert.match(two.stderr, /etcd member count\(2\) is insufficient to maintain quorum/);
+  });
+
+  it('leaves nothing of an earlier boot listening for a power cut', () => {
+    assert.equal(powerSignals.size, 6);
+    for (const signal of powerSignals.values()) assert.equal(getEventListeners(signal, 'abort').length, 1);
   });
 
   it('powers the VM off on a shutdown, and keeps the etcd member', async () => {

@@ -49,17 +49,18 @@ describe('talos: changed settings', function () {
   const TYPO = { 'kubelet.extraArgs': { 'max-pod': '250' } };
 
   it('does not store a trial, and reverts it after the timeout', async () => {
-    assert.match((await apply(LABEL, ['try', '--timeout', '3s'])).stderr, /automatically reverted back in 3s/);
+    assert.match((await apply(LABEL, ['try', '--timeout', '1h'])).stderr, /automatically reverted back in 60m0s/);
     assert.equal(isLabelled(), true);
     assert.doesNotMatch(await stored('persistent'), /changed: setting/);
+    await site.passAnHour();
     await site.until('the revert', () => !isLabelled());
     assert.match(await output('logs', 'machined', '--tail', '1'), /rolling back the configuration/);
   });
 
   it('ends a trial with the next apply', async () => {
-    await apply(LABEL, ['try', '--timeout', '3s']);
+    await apply(LABEL, ['try', '--timeout', '1h']);
     await apply(LABEL, ['no-reboot']);
-    await site.world.clock.delay(3100);
+    await site.passAnHour();
     for (const id of ['v1alpha1', 'persistent']) assert.match(await stored(id), /changed: setting/);
   });
 
@@ -102,6 +103,7 @@ describe('talos: changed settings', function () {
     await powerCycle('booting');
     assert.match(await output('logs', 'kubelet'), error);
     await apply({ 'kubelet.extraArgs': { 'max-pods': '250' } }, ['no-reboot']);
+    await site.until('its kubelet is back', () => site.kubernetes.nodes.has('worker-1'));
     assert.match(
       await output('service', 'kubelet'),
       /STATE +Running\nHEALTH +OK\nEVENTS +\[Running\]: Health check succ/,
@@ -171,13 +173,14 @@ describe('talos: changed settings', function () {
       const version = ['version', '-n', site.address(NODES[node])];
       const applied = await apply(
         { 'network.interfaces': [{ interface: 'eth0', ...link() }] },
-        ['try', '--timeout', '4s'],
+        ['try', '--timeout', '1h'],
         node,
       );
       assert.equal(applied.code, 0, applied.stderr);
       assert.equal(site.kubernetes.nodes.has(node), false);
       assert.equal(site.fleet.hasQuorum(), node === 'worker-1');
       assert.notEqual((await site.run(...version)).code, 0);
+      await site.passAnHour();
       await site.until('its kubelet is back', () => site.kubernetes.nodes.has(node));
       await site.eventually(...version);
     });

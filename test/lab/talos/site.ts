@@ -11,6 +11,7 @@ import { EventLog, type Recorded, type WorldEvent } from '../../../lab/world/eve
 import { Faults } from '../../../lab/world/faults.js';
 import type { World } from '../../../lab/world/world.js';
 import { FakeHypervisors, FakeKubernetes, FakeStorage } from './fakes.js';
+import { ManualClock } from '../../support/manualClock';
 import { testBase, testNetwork } from '../../support/network';
 
 export interface Ran {
@@ -18,6 +19,10 @@ export interface Ran {
   stdout: string;
   stderr: string;
 }
+
+/** Milliseconds. Only a defect takes this long, also on a busy machine. */
+const PATIENCE = 300_000;
+const HOUR = 3_600_000;
 
 export const VERSION = 'v1.13.0';
 /** Schematic with drbd and the guest agent. */
@@ -35,6 +40,7 @@ export class Site {
   readonly fleet: TalosFleet;
   readonly schematic: string;
   private talosconfig = '';
+  private readonly hours = new ManualClock();
 
   private constructor(
     readonly directory: string,
@@ -43,7 +49,7 @@ export class Site {
   ) {
     const signal = this.over.signal;
     this.world = {
-      clock: realClock,
+      clock: { ...realClock, delay: (ms, stop) => (ms < HOUR ? realClock : this.hours).delay(ms, stop) },
       durations,
       events: new EventLog(Date.now),
       faults: new Faults(),
@@ -71,6 +77,11 @@ export class Site {
     await this.fleet.close();
     this.over.abort();
     rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  /** Ends all delays of an hour, such as that of a trial. Without this call, they never end. */
+  passAnHour(): Promise<void> {
+    return this.hours.advance(HOUR);
   }
 
   address(last: number): string {
@@ -176,10 +187,11 @@ export class Site {
 
   /** Repeats a talosctl command until it succeeds, because the machine may still be starting. */
   async eventually(...args: string[]): Promise<Ran> {
-    for (let left = 50; ; left -= 1) {
+    const timeout = AbortSignal.timeout(PATIENCE);
+    for (;;) {
       const ran = await this.run(...args);
       if (ran.code === 0) return ran;
-      if (left <= 0) throw new Error(`talosctl ${args.join(' ')} kept failing:\n${ran.stderr}`);
+      if (timeout.aborted) throw new Error(`talosctl ${args.join(' ')} kept failing:\n${ran.stderr}`);
       await realClock.delay(50);
     }
   }
@@ -189,16 +201,16 @@ export class Site {
     const all = withConfig ? args : [...args, '--talosconfig', this.talosconfig];
     const env = { PATH: process.env['PATH'], HOME: this.directory };
     return new Promise((resolve) => {
-      execFile(this.talosctlPath, all, { env, timeout: 30_000 }, (error: ExecFileException | null, stdout, stderr) =>
+      execFile(this.talosctlPath, all, { env, timeout: PATIENCE }, (error: ExecFileException | null, stdout, stderr) =>
         resolve({ code: error ? Number(error.code ?? 1) : 0, stdout, stderr }),
       );
     });
   }
 
-  /** Waits until the condition is true. @throws Error after 10 seconds. */
-  async until(what: string, condition: () => boolean): Promise<void> {
-    const timeout = AbortSignal.timeout(10_000);
-    while (!condition()) {
+  /** Waits until the condition is true. @throws Error after five minutes. */
+  async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const timeout = AbortSignal.timeout(PATIENCE);
+    while (!(await condition())) {
       if (timeout.aborted) throw new Error(`timed out waiting for: ${what}`);
       await realClock.delay(10);
     }

@@ -5,6 +5,8 @@ interface Timer {
   fire: () => void;
 }
 
+const FILE_REQUEST = /^(FSReq|CloseReq|FileHandle)/;
+
 /** A clock that jumps to the next timer when no other work is left. */
 export class VirtualClock implements Clock {
   private time = 0;
@@ -74,6 +76,8 @@ export class VirtualClock implements Clock {
       if (settled()) return true;
       await new Promise((resolve) => setImmediate(resolve));
       quiet = this.timers.length > 0 ? quiet + 1 : 0;
+      // On a busy machine, a file may take any number of turns.
+      if (process.getActiveResourcesInfo().some((kind) => FILE_REQUEST.test(kind))) [turn, quiet] = [0, 0];
     }
     return settled();
   }

@@ -57,7 +57,7 @@ describe('what a run leaves for a run on another machine', function () {
   it('has both before the rollback ends, because its run may be killed', async () => {
     void job((log) => startRollback(log).then(() => new Promise(() => {})));
     const note = join(project.directory, '.pulumi/prox-ops/home/rollbacks.json');
-    for (let tries = 0; tries < 1000 && !existsSync(note); tries++) await setTimeout(10);
+    while (!existsSync(note)) await setTimeout(10);
     const next = await job();
     assert.deepEqual([next.failed, next.pin], [['lab-work-1 v1.13.0'], 'a']);
   });

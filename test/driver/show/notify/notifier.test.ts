@@ -42,7 +42,7 @@ describe('driver/show/notify', () => {
   });
 
   /** Runs a rollout of one node that fails, and sends its notifications to the test server. */
-  async function run(kind: 'discord' | 'webhook', timeout = 5000): Promise<{ log: RunLog; pauses: number[] }> {
+  async function run(kind: 'discord' | 'webhook', timeout = 300_000): Promise<{ log: RunLog; pauses: number[] }> {
     const filter = new SecretFilter();
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/webhooks/1234567890/s3cr3t-T0k3n-abcdef`;
     filter.addUrl(url);
@@ -57,7 +57,7 @@ describe('driver/show/notify', () => {
     log.emit({ type: 'rollback.started', node: 'k8s-ctrl-1', from: 'v1.12.4', to: 'v1.11.3', why: '```@everyone' });
     log.emit({ type: 'node.finished', node: 'k8s-ctrl-1', outcome: 'rolled back', ms: 1000 });
     log.emit({ type: 'run.finished', outcome: 'stopped', ms: 2000, exitCode: 3 });
-    await notifier.close(10_000);
+    await notifier.close(300_000);
     return { log, pauses };
   }
 

@@ -15,8 +15,7 @@ function sourcesIn(folder: string): string[] {
   });
 }
 
-describe('imports', function () {
-  this.timeout(30_000);
+describe('imports', () => {
   const imports = new Map<string, string[]>();
 
   before(() => {

@@ -8,8 +8,7 @@ import { REPOSITORY } from '../support/stack-files';
 
 const PROGRAM = join(REPOSITORY, 'driver/bin/prox-ops-project');
 
-describe('prox-ops-project', function () {
-  this.timeout(60_000);
+describe('prox-ops-project', () => {
   let folder: string;
 
   function write(path: string, text: string): void {

@@ -18,8 +18,7 @@ const TWO = '---\nmachine:\n  sysctls: {a: "1"}\n---\nkind: WatchdogTimerConfig\
 const FILES = '{machine: {files: [{path: /var/a, permissions: 0644, op: create}]}}';
 const images = (config: StackConfig): string[] => Object.values(config.nodes).map((node) => nodeImage(config, node));
 
-describe('config/patches', function () {
-  this.timeout(30_000);
+describe('config/patches', () => {
   const folder = folders();
 
   it('reads each document of a text or a file as a patch', () => {

@@ -71,8 +71,7 @@ const REFUSED: Record<string, [typed: string, message: RegExp]> = {
   'a merge of text': [worker('<<: first'), /<< without a mapping/],
 };
 
-describe('config/reading: a stack file as people type it', function () {
-  this.timeout(30_000);
+describe('config/reading: a stack file as people type it', () => {
   const folder = folders();
 
   for (const [what, [typed, clean = BRIEF]] of Object.entries(SAME))

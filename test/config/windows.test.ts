@@ -5,9 +5,7 @@ const HOUR = 3600;
 const SUNDAY = { cron: '0 2 * * SUN', duration: 4 * HOUR, timeZone: 'Europe/Berlin' };
 const at = (time: string, ...windows: MaintenanceWindow[]) => nextWindow(windows, Date.parse(time));
 
-describe('maintenance windows', function () {
-  this.timeout(10_000);
-
+describe('maintenance windows', () => {
   it('opens at the local time, and is closed again at its end', () => {
     assert.deepEqual(at('2026-11-22T00:59:59.999Z', SUNDAY), {
       start: '2026-11-22T01:00:00.000Z',

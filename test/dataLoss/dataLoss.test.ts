@@ -12,8 +12,7 @@ const NEW = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
 const TEARDOWN = { PROX_OPS_TEARDOWN: 'prox-ops' };
 
 /** Each test continues with the cluster of the previous one. */
-describe('the guards against data loss, on the real engine', function () {
-  this.timeout(900_000);
+describe('the guards against data loss, on the real engine', () => {
   let engine: EngineLab;
 
   before(async () => {

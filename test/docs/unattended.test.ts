@@ -9,7 +9,6 @@ import { REPOSITORY } from '../support/stack-files';
 const PAGE = readFileSync(join(REPOSITORY, 'docs/unattended.md'), 'utf8');
 
 describe('docs/unattended.md', function () {
-  this.timeout(60_000);
   const project = emptyProject();
 
   it('has valid parts of a stack file', async () => {

@@ -10,8 +10,7 @@ import { engineCommand } from '../../driver/engine/engineCommand';
 import { ensureTools } from '../../tools/index';
 import { emptyProject } from '../driver/features/backup/sample';
 
-describe('the Pulumi CLI with a bucket that does not answer', function () {
-  this.timeout(120_000);
+describe('the Pulumi CLI with a bucket that does not answer', () => {
   const project = emptyProject();
 
   const own = { ...process.env };

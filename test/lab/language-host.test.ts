@@ -114,7 +114,7 @@ describe('language host', () => {
     } finally {
       host.kill();
     }
-  }).timeout(60_000);
+  });
 
   it("ends the engine's probe, a request with an empty path, with every Node", async () => {
     const host = spawn(process.execPath, [LAUNCHER]);
@@ -132,7 +132,7 @@ describe('language host', () => {
     } finally {
       host.kill();
     }
-  }).timeout(60_000);
+  });
 
   describe('over gRPC', () => {
     let server: Server;

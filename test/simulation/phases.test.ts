@@ -62,8 +62,7 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
 };
 
 for (const [title, [request, outcomes]] of Object.entries(METHODS))
-  describe(`every phase of ${title}`, function () {
-    this.timeout(30_000);
+  describe(`every phase of ${title}`, () => {
     const node = request.nodes[0]!;
     const phases = Object.keys(outcomes);
     const disturbed = (phase: string, fault: Fault): Promise<Scenario> =>
@@ -115,9 +114,7 @@ for (const [title, [request, outcomes]] of Object.entries(METHODS))
     });
   });
 
-describe('a laptop that sleeps right before it reboots a node', function () {
-  this.timeout(30_000);
-
+describe('a laptop that sleeps right before it reboots a node', () => {
   it('does not reboot it after a colleague has restored it', async () => {
     const site = await Scenario.start(
       { nodes: ['w1'], method: 'reboot' },
@@ -131,9 +128,7 @@ describe('a laptop that sleeps right before it reboots a node', function () {
   });
 });
 
-describe('a batch of workers with data disks', function () {
-  this.timeout(30_000);
-
+describe('a batch of workers with data disks', () => {
   it('moves no replica', async () => {
     const site = await Scenario.start(METHODS['a batch']![0]);
     await site.expect(0, site.change());

@@ -20,9 +20,7 @@ async function drained(request = HOST): Promise<Scenario> {
   return site;
 }
 
-describe('a drained host', function () {
-  this.timeout(30_000);
-
+describe('a drained host', () => {
   it('has its nodes off, moves no replica, and keeps LINSTOR and Longhorn from rebuilding', async () => {
     const site = await drained({ ...HOST, longhorn: true });
     assert.deepEqual(off(site), ['c2', 'w2']);
@@ -118,9 +116,7 @@ describe('a drained host', function () {
   });
 });
 
-describe('the drain of a host', function () {
-  this.timeout(60_000);
-
+describe('the drain of a host', () => {
   const REFUSED: [string, Partial<RollRequest>, RegExp][] = [
     ['the majority of etcd', { nodes: ['c1', 'c2'] }, /2 of its 3 member.*\n.*prox-ops shutdown/],
     ['the only control plane', { nodes: ['c1'], oneControlPlane: true }, /prox-ops shutdown/],
@@ -186,8 +182,7 @@ describe('the drain of a host', function () {
   });
 });
 
-describe('the shutdown of the cluster', function () {
-  this.timeout(30_000);
+describe('the shutdown of the cluster', () => {
   const silent = (system: 'kubernetes' | 'talos' | 'proxmox') =>
     at('shutdown', { kind: 'silent', system, seconds: 400 });
 

@@ -4,9 +4,7 @@ import { Scenario } from './scenario';
 
 const kill = (step: string, request = 1): Event => ({ step, request, fault: { kind: 'kill', who: 'both' } });
 
-describe('an interrupted roll --replace', function () {
-  this.timeout(30_000);
-
+describe('an interrupted roll --replace', () => {
   async function interrupted(phase: string) {
     const site = await Scenario.start({ nodes: ['w1'], keepsDisks: true }, kill(`${phase} w1`));
     site.file.edit('active: b', 'active: a');
@@ -46,9 +44,7 @@ describe('an interrupted roll --replace', function () {
   });
 });
 
-describe('an upgrade in place that is killed when its installer may have started', function () {
-  this.timeout(30_000);
-
+describe('an upgrade in place that is killed when its installer may have started', () => {
   it('gets the running release installed again by abort, so that no later boot changes it', async () => {
     for (let request = 1; request < 20; request++) {
       const site = await Scenario.start({ nodes: ['w1'], method: 'upgrade' }, kill('change w1', request));

@@ -6,9 +6,7 @@ import type { Defect } from './world/vm';
 
 const mistake = (how: Defect): Event => ({ step: 'roll', request: 1, fault: { kind: 'bad machine', how } });
 
-describe('a mistake in the settings', function () {
-  this.timeout(30_000);
-
+describe('a mistake in the settings', () => {
   const CASES = SETTINGS.flatMap((method) =>
     (['kubelet', 'memory', 'boot'] as const).map((how) => [method, how] as const),
   );
@@ -58,9 +56,7 @@ describe('a mistake in the settings', function () {
   });
 });
 
-describe('a patch release of Kubernetes', function () {
-  this.timeout(30_000);
-
+describe('a patch release of Kubernetes', () => {
   it('is pulled on all nodes before the first one gets it', async () => {
     const site = await Scenario.start({ nodes: ['c1', 'w1'], method: 'kubernetes' });
     await site.expect(0, site.change());

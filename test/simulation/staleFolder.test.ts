@@ -13,8 +13,7 @@ const NODES = ['w1', 'w2'];
 const THEIRS = "max-pods: '200'";
 const LOST = /machine\.kubelet\.extraArgs\.max-pods[^]*200.? on the machine, and none in the stack file/;
 
-describe('a folder that lacks a machine setting of another folder', function () {
-  this.timeout(30_000);
+describe('a folder that lacks a machine setting of another folder', () => {
   let site: Scenario;
 
   const run = <T>(act: (stack: ReturnType<SimulatedStack['asStack']>) => Promise<T>): Promise<T> => {

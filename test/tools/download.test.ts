@@ -64,13 +64,13 @@ describe('downloads', () => {
     failures = 1;
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
     assert.equal(readFileSync(target(), 'utf8'), 'program');
-  }).timeout(30_000);
+  });
 
   it('follow a redirect to a large file', async () => {
     const large = Buffer.alloc(8 * 2 ** 20, 'program');
     await new Downloader().fetch({ ...publish('tool', large), url: `${site}/moved/tool` }, target());
     assert.ok(readFileSync(target()).equals(large));
-  }).timeout(30_000);
+  });
 
   it('use the proxy of the environment, and ignore an empty variable', async () => {
     const tunnels: unknown[] = [];
@@ -87,7 +87,7 @@ describe('downloads', () => {
       process.env = env;
     }
     assert.deepEqual(tunnels, [new URL(site).host]);
-  }).timeout(30_000);
+  });
 
   it('are saved when the checksum matches', async () => {
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());

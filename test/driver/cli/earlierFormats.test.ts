@@ -10,8 +10,7 @@ import { withOpenNodes } from '../../../operations/src/migrations/fields';
 import { renamedVariable } from '../../../operations/src/migrations/variables';
 import { REPOSITORY } from '../../support/stack-files';
 
-describe('what users of format 1 have', function () {
-  this.timeout(60_000);
+describe('what users of format 1 have', () => {
   let project: string;
   const PHASES = ['turn', 'identity', 'etcd spare'];
   // eslint-disable-next-line prox-ops/plain-words -- a value of format 1

@@ -14,8 +14,7 @@ import { describeCluster, emptyProject } from '../features/backup/sample';
 
 const windows = (cron: string) => `  prox-ops:rollout: { windows: [{ cron: ${cron}, duration: 4h, timeZone: UTC }] }\n`;
 
-describe('roll --unattended', function () {
-  this.timeout(60_000);
+describe('roll --unattended', () => {
   const project = emptyProject();
 
   const describeWith = (section: string) => describeCluster(project, section);

@@ -7,8 +7,7 @@ import { requireBackend, requireLockableBackend } from '../../../driver/engine/b
 import { savedAccess, useSavedAccess } from '../../../driver/engine/savedAccess';
 import { REPOSITORY } from '../../support/stack-files';
 
-describe('the state backend', function () {
-  this.timeout(120_000);
+describe('the state backend', () => {
   let project: string;
   beforeEach(() => (project = mkdtempSync(join(tmpdir(), 'prox-ops-backend-'))));
   afterEach(() => rmSync(project, { recursive: true }));

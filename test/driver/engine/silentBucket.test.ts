@@ -6,8 +6,7 @@ import { mock } from 'node:test';
 import { S3Files, SilentBucket } from '../../../driver/engine/locks/s3Files';
 import { fallsSilent } from '../../../driver/engine/silentBucket';
 
-describe('the bucket of the state during a preview or an update', function () {
-  this.timeout(60_000);
+describe('the bucket of the state during a preview or an update', () => {
   const own = process.env;
   let server: Server;
 

@@ -13,8 +13,7 @@ import { StackFile } from '../../simulation/stackFile';
 const { config } = new StackFile({ nodes: [] }).read();
 const TOKEN = 'prox-ops@pve!prox-ops=11111111-2222-3333-4444-555555555555';
 
-describe('the credentials for a shutdown without a state', function () {
-  this.timeout(20_000);
+describe('the credentials for a shutdown without a state', () => {
   const before = { ...process.env };
   let folder: string;
   let file: string;

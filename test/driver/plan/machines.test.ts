@@ -108,8 +108,7 @@ async function plan({
   };
 }
 
-describe('plan: the live machine and the next one', function () {
-  this.timeout(10_000);
+describe('plan: the live machine and the next one', () => {
   const { net0, scsi0 } = builtVm(NODE) as Record<string, string>;
 
   it('finds no difference on a machine of prox-ops, also with a volume of Proxmox CSI', async () => {

@@ -28,8 +28,7 @@ const NEW_SECRETS: Change = {
   ops: ['replace'],
 };
 
-describe('the change policies in a command that changes the cluster', function () {
-  this.timeout(10_000);
+describe('the change policies in a command that changes the cluster', () => {
   let workDir: string;
 
   beforeEach(() => {

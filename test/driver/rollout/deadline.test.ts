@@ -36,8 +36,7 @@ async function cluster(duration: string, request: RollRequest = WORKERS, ...even
   };
 }
 
-describe('a rollout with a deadline', function () {
-  this.timeout(60_000);
+describe('a rollout with a deadline', () => {
   const unattended = { unattended: true };
 
   it('pauses between nodes when the window has no time left, and continues in the next one', async () => {

@@ -11,8 +11,7 @@ import { describeCluster, emptyProject } from '../features/backup/sample';
 
 const { roll } = product('build/driver/rollout/roll');
 
-describe('a pause', function () {
-  this.timeout(60_000);
+describe('a pause', () => {
   const project = emptyProject();
   beforeEach(() => describeCluster(project));
   const pause = (at: string) => pauseNote(project).write({ pause: { by: 'ada', at, reason: 'holiday' } });

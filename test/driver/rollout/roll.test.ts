@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import type { Event } from '../../simulation/faults';
 import { Scenario } from '../../simulation/scenario';
 
-describe('a roll whose node in progress blocks another node', function () {
-  this.timeout(30_000);
-
+describe('a roll whose node in progress blocks another node', () => {
   async function interrupted(): Promise<Scenario> {
     const kill: Event = { step: 'creating w1-turn', request: 1, fault: { kind: 'kill', who: 'both' } };
     const site = await Scenario.start({ nodes: ['w1', 'w3'], longhorn: true }, kill);

@@ -30,9 +30,7 @@ function assertKept(site: Scenario, node: string): void {
   assert.equal(site.file.read().config.nodes[node]?.release, undefined);
 }
 
-describe('a rollback', function () {
-  this.timeout(30_000);
-
+describe('a rollback', () => {
   for (const [title, method] of Object.entries(METHODS))
     describe(`of ${title}`, () => {
       for (const [node, defect] of DEFECTS)

@@ -16,7 +16,6 @@ import { REPOSITORY } from '../../support/stack-files';
 import { emptyProject } from '../features/backup/sample';
 
 describe('a file with secrets', function () {
-  this.timeout(30_000);
   const project = emptyProject();
   const at = (name: string): string => join(project.directory, name);
   const git = (...args: string[]): string =>

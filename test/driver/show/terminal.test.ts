@@ -14,8 +14,7 @@ const urn = (types: string, name: string): string =>
   `urn:pulumi:a::prox-ops::prox-ops:cluster:Cluster$${types}::${name}`;
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 
-describe('the terminal', function () {
-  this.timeout(30_000);
+describe('the terminal', () => {
   afterEach(() => suggestAsStarted([], {}));
 
   it('gets tables that fit, with every word in one piece', () => {

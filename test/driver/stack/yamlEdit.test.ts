@@ -31,8 +31,7 @@ const REMOVE: typeof SET = [
   ['b: 1\n', 'b: 1\n'],
 ];
 
-describe('driver/stack/yamlEdit', function () {
-  this.timeout(30_000);
+describe('driver/stack/yamlEdit', () => {
   const folder = folders();
   const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { OLD, Scene } from './scene.js';
 
-describe('safety monitor, I10: API servers', function () {
-  this.timeout(10_000);
+describe('safety monitor, I10: API servers', () => {
   let scene: Scene;
   const answers = (serves: boolean): void =>
     scene.emit({ type: 'machine.static-pods', node: 'control-1', version: '', revision: '', serves });

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { Scene } from './scene.js';
 
-describe('safety monitor, I11: changes of machines', function () {
-  this.timeout(10_000);
+describe('safety monitor, I11: changes of machines', () => {
   let scene: Scene;
   beforeEach(() => (scene = new Scene().build()));
 

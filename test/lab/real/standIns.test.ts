@@ -7,7 +7,6 @@ import { labRoot } from '../../../lab/locations';
 import { goModule } from '../../../lab/real/parts/go-programs';
 
 describe('the stand-ins of real machines', function () {
-  this.timeout(300_000);
   let folder: string;
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'prox-ops-stand-ins-'))));
   afterEach(() => rmSync(folder, { recursive: true }));

@@ -8,8 +8,7 @@ const DEAD = '203.0.113.1';
 const NODES = { 'control-1': 1, 'worker-1': 2 };
 type Node = keyof typeof NODES;
 
-describe('talos: changed settings', function () {
-  this.timeout(60_000);
+describe('talos: changed settings', () => {
   let site: Site;
   before(async () => {
     site = await Site.open({ ...FASTEST, pullRetries: 10 });

@@ -7,8 +7,7 @@ import type { Kubeconfig } from '../../../operations/src/clients/kubeconfig';
 import { openPort } from '../../../operations/src/clients/portForward';
 import { encrypt } from '../../../operations/src/clients/linstor/tls';
 
-describe('a server that accepts the connection and says nothing', function () {
-  this.timeout(20_000);
+describe('a server that accepts the connection and says nothing', () => {
   let server: Server;
   let port: number;
 

@@ -12,8 +12,7 @@ const DISK: RestoredDisk = {
   ...{ from: 900, vmName: 'w1', known: VOLUME, backup: true },
 };
 
-describe("a data disk in Proxmox's backups", function () {
-  this.timeout(60_000);
+describe("a data disk in Proxmox's backups", () => {
   let lab: Lab;
   const api = labApi(() => lab);
   before(async () => (lab = await Lab.start()));

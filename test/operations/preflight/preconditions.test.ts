@@ -23,9 +23,7 @@ const BROKEN: Record<string, (world: World) => unknown> = {
   },
 };
 
-describe('the plan and the first step of a node', function () {
-  this.timeout(10_000);
-
+describe('the plan and the first step of a node', () => {
   for (const [what, arrange] of Object.entries(BROKEN))
     it(`both stop at ${what}, with the same remedy`, async () => {
       const home = new LivedIn();

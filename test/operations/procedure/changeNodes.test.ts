@@ -13,8 +13,7 @@ type Call = 'leave' | 'change' | 'join' | 'restore';
 
 const UNHEALTHY: Progress = { machine: 'changed', failed: 'health' };
 
-describe('the procedure for a batch of nodes', function () {
-  this.timeout(5_000);
+describe('the procedure for a batch of nodes', () => {
   let calls: string[];
   let messages: string[];
   const run: Run = {

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { runContext, runEnvironment, type RunContext } from '../../../operations/src/runtime/runContext';
 
-describe('the context of a run', function () {
-  this.timeout(10_000);
-
+describe('the context of a run', () => {
   it('reaches the engine unchanged', () => {
     const context: RunContext = {
       runId: 'a1',

@@ -6,8 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { stateLocation } from '../../../../driver/engine/locks/location';
 import { S3Files } from '../../../../driver/engine/locks/s3Files';
 
-describe('the files in a bucket', function () {
-  this.timeout(30_000);
+describe('the files in a bucket', () => {
   const own = process.env;
   let server: Server;
   let requests: IncomingMessage[];

@@ -27,8 +27,7 @@ const HOSTS = ['baldar', 'odin'].map((name) => ({
   })),
 }));
 
-describe('adopt: the patches and VM arguments of home labs, rendered by talosctl', function () {
-  this.timeout(60_000);
+describe('adopt: the patches and VM arguments of home labs, rendered by talosctl', () => {
   const environment = process.env;
   let root: string;
   let program: string;

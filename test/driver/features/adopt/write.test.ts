@@ -6,8 +6,7 @@ import { writeAdoption } from '../../../../driver/features/adopt/write';
 import { saveAccess } from '../../../../driver/features/init/save';
 import { scaffold } from '../../../../driver/features/init/scaffold';
 
-describe('adopt: writing the result', function () {
-  this.timeout(10_000);
+describe('adopt: writing the result', () => {
   const environment = process.env;
   let directory: string;
 

@@ -25,8 +25,7 @@ const opened = (sealed: Buffer, key: DecryptionKey) =>
   unpackArchive(() => decrypt(Readable.from([sealed]), key, 'x'), 'x');
 const repacked = (archive: Archive) => unpackArchive(() => packArchive(archive), 'x');
 
-describe('an archive', function () {
-  this.timeout(20_000);
+describe('an archive', () => {
   const project = emptyProject();
   const place = () => ({ store: folderAt('.', project.directory), name: 'one.age' });
   let identity: string;

@@ -12,8 +12,7 @@ import { describeCluster, emptyProject, OLD, SAMPLE } from './sample';
 
 const NEW = { talos: 'v1.13.0', kubernetes: 'v1.34.3' };
 
-describe('the project of a backup', function () {
-  this.timeout(20_000);
+describe('the project of a backup', () => {
   const project = emptyProject();
   const at = (path: string) => join(project.directory, path);
   const config = () => readStackFile(project.stackFile);

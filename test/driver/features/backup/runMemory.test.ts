@@ -13,8 +13,7 @@ import { describeCluster, emptyProject, OLD } from './sample';
 const node = 'lab-work-1';
 const versions = { from: OLD.talos, to: 'v1.13.0' };
 
-describe('what a run leaves for a run on another machine', function () {
-  this.timeout(20_000);
+describe('what a run leaves for a run on another machine', () => {
   const project = emptyProject();
   let runs = 0;
 

@@ -55,9 +55,7 @@ function survey(vms: ({ vmid: number } & Record<string, unknown>)[], online = tr
   return surveyProxmox(proxmox as never, 'home', RESOURCES);
 }
 
-describe('the state of an archive', function () {
-  this.timeout(10_000);
-
+describe('the state of an archive', () => {
   it('gets the VMs and templates of later rollouts', async () => {
     const description = describeMachine(NEW, 's', undefined);
     const found = await survey([

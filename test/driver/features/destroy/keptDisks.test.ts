@@ -3,9 +3,7 @@ import { keptDisks, keptDisksText } from '../../../../driver/features/destroy/ke
 import { cephLostWithVms } from '../../../../operations/src/storage/rookCeph/teardown';
 import { configuration } from '../../../components/support/recording';
 
-describe('what a destroy does to kept data disks', function () {
-  this.timeout(10_000);
-
+describe('what a destroy does to kept data disks', () => {
   function lost(spec: object, withDisks: string[]): Promise<string[]> {
     const metadata = { name: 'ceph', namespace: 'rook', labels: { app: 'rook-ceph-mon' } };
     const pods = ['a', 'b', 'c'].map((nodeName) => ({ metadata, spec: { nodeName } }));

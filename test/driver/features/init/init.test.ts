@@ -88,7 +88,7 @@ describe('prox-ops init', () => {
     );
     assert.deepEqual([Object.keys(config.nodes).length, token, typed], [2, TOKEN, []]);
     assert.match(reports.join('\n'), /With 2 hosts, one host has the majority.*\n.*like 3 \+ 2, found '2'\.\n/);
-  }).timeout(60_000);
+  });
 
   it('asks five questions and spreads the nodes over the hosts', async () => {
     await start();

@@ -7,9 +7,7 @@ import { evidence, guest, OWN } from '../../../support/orphans';
 const lines = ({ leftovers }: Survey) =>
   leftovers.map((one) => `${one.verdict} ${one.kind} ${one.name} (${one.where})`);
 
-describe('leftovers that people have created', function () {
-  this.timeout(10_000);
-
+describe('leftovers that people have created', () => {
   it('include PCI mappings that are unused or broken, and devices without a mapping', async () => {
     const get = async <T>(path: string) =>
       ['planned', 'used', 'unused', 'broken'].map((id) => ({

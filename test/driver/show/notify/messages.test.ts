@@ -22,8 +22,7 @@ const failure = (message: string): RunEvent => ({
   message,
 });
 
-describe('the text of notifications', function () {
-  this.timeout(10_000);
+describe('the text of notifications', () => {
   const project = emptyProject();
 
   async function posts(kind: Target['kind'], events: RunEvent[], url = 'http://127.0.0.1/hook') {

@@ -2,9 +2,9 @@ import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import type * as pulumi from '@pulumi/pulumi';
 import { TEMPLATE_LABEL } from '../config/releaseTemplates';
 import type { StackConfig } from '../config/schema';
+import type { MaintenanceWindow } from '../config/windows';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
-import { scheduleOf } from './rolloutSchedule';
 import { DRIVER_SECRET, rolloutWorkflow, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
 
 /** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
@@ -129,5 +129,21 @@ function podTemplate(serviceAccountName: string) {
       securityContext: CONTAINER_SECURITY,
       resources: resources('20m', '64Mi', { cpu: '200m', memory: '256Mi' }),
     },
+  };
+}
+
+/** Argo's cron has no last or nearest day, no nth weekday, and no 7 for Sunday. */
+const DAYS_OF_ARGO = /^[\d*?,/-]+ \S+ ([0-6*?,/-]|SUN|MON|TUE|WED|THU|FRI|SAT)+$/i;
+
+/** The schedule of a CronWorkflow that starts a run whenever the window opens. */
+function scheduleOf({ cron, duration, timeZone }: MaintenanceWindow): object {
+  const [minute, hour, ...days] = cron.trim().split(/\s+/);
+  const isKnown = hour === undefined || DAYS_OF_ARGO.test(days.join(' '));
+  return {
+    // On the other days, the run finds no open window and ends.
+    schedules: [isKnown ? cron.trim() : `${minute} ${hour} * * *`],
+    timezone: timeZone,
+    concurrencyPolicy: 'Forbid',
+    startingDeadlineSeconds: duration,
   };
 }

@@ -4,6 +4,7 @@ import { parseDocument } from 'yaml';
 import { z } from 'zod';
 import { counted } from './problem';
 import { form, version } from './shapes/scalars';
+import { valueAt } from './reading/values';
 
 const extensionVersion = form(/^v?\d+(\.\d+)*$/, 'the version of an extension, like 9.2.14');
 const extensionName = form(/^[a-z0-9-]+\/[a-z0-9-]+$/, 'the name of an extension, like siderolabs/drbd');
@@ -110,10 +111,6 @@ function problems(issue: z.core.$ZodIssue, raw: unknown): string[] {
     default:
       return [at(`${issue.message}, found ${JSON.stringify(valueAt(raw, issue.path))}`)];
   }
-}
-
-function valueAt(raw: unknown, path: PropertyKey[]): unknown {
-  return path.reduce((inner: unknown, key) => (inner as Record<PropertyKey, unknown> | undefined)?.[key], raw);
 }
 
 /** JSON Schema (draft 7) of versions.yaml, for editors. */

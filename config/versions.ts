@@ -21,7 +21,7 @@ export function defaultEtcd(talos: string): string | undefined {
   return TALOS[minorOf(talos)]?.etcd;
 }
 
-function minorOf(talos: string): string {
+export function minorOf(talos: string): string {
   return `${semver.major(talos)}.${semver.minor(talos)}`;
 }
 

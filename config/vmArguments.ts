@@ -1,7 +1,6 @@
 import type { NodeConfig, StackConfig } from './schema';
 import type { VmArguments } from './shapes/vm';
-
-type Mapping = Record<string, unknown>;
+import { isMapping, type Mapping } from './reading/values';
 
 /** The provider arguments of a node: those of all VMs, then of its role, then its own. A later list replaces an earlier one. */
 export function vmArgumentsOf(
@@ -20,10 +19,6 @@ function merged(earlier: Mapping, later: Mapping): Mapping {
       return [key, isMapping(now) ? merged(isMapping(old) ? old : {}, now) : now];
     });
   return Object.fromEntries(entries);
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function systemDiskSlot(vm: VmArguments): string {

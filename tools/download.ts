@@ -6,7 +6,6 @@ import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import type { Response } from 'undici';
 import { reason } from './errors';
-import { get } from './request';
 import type { Download } from './spec';
 
 /** Time limit for the response. Short, because an unreachable site only means that the tool is built instead. */
@@ -166,4 +165,16 @@ async function unpack(archive: string, member: string | undefined, target: strin
     } else entry.resume();
   await reading;
   if (!found) throw new Error(`${basename(archive)} does not contain ${member}`);
+}
+
+/** A host that cannot be reached is not asked again: the tool is built instead. */
+const RETRIES = { maxRetries: 2, minTimeout: 250, retryAfter: false, errorCodes: ['ECONNRESET', 'UND_ERR_SOCKET'] };
+
+/** A GET request that honours HTTPS_PROXY and NO_PROXY, and is repeated after a server error or a broken connection. */
+async function get(url: string, signal: AbortSignal): Promise<Response> {
+  // Loaded on demand: most commands download nothing.
+  const { Agent, EnvHttpProxyAgent, fetch, RetryAgent } = await import('undici');
+  const httpsProxy = [process.env['https_proxy'], process.env['HTTPS_PROXY']].find(Boolean);
+  const agent = url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy }) : new Agent();
+  return fetch(url, { signal, dispatcher: new RetryAgent(agent, RETRIES) });
 }

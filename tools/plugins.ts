@@ -1,8 +1,9 @@
-import { accessSync, constants, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ToolsError } from './errors';
 import { modulesWith } from './locations';
+import { isExecutable } from './probe';
 
 /** A provider plugin of Pulumi, as described in the package.json of its SDK. */
 export interface Plugin {
@@ -44,13 +45,4 @@ export function findPlugin(plugin: Plugin, env: NodeJS.ProcessEnv): string | und
 /** Arguments for `pulumi` that install the plugin. */
 export function installation({ name, version, server }: Plugin): string[] {
   return ['plugin', 'install', 'resource', name, version, ...(server === undefined ? [] : ['--server', server])];
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

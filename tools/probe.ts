@@ -45,7 +45,7 @@ export function executablesOnPath(name: string, path: string): string[] {
   return [...new Set(folders.map((folder) => resolve(folder, name)))].filter(isExecutable);
 }
 
-function isExecutable(file: string): boolean {
+export function isExecutable(file: string): boolean {
   try {
     accessSync(file, constants.X_OK);
     return statSync(file).isFile();

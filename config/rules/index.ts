@@ -1,10 +1,7 @@
 import { ADOPTED_RULES } from './adopted';
 import { AUTOMATION_RULES } from './automation';
-import { CHECK_RULES } from './checks';
-import { CILIUM_RULES } from './cilium';
 import { DATA_DISK_RULES } from './dataDisks';
 import { DUAL_STACK_RULES } from './dualStack';
-import { GITOPS_RULES } from './gitops';
 import { HOST_RULES } from './hosts';
 import { IDENTITY_RULES } from './identity';
 import { LABEL_RULES } from './kubernetesNames';
@@ -12,12 +9,11 @@ import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
-import { SILENCE_RULES } from './silences';
-import { TIMEOUT_RULES } from './timeouts';
 import { ENDPOINT_RULES } from './endpoint';
 import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
-import { WINDOW_RULES } from './windows';
+import { ROLLOUT_RULES } from './rollout';
+import { ADD_ON_RULES } from './addOns';
 
 export const RULES: Rule[] = [
   ...IDENTITY_RULES,
@@ -31,12 +27,8 @@ export const RULES: Rule[] = [
   ...DATA_DISK_RULES,
   ...RELEASE_RULES,
   ...LABEL_RULES,
-  ...TIMEOUT_RULES,
-  ...CHECK_RULES,
-  ...WINDOW_RULES,
-  ...SILENCE_RULES,
+  ...ROLLOUT_RULES,
   ...ADOPTED_RULES,
   ...AUTOMATION_RULES,
-  ...CILIUM_RULES,
-  ...GITOPS_RULES,
+  ...ADD_ON_RULES,
 ];

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { isExecutable } from '../../tools/probe';
 
 /** Finds `prox-ops-NAME` in node_modules or on PATH: other packages can add commands this way, as in git. */
 export function findExternal(name: string): string | undefined {
@@ -8,16 +8,7 @@ export function findExternal(name: string): string | undefined {
     join(__dirname, '..', '..', '..', 'node_modules', '.bin'),
     ...(process.env.PATH ?? '').split(delimiter),
   ];
-  for (const directory of directories) {
-    const file = join(directory, `prox-ops-${name}`);
-    try {
-      accessSync(file, constants.X_OK);
-      return file;
-    } catch {
-      // Try the next directory.
-    }
-  }
-  return undefined;
+  return directories.map((directory) => join(directory, `prox-ops-${name}`)).find(isExecutable);
 }
 
 /** Runs an external command in this terminal and resolves with its exit code, or 130 if a signal ended it. */

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { Blocked } from '../run/exit';
 import { stateLocation } from './locks/location';
 
@@ -65,9 +66,5 @@ export function shownBackend(url: string): string {
 
 /** Undefined for a missing or invalid file. The CLI reports an invalid one. */
 function read<T>(file: string): T | undefined {
-  try {
-    return parse(readFileSync(file, 'utf8')) as T;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => parse(readFileSync(file, 'utf8')) as T);
 }

@@ -138,18 +138,6 @@ export function dependenciesOf(resource: StateEntry): string[] {
   return all.filter((urn) => urn !== undefined);
 }
 
-/** Those of the candidates that need one of the targets, also through other resources. @param resources as `ordered`. */
-export function dependentsAmong(
-  resources: StateEntry[],
-  targets: readonly string[],
-  candidates: readonly string[],
-): string[] {
-  const affected = new Set(targets);
-  for (const resource of resources)
-    if (dependenciesOf(resource).some((urn) => affected.has(urn))) affected.add(resource.urn);
-  return candidates.filter((urn) => affected.has(urn) && !targets.includes(urn));
-}
-
 /** Sorts entries as the engine requires it: parents and dependencies first. */
 export function ordered(resources: StateEntry[]): StateEntry[] {
   const known = new Map(resources.map((resource) => [resource.urn, resource]));

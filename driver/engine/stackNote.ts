@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { requireBackend } from './backend';
 import { type BackendFiles, filesAt } from './locks/files';
 import { stateLocation } from './locks/location';
@@ -22,11 +23,7 @@ export class StackNote<T> {
   /** Undefined if it is missing or invalid. */
   async read(): Promise<T | undefined> {
     const text = await this.files?.read(this.path);
-    try {
-      return this.shape.parse(JSON.parse(text ?? ''));
-    } catch {
-      return undefined;
-    }
+    return orUndefined(() => this.shape.parse(JSON.parse(text ?? '')));
   }
 
   async write(value: T): Promise<void> {

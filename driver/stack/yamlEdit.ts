@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isCollection, isMap, isNode, isPair, visit, type Document, type Node, type Pair, type YAMLMap } from 'yaml';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { plainValue } from '../../config/reading/plainScalar';
 import { wordAmong } from '../../config/reading/typed';
 import { isMapping, mapping, valueAt, withValueAt } from '../../config/reading/values';
@@ -25,11 +26,7 @@ export function withValue(text: string, path: string[], value: unknown): string 
 }
 
 function means(text: string, wanted: unknown): boolean {
-  try {
-    return isDeepStrictEqual(yamlValue(text), wanted);
-  } catch {
-    return false;
-  }
+  return orUndefined(() => isDeepStrictEqual(yamlValue(text), wanted)) ?? false;
 }
 
 /** Ways to make the change, the smallest first. */

@@ -1,8 +1,7 @@
 import { Octokit } from '@octokit/rest';
+import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Milliseconds for one request with its whole answer. */
 const TIMEOUT = 30_000;

@@ -1,9 +1,8 @@
+import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { amountIn } from '../../../config/reading/typed';
 import type { RollCommandOptions } from '../commands/roll';
 import { CommandError } from '../../run/exit';
 import { STRATEGIES } from '../../run/choices';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * Reads the options of a rollout from the inputs of the job. They come as environment variables: a workflow that puts

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { parse } from 'yaml';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mainDocument } from '../../plan/machines/documents';
 import type { Findings } from './findings';
 import { at, type LiveNode } from './liveCluster';
@@ -37,7 +38,7 @@ export async function readSecrets(
 }
 
 function checkSecrets(file: string, content: string, controlPlane: LiveNode, findings: Findings): void {
-  const secrets = parseOrNothing(content);
+  const secrets = orUndefined((): unknown => parse(content));
   if (at(secrets, 'sops') !== undefined) {
     findings.problem(`--secrets: expected a decrypted secrets.yaml, found one encrypted by sops in ${file}`);
     return;
@@ -49,12 +50,4 @@ function checkSecrets(file: string, content: string, controlPlane: LiveNode, fin
     findings.problem(
       `--secrets: expected the secrets.yaml of this cluster, found other values than on ${controlPlane.name} for ${wrong.join(', ')}`,
     );
-}
-
-function parseOrNothing(content: string): unknown {
-  try {
-    return parse(content) as unknown;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { stringify } from 'yaml';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import type { Deployment } from '../../engine/deployment';
@@ -17,11 +18,7 @@ import { UNFINISHED } from './stackDocument';
 
 /** Empty for a file that is missing or is not YAML. */
 export function valuesIn(file: string): Mapping {
-  try {
-    return mapping(yamlValue(readFileSync(file, 'utf8')));
-  } catch {
-    return {};
-  }
+  return orUndefined(() => mapping(yamlValue(readFileSync(file, 'utf8')))) ?? {};
 }
 
 function textIn(file: string): string {

@@ -4,6 +4,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import type { NodePlan } from '../../../config/plan';
 import { messageOf } from '../../run/exit';
+import { answerWithin } from '../../run/answerWithin';
 
 /** What a source reports about the cluster, or why it does not answer. */
 export interface SourceReport {
@@ -48,18 +49,10 @@ export async function lastSnapshot(
 }
 
 async function ask(source: string, look: () => Promise<string>): Promise<SourceReport> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      reject(new Error(`no answer within ${ANSWER_TIMEOUT / 1000} s`));
-    }, ANSWER_TIMEOUT);
-  });
   try {
-    return { source, answered: true, found: await Promise.race([look(), timeout]) };
+    return { source, answered: true, found: await answerWithin(look(), ANSWER_TIMEOUT) };
   } catch (error) {
     return { source, answered: false, found: messageOf(error) };
-  } finally {
-    clearTimeout(timer);
   }
 }
 

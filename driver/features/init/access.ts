@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { proxmoxOrigin } from '../../../config/reading/typed';
 import { pastedToken, PROXMOX_TOKEN } from '../../../config/secretKeys';
 import { secrets } from '../../run/secretFilter';
@@ -50,11 +51,7 @@ export async function askAccess(answers: AccessAnswers, dialog: Dialog): Promise
 }
 
 function isSignedBy(certificate: X509Certificate, authority = ''): boolean {
-  try {
-    return certificate.verify(new X509Certificate(authority).publicKey);
-  } catch {
-    return false;
-  }
+  return orUndefined(() => certificate.verify(new X509Certificate(authority).publicKey)) ?? false;
 }
 
 async function required(

@@ -1,14 +1,13 @@
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import type { KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
+import type { KubeObject, EndpointSlice } from '@prox-ops/operations/clients/kubernetesObjects';
 import { ask, type Evidence } from './evidence';
 import type { Leftover, Machine, Survey } from './leftover';
 import type { Own } from './own';
 
 type Gone = Pick<Machine, 'name' | 'address'>;
 type DnsEndpoint = KubeObject<{ endpoints?: { dnsName?: string; targets?: string[] }[] }>;
-type EndpointSlice = KubeObject & { endpoints?: { addresses?: string[] }[] };
 type Lister = Pick<Kubernetes, 'list'>;
 
 export interface DnsSources {

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { isMap, parseDocument } from 'yaml';
 import { linstorAccess } from '../../../config/linstorAccess';
@@ -12,6 +11,7 @@ import type { ReadableStack } from '../../engine/directRead';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
+import { answerWithin } from '../../run/answerWithin';
 
 /** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
 const STATE_ANSWERS = 10_000;
@@ -83,14 +83,6 @@ function readTalosconfig(file: string, cluster: string, required: boolean): stri
 }
 
 /** @throws Error if it takes longer than a power cut allows. */
-export async function inTime<T>(reading: Promise<T>): Promise<T> {
-  const over = new AbortController();
-  const late = sleep(STATE_ANSWERS, undefined, { signal: over.signal }).then(() => {
-    throw new Error(`no answer within ${STATE_ANSWERS / 1000} s`);
-  });
-  try {
-    return await Promise.race([reading, late]);
-  } finally {
-    over.abort();
-  }
+export function inTime<T>(reading: Promise<T>): Promise<T> {
+  return answerWithin(reading, STATE_ANSWERS);
 }

@@ -1,6 +1,7 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { writeAtomically } from '../../show/report/files';
@@ -86,11 +87,7 @@ export class RecordFile {
   }
 
   private tryLoad(): RebuildRecord | undefined {
-    try {
-      return shape.parse(JSON.parse(readFileSync(this.path, 'utf8')));
-    } catch {
-      return undefined;
-    }
+    return orUndefined(() => shape.parse(JSON.parse(readFileSync(this.path, 'utf8'))));
   }
 }
 

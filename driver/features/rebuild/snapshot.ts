@@ -9,6 +9,7 @@ import type { StackConfig } from '../../../config/schema';
 import { Blocked } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import type { SecretsBundle } from '../secrets/bundle';
+import { minorOf } from '../../../config/versions';
 
 /** A verified snapshot of this cluster that the planned releases can read. */
 export interface ChosenSnapshot {
@@ -90,10 +91,6 @@ function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig
 /** Number of minor versions between two releases. */
 function minors(from: string, to: string): number {
   return (semver.major(to) - semver.major(from)) * 1000 + semver.minor(to) - semver.minor(from);
-}
-
-function minorOf(release: string): string {
-  return `${semver.major(release)}.${semver.minor(release)}`;
 }
 
 export function describeSnapshot({ file, contents }: ChosenSnapshot): string {

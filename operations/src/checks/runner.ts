@@ -1,4 +1,3 @@
-import type { Settings } from '../runtime/contract.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
 import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
@@ -40,8 +39,6 @@ export interface HealthReport {
   summary: string;
   checks: CheckReport[];
 }
-
-export type HealthLimits = Pick<Settings, 'healthTimeout' | 'healthCheckTimeout' | 'healthPasses' | 'healthTries'>;
 
 /** Longest gap between two rounds of checks, in milliseconds. */
 const ROUND_EVERY = 5_000;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../runtime/errors.js';
+import type { Environment } from '../runtime/runContext.js';
 
 /**
  * Environment variable that replaces the administrator's Kubernetes identity: the path of a kubeconfig, or `in-cluster`
@@ -11,8 +12,6 @@ export const IDENTITY_VARIABLE = 'PROX_OPS_KUBECONFIG';
 const IN_CLUSTER = 'in-cluster';
 /** Where Kubernetes mounts a pod's service account. */
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * The text of the kubeconfig that the environment selects; undefined if it selects none.

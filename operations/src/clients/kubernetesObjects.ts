@@ -81,7 +81,6 @@ export interface Conditioned extends KubeObject {
     conditions?: Condition[];
     availableReplicas?: number;
     desiredNumberScheduled?: number;
-    numberReady?: number;
     ceph?: { health?: string; lastChecked?: string; details?: Record<string, { message?: string }> };
   };
 }

@@ -4,7 +4,7 @@ import type { KubeObject, Pod } from './kubernetesObjects.js';
 import { listIfAllowed } from './listIfAllowed.js';
 
 export type Service = KubeObject<V1ServiceSpec, V1ServiceStatus>;
-type Ingress = KubeObject<V1Ingress['spec'], V1Ingress['status']>;
+export type Ingress = KubeObject<V1Ingress['spec'], V1Ingress['status']>;
 type Route = KubeObject<{ hostnames?: string[]; rules?: { backendRefs?: { namespace?: string; name: string }[] }[] }>;
 /** A CiliumL2AnnouncementPolicy. */
 type Announcement = KubeObject<{

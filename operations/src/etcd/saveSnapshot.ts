@@ -1,8 +1,7 @@
-import { createHash } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { writeSnapshot } from './snapshot.js';
+import { writeSnapshot, sha256Of } from './snapshot.js';
 import { memberOf, readEtcd, unhealthyMembers, type EtcdView } from '../cluster/etcdView.js';
 import { connect, type Session } from '../clients/session.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
@@ -66,10 +65,4 @@ function assertMembers(view: EtcdView, controlPlanes: ControlPlane[]): void {
   const strange = view.members.filter(({ id }) => !known.includes(id)).map(({ id, hostname }) => `${hostname} (${id})`);
   const wrong = [...missing, ...strange, ...unhealthyMembers(view)];
   if (wrong.length > 0) throw new PreconditionFailed(expected, [...wrong, ...view.troubles].join('; '));
-}
-
-async function sha256Of(path: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
-  return hash.digest('hex');
 }

@@ -62,9 +62,7 @@ export async function verifySnapshot(file: string): Promise<void> {
   if (size <= SHA256 || size % SECTOR !== SHA256) throw broken(`${size} bytes`);
   const [head, sum] = await endsOf(file, size);
   if (head.readUInt32LE(MAGIC_OFFSET) !== BOLT_MAGIC) throw broken('a file that is not a bolt database');
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(file, { end: size - SHA256 - 1 })) hash.update(chunk as Buffer);
-  if (!hash.digest().equals(sum)) throw broken('a wrong checksum');
+  if ((await sha256Of(file, size - SHA256 - 1)) !== sum.toString('hex')) throw broken('a wrong checksum');
 }
 
 async function endsOf(file: string, size: number): Promise<[Buffer, Buffer]> {
@@ -82,4 +80,11 @@ async function endsOf(file: string, size: number): Promise<[Buffer, Buffer]> {
 
 function broken(found: string): PreconditionFailed {
   return new PreconditionFailed('a complete etcd snapshot (bolt database and its checksum)', found);
+}
+
+/** @param end the last byte that counts. */
+export async function sha256Of(path: string, end = Infinity): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path, { end })) hash.update(chunk as Buffer);
+  return hash.digest('hex');
 }

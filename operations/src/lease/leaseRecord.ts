@@ -9,6 +9,7 @@ import type { SeenDisk } from '../storage/dataDisk.js';
 import type { DeletedDisks } from '../storage/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
 import type { Served } from '../workloads/served.js';
+import { orUndefined } from '../runtime/errors.js';
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
 export const LEASE_SECONDS = 30;
@@ -238,9 +239,5 @@ function microTime(ms: number): string {
 
 function parse<T>(text: string | undefined): T | undefined {
   if (text === undefined) return undefined;
-  try {
-    return JSON.parse(text) as T;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => JSON.parse(text) as T);
 }

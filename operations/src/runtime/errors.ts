@@ -38,3 +38,12 @@ export function listed(items: string[], most = 5): string {
   const more = items.length > most ? `; and ${items.length - most} more` : '';
   return items.slice(0, most).join('; ') + more;
 }
+
+/** Undefined if `read` throws. For text and files that may be invalid or missing, where the reason does not matter. */
+export function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

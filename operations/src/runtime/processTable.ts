@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { orUndefined } from './errors.js';
 
 /** A process in the process table. */
 export interface RunningProcess {
@@ -15,12 +16,8 @@ export function lookAtProcess(pid: number): RunningProcess | undefined {
 }
 
 function lookInProc(pid: number): RunningProcess | undefined {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  } catch {
-    return undefined;
-  }
+  const stat = orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  if (stat === undefined) return undefined;
   // The command is in parentheses, and may itself contain spaces and parentheses.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const state = fields[0] ?? '';
@@ -41,11 +38,7 @@ function lookWithPs(pid: number): RunningProcess | undefined {
 /** The command line of a process; empty when it cannot be read. Without /proc, arguments are split at their spaces. */
 export function argumentsOf(pid: number): string[] {
   if (process.platform !== 'linux') return ps(pid, 'args').split(/\s+/).filter(Boolean);
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-  } catch {
-    return [];
-  }
+  return orUndefined(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')) ?? [];
 }
 
 /** Empty if there is no such process. Dates must not depend on the user's language or time zone, nor lines on the terminal. */

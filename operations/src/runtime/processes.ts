@@ -1,6 +1,7 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { argumentsOf, lookAtProcess } from './processTable.js';
+import { orUndefined } from './errors.js';
 
 export { lookAtProcess, type RunningProcess } from './processTable.js';
 
@@ -73,12 +74,8 @@ export function holderName(holder: Holder): string {
 }
 
 export function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // In a container the user id often has no entry in the user database.
-    return `uid${process.getuid?.() ?? ''}`;
-  }
+  // In a container the user id often has no entry in the user database.
+  return orUndefined(() => userInfo().username) ?? `uid${process.getuid?.() ?? ''}`;
 }
 
 function alive(id: ProcessId): boolean {

@@ -4,14 +4,7 @@ import { connect } from 'node:net';
 import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
-
-interface Ingress extends KubeObject {
-  spec?: {
-    tls?: { hosts?: string[] }[];
-    rules?: { host?: string; http?: { paths?: { path?: string }[] } }[];
-  };
-  status?: { loadBalancer?: { ingress?: { ip?: string; hostname?: string; ports?: { port: number }[] }[] } };
-}
+import type { Ingress } from '../clients/services.js';
 
 interface Gateway extends KubeObject {
   spec?: { listeners?: { name: string; port: number; protocol?: string }[] };

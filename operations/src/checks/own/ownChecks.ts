@@ -1,8 +1,12 @@
 import type { Settings } from '../../runtime/contract.js';
 import type { Environment } from '../../runtime/runContext.js';
-import type { Check } from '../../cluster/check.js';
+import { type Check, fail, verdict, type CheckResult } from '../../cluster/check.js';
+import type { Kubernetes } from '../../clients/kubernetes.js';
+import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
+import { selects } from '../../scheduler/selectors.js';
+import type { OwnCheck } from '../../runtime/ownCheckDefinition.js';
 import { checkCommand } from './command.js';
-import { checkObjects } from './objects.js';
+import { compile } from './expression.js';
 
 /** The checks of `rollout.checks`, in their order. Each id is its key in the stack file. */
 export function ownChecks(
@@ -22,4 +26,32 @@ export function ownChecks(
           : checkCommand(ctx, command, describe, caller),
     };
   });
+}
+
+interface Discovery {
+  resources?: { name: string; kind: string; namespaced: boolean }[];
+}
+
+/** Passes if the expression is true for every selected object. A name or a label selector must select at least one. */
+async function checkObjects(kubernetes: Kubernetes, check: OwnCheck, expected: string): Promise<CheckResult> {
+  const { apiVersion = '', kind = '', namespace, name, labelSelector, expr = '' } = check;
+  const api = `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}`;
+  const { resources = [] } = ((await kubernetes.readAny(api)) ?? {}) as Discovery;
+  const resource = resources.find((one) => one.kind === kind && !one.name.includes('/'));
+  const scope = resource?.namespaced === true && namespace !== undefined ? `/namespaces/${namespace}` : '';
+  const list =
+    resource && ((await kubernetes.readAny(`${api}${scope}/${resource.name}`)) as { items?: KubeObject[] } | undefined);
+  if (!list) return fail(expected, `the cluster has no kind ${kind} in ${apiVersion}`);
+  const objects = (list.items ?? []).filter(
+    ({ metadata }) => (name ?? metadata.name) === metadata.name && selects(labelSelector ?? {}, metadata.labels),
+  );
+  if (objects.length === 0 && (name !== undefined || labelSelector))
+    return fail(expected, `no ${kind} ${name ?? 'with these labels'}`);
+  const judge = compile(expr);
+  const problems = objects.flatMap((object) => {
+    // Items of a list have no kind.
+    const why = judge({ ...object, apiVersion, kind });
+    return why === undefined ? [] : [`${kind} ${fullName(object)}: ${why}`];
+  });
+  return verdict(problems, expected, `${expected} (${objects.length} checked)`);
 }

@@ -3,7 +3,7 @@ import { request as plainRequest } from 'node:http';
 import { Agent, globalAgent, request as tlsRequest } from 'node:https';
 import { createSecureContext, rootCertificates } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
-import { messageOf } from '../../runtime/errors.js';
+import { messageOf, orUndefined } from '../../runtime/errors.js';
 import { exchange, type HttpAnswer } from '../http.js';
 
 const READ_TRIES = 3;
@@ -41,19 +41,11 @@ interface Body<T> {
  */
 export async function requestProxmox<T>(access: Access, method: string, path: string, timeout: number): Promise<T> {
   const { status, reason = '', text } = await answerTo(access, method, path, timeout);
-  const body = parseBody<T>(text);
+  const body = orUndefined(() => JSON.parse(text) as Body<T> | null) ?? undefined;
   const request = `Proxmox ${method} ${path}`;
   if (status !== 200) throw new ProxmoxError(`${request}: ${status} ${explanation(reason, body)}`, status);
   if (!body) throw new ProxmoxError(`${request}: expected JSON, found another answer. Is this the address of Proxmox?`);
   return body.data;
-}
-
-function parseBody<T>(text: string): Body<T> | undefined {
-  try {
-    return (JSON.parse(text) as Body<T> | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** The status line has only the first line of the message, and a proxy may have replaced it. */

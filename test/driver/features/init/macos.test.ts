@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keychainStep } from '../../../../driver/features/init/keychain';
-import { answeredIn } from '../../../../driver/features/init/neighbours';
+import { answeredIn } from '../../../../driver/features/init/addresses';
 
 describe('prox-ops init on macOS', () => {
   it('prints a command for the keychain, with a path that a shell finds', () => {

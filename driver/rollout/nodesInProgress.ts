@@ -7,10 +7,10 @@ import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { RolloutContext } from '../plan/rolloutContext';
 import { changesSettings } from '../plan/settings';
-import { CommandError, messageOf } from '../run/exit';
+import { CommandError, ExitCode, messageOf } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { replacements } from './changeBatch';
-import { cleanUpAfterCrash } from './endRollout';
+import { cleanUpAfterCrash } from './rolloutStatus';
 import { isInUse, leaseIn, tryReadLease, type Asker } from './lease';
 import { Leftover, refuseRemoved } from './methods/leftover';
 import { exitCodeOf } from './outcome';
@@ -37,7 +37,11 @@ export async function abortRollout(options: ReplacementOptions, node?: string): 
   const methods = names.map((name) => new Leftover(inBatchOf(lease, name, options), name));
   const { ending, problems } = await recover(options, methods, 'abort');
   if (ending === 'unfinished') throw await unfinished(options, problems);
-  await cleanUpAfterCrash(options, await stackConfig(stack), 'aborted');
+  await cleanUpAfterCrash(options, await stackConfig(stack), {
+    outcome: 'done',
+    exitCode: ExitCode.ok,
+    message: 'aborted',
+  });
 }
 
 /**

@@ -42,9 +42,11 @@ export function procedureRun(
   };
 }
 
+type StepRun = Pick<ReplacementOptions, 'runId' | 'log' | 'batch' | 'watch'> & { stack: object; signal?: AbortSignal };
+
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { stack, runId, signal, batch, log, watch }: ReplacementOptions,
+  { stack, runId, signal, batch, log, watch }: StepRun,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
@@ -54,7 +56,7 @@ export function stepOptions(
   return {
     deps,
     watch,
-    ctx: { runId, clock, signal, report, ...(batch && { batch }) },
+    ctx: { runId, clock, report, ...(signal && { signal }), ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -2,7 +2,7 @@ import type { RebootMode } from '@prox-ops/operations/clients/talos';
 import { Reboot } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import type { ExitCode } from '../run/exit';
-import { cleanUpAfterCrash } from './endRollout';
+import { cleanUpAfterCrash } from './rolloutStatus';
 import { exitCodeOf } from './outcome';
 import { procedureRun, stepOptions } from './procedureRun';
 import type { RunningNode } from './runningNode';

@@ -18,7 +18,7 @@ import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { findBlockers } from './blockers';
 import { Deadline } from './deadline';
-import { cleanUpAfterCrash } from './endRollout';
+import { cleanUpAfterCrash } from './rolloutStatus';
 import { refuseFailedReleases } from './failedReleases';
 import { FluxSuspension } from './fluxSuspension';
 import { leaseIn } from './lease';
@@ -58,16 +58,7 @@ type Agenda = (Request | Result)[];
 const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'not confirmed');
 
 /** The first stage that returns an agenda is the last one for this plan. If none does, `rollOut` follows. */
-const STAGES = [
-  takeBackSettings,
-  keepRequests,
-  chooseMethods,
-  removeHalfMade,
-  endIfDone,
-  preflight,
-  endIfLate,
-  confirm,
-];
+const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endIfDone, preflight, endIfLate, confirm];
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
@@ -123,7 +114,7 @@ async function runStages(planning: Planning): Promise<Agenda> {
 }
 
 /** The plan was made with the half changed node, so a new one follows. */
-async function takeBackSettings({ options, context }: Planning): Promise<Agenda | undefined> {
+async function takeBackFirst({ options, context }: Planning): Promise<Agenda | undefined> {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
   if (takenBack.length === 0) return undefined;
@@ -177,8 +168,9 @@ async function endIfDone({ options, context, plan, nodes }: Planning): Promise<A
   const others = plan.nodes.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
   plan.components = await plannedComponents(options.stack, plan, context);
   if (interrupted || nodes.length + others.length + plan.components.length > 0) return undefined;
-  await cleanUpAfterCrash(options, context.config, 'nothing to do');
-  return [{ outcome: 'nothing to do', exitCode: ExitCode.ok }];
+  const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
+  await cleanUpAfterCrash(options, context.config, result);
+  return [result];
 }
 
 async function preflight(planning: Planning): Promise<Agenda | undefined> {
@@ -225,8 +217,7 @@ async function endIfLate(planning: Planning): Promise<Agenda | undefined> {
   const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
   if (hasTime || inProgress.length > 0) return undefined;
   const result = outOfTime(deadline.outOfTime(nodes, false));
-  const isPaused = result.outcome === 'paused';
-  await cleanUpAfterCrash(options, context.config, isPaused ? result.message : undefined, isPaused);
+  await cleanUpAfterCrash(options, context.config, result.outcome === 'paused' ? result : undefined);
   return [result];
 }
 

@@ -11,8 +11,6 @@ import { CommandError, ExitCode } from '../run/exit';
 import { settingsOf } from '../stack/settings';
 import { changeBatch } from './changeBatch';
 import type { Deadline } from './deadline';
-import { endRollout } from './endRollout';
-import { FluxSuspension } from './fluxSuspension';
 import { pullKubernetesImages } from './kubernetesImages';
 import { isLeaseHeldByAnotherRun, tryReadLease } from './lease';
 import { namesInProgress, resume } from './nodesInProgress';
@@ -30,10 +28,8 @@ interface Confirmed {
   deadline: Deadline;
 }
 
-/** A confirmed plan, with what the run reports to the cluster and asks of it. */
 interface Rollout extends Confirmed {
   options: RollOptions;
-  flux: FluxSuspension;
   status: RolloutStatus;
 }
 
@@ -42,21 +38,18 @@ const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
-  const kubernetes = await connectKubernetes(options.stack, config);
-  const flux = new FluxSuspension(kubernetes, options);
-  const status = new RolloutStatus(kubernetes, options);
-  await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-  await status.reportStart(confirmed.nodes.length);
-  const rollout = { ...confirmed, options: { ...options, beforeUpdate: () => flux.suspendAgain() }, flux, status };
+  const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
+  await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
+  await status.rolling(`${confirmed.nodes.length} node(s) to go`);
+  const rollout = { ...confirmed, options: { ...options, beforeUpdate: () => status.flux.suspendAgain() }, status };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
     return (result ??= { outcome: 'done', exitCode: ExitCode.ok });
   } finally {
-    const { exitCode, outcome, message } = result ?? stopped(ExitCode.error, 'stopped by an unexpected error');
     // Flux and the labels of nodes belong to the run that holds the lease.
     if (!(await isLeaseHeldByAnotherRun(options)))
-      await endRollout(flux, status, exitCode, message ?? outcome, outcome === 'paused');
+      await status.end(result ?? stopped(ExitCode.error, 'stopped by an unexpected error'));
   }
 }
 
@@ -91,7 +84,7 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   }
 }
 
-async function changeBatches({ options, plan, nodes, flux, status, deadline }: Rollout): Promise<Result | undefined> {
+async function changeBatches({ options, plan, nodes, status, deadline }: Rollout): Promise<Result | undefined> {
   for (let left = nodes; left.length > 0;) {
     const { nodes: next, alone } = await planNextBatch(options, left);
     const pause = await options.whyPaused?.();
@@ -105,8 +98,8 @@ async function changeBatches({ options, plan, nodes, flux, status, deadline }: R
     if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
     const names = batch.map(({ name }) => name).join(', ');
     const index = nodes.length - left.length;
-    await status.reportReplacement(names, index, nodes.length);
-    await flux.suspendAgain();
+    await status.rolling(`${names}, ${index + 1} of ${nodes.length}`);
+    await status.flux.suspendAgain();
     const ending = await deadline.measure(batch, () =>
       changeBatch(options, batch, [index, nodes.length], options.parallel),
     );

@@ -1,6 +1,7 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { update, type UpdateOptions } from '../engine/engine';
+import { OWN_PACK } from '../engine/policyPacks';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { RunLog } from '../run/runLog';
 import type { FailedRelease } from './failedReleases';
@@ -68,12 +69,14 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
   message: string;
   /** Undefined: Ctrl-C does not interrupt this update. */
   signal: AbortSignal | undefined;
+  /** The node is between two changes, which our own policies would refuse. They have checked the plan. */
+  isBetweenChanges?: boolean | undefined;
 }
 
 /** Runs one engine update with the run's id, policies and log. */
 export async function applyUpdate(options: ReplacementOptions, rollUpdate: RollUpdate): Promise<void> {
   const { stack, log } = options;
-  const { signal, policyPacks = options.policyPacks, ...rest } = rollUpdate;
+  const { signal, policyPacks = options.policyPacks, isBetweenChanges, ...rest } = rollUpdate;
   await update(
     stack,
     {
@@ -81,7 +84,7 @@ export async function applyUpdate(options: ReplacementOptions, rollUpdate: RollU
       ...(signal && { signal }),
       ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),
       run: { ...contextOf(options), ...rollUpdate.run },
-      ...(policyPacks && { policyPacks }),
+      ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
     },
     log.reconciled,
   );

@@ -5,7 +5,7 @@ import { planCluster, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
-import { PhaseTracker } from '../../rollout/phaseTracker';
+import { stepOptions } from '../../rollout/procedureRun';
 import { Blocked, ExitCode } from '../../run/exit';
 import type { Session } from '../../run/session';
 import { stackConfig } from '../../stack/stackFile';
@@ -43,7 +43,7 @@ async function unitOf(
   seconds: number,
 ): Promise<{ method: ClusterPower; unit: Unit }> {
   const ports = clusterPorts(stack);
-  const { clock, deps } = ports;
+  const { clock } = ports;
   const config = await stackConfig(stack);
   const { nodes } = planCluster(config);
   const method = new ClusterPower({
@@ -54,11 +54,7 @@ async function unitOf(
     report: log.progress,
     deadline: clock.elapsed() + seconds * 1000,
     inputs: { access, settings: settingsOfSteps(stack, config) },
-    stepOptions: (node) => {
-      const tracker = new PhaseTracker(node, log);
-      const report = (line: string): void => log.progress(line.replace(/^\[[^\]]+\] /, ''), node);
-      return { deps, ctx: { runId, clock, report }, onPhase: (phase, state) => tracker.note({ phase, state }) };
-    },
+    stepOptions: (node) => stepOptions({ stack, runId, log }, node),
   });
   const shown = nodes.map(({ name, role, release }) => ({ name, role, talos: release.talos }));
   return { method, unit: { command, stack: stack.name, nodes: shown } };

@@ -10,7 +10,7 @@ import { connectCluster } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readSnapshot } from '../../plan/rolloutContext';
-import { cleanUpAfterCrash } from '../../rollout/endRollout';
+import { cleanUpAfterCrash } from '../../rollout/rolloutStatus';
 import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/lease';
 import { stepOptions } from '../../rollout/procedureRun';
 import { nodeInputs } from '../../rollout/runningNode';

@@ -3,7 +3,6 @@ import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernete
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { installerImage } from '../../../config/plan';
 import type { Slot } from '../../../config/schema';
-import { OWN_PACK } from '../../engine/policyPacks';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { isPatchRelease, type PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/staleness';
@@ -75,8 +74,7 @@ function kubernetesPart(
       },
       message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
       signal: undefined,
-      // Our own policies refuse a node whose control plane and kubelet have different versions.
-      policyPacks: (options.policyPacks ?? []).filter((pack) => pack !== OWN_PACK),
+      isBetweenChanges: true,
     });
   const next = { ...inputs, release: { ...inputs.release, kubernetes } };
   return new KubernetesUpdate(next, stepOptions(options, name), { part, apply }, back?.withoutApi);

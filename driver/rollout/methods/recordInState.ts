@@ -1,6 +1,5 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
-import { OWN_PACK } from '../../engine/policyPacks';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import type { PlannedNode } from '../../plan/plan';
 import { CommandError, messageOf } from '../../run/exit';
@@ -24,7 +23,7 @@ export async function recordInState(
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
-  const packs = policyPacksFor(options, [node]);
+  const policyPacks = policyPacksFor(options, [node]);
   report(`runs ${what}: recording that in the state`);
   try {
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
@@ -33,8 +32,8 @@ export async function recordInState(
       run: { onlyNodes: [name], ...run },
       message: `prox-ops: ${name} runs ${what}`,
       signal: undefined,
-      // Our own policies would refuse a node that is between two changes.
-      policyPacks: keepsRelease ? packs.filter((pack) => pack !== OWN_PACK) : packs,
+      policyPacks,
+      isBetweenChanges: keepsRelease,
     });
   } catch (error) {
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then: ${again}`;

@@ -11,7 +11,6 @@ import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { vmHardware } from '../../../config/vmHardware';
 import { plain } from '../../engine/deployment';
-import { OWN_PACK } from '../../engine/policyPacks';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
@@ -128,8 +127,7 @@ async function updateVm(
       run: { onlyNodes: [name], changedInPlace: { [name]: { vm, ...(release && { release }) } } },
       message: `prox-ops: settings of the VM of ${name}`,
       signal: undefined,
-      // Our own policies have checked the plan, and would refuse a node that is between two changes.
-      policyPacks: (options.policyPacks ?? []).filter((pack) => pack !== OWN_PACK),
+      isBetweenChanges: true,
     },
   );
 }

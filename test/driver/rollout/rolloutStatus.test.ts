@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations';
-import { endRollout } from '../../../driver/rollout/endRollout';
-import { FluxSuspension } from '../../../driver/rollout/fluxSuspension';
 import { RolloutStatus } from '../../../driver/rollout/rolloutStatus';
 import { ExitCode } from '../../../driver/run/exit';
 import type { RunLog } from '../../../driver/run/runLog';
@@ -18,12 +16,7 @@ describe('driver: the end of a rollout', () => {
     const kubernetes = { list: fail, get: fail, patch: fail } as unknown as Kubernetes;
     const log = { emit: ({ message }: { message: string }) => messages.push(message) } as unknown as RunLog;
     const run = { runId: 'run-1', log };
-    await endRollout(
-      new FluxSuspension(kubernetes, run),
-      new RolloutStatus(kubernetes, run),
-      ExitCode.restored,
-      'stopped',
-    );
+    await new RolloutStatus(kubernetes, run).end({ outcome: 'stopped', exitCode: ExitCode.restored });
     return { requests, messages };
   }
 

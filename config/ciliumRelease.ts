@@ -4,6 +4,7 @@ import { parseDocument } from 'yaml';
 import { parseNetwork } from './ip';
 import { ConfigError, Problem } from './problem';
 import type { StackConfig } from './schema';
+import { isMapping } from './reading/values';
 
 type Values = Record<string, unknown>;
 
@@ -127,8 +128,4 @@ function missingValue({ path, expected, isRight }: Needed, values: Values, file:
   if (isRight(value)) return [];
   const found = value === undefined ? 'none' : JSON.stringify(value);
   return [new Problem(['cilium', 'values'], `${path} in ${file} to be ${expected}`, found)];
-}
-
-function isMapping(value: unknown): value is Values {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
 }

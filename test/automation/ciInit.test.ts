@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { join } from 'node:path';
 import { generatedFiles, writeFiles } from '../../driver/cli/ci/init/files';
 import { instructions } from '../../driver/cli/ci/init/instructions';
-import { readSite } from '../../driver/cli/ci/init/site';
+import { readCiFacts } from '../../driver/cli/ci/init/facts';
 import { saveAccess } from '../../driver/features/init/save';
 import { ensureTools } from '../../tools/index';
 import { git } from '../support/actionsRunner';
@@ -23,8 +23,8 @@ describe('ci init', () => {
     roots.push(project.root);
   }
 
-  const init = async (overwrite = false) => writeFiles(await readSite(project), overwrite);
-  const next = async () => instructions(await readSite(project), project).join('\n');
+  const init = async (overwrite = false) => writeFiles(await readCiFacts(project), overwrite);
+  const next = async () => instructions(await readCiFacts(project), project).join('\n');
   const file = (path: string) => join(project.root, path);
   const read = (path: string) => readFileSync(file(path), 'utf8');
 
@@ -95,9 +95,9 @@ describe('ci init', () => {
   it('finds the repository and its default branch, also from another branch', async () => {
     git(project.root, 'commit', '--allow-empty', '--message', 'First');
     git(project.root, 'checkout', '-b', 'automation');
-    assert.equal((await readSite(project)).branch, 'main');
+    assert.equal((await readCiFacts(project)).branch, 'main');
     git(project.root, 'symbolic-ref', 'refs/remotes/origin/HEAD', 'refs/remotes/origin/trunk');
-    assert.equal((await readSite(project)).branch, 'trunk');
+    assert.equal((await readCiFacts(project)).branch, 'trunk');
     const remotes = {
       'https://user:token@github.example/me/home.lab.git': 'me/home.lab',
       'ssh://git@github.example:22/me/home': 'me/home',
@@ -106,12 +106,13 @@ describe('ci init', () => {
     };
     for (const [url, expected] of Object.entries(remotes)) {
       git(project.root, 'remote', 'set-url', 'origin', url);
-      assert.equal((await readSite(project)).repository, expected, url);
+      assert.equal((await readCiFacts(project)).repository, expected, url);
     }
   });
 
   it("names the bucket only if Pulumi.yaml does not, and without the user's profile", async () => {
-    const named = async () => /PULUMI_BACKEND_URL: (.*)/.exec(generatedFiles(await readSite(project))[ROLLOUT]!)?.[1];
+    const named = async () =>
+      /PULUMI_BACKEND_URL: (.*)/.exec(generatedFiles(await readCiFacts(project))[ROLLOUT]!)?.[1];
     assert.equal(await named(), undefined);
     for (const url of ['s3://other?profile=me&region=r', 's3://other?region=r&profile=me']) {
       process.env.PULUMI_BACKEND_URL = url;
@@ -124,7 +125,7 @@ describe('ci init', () => {
       start(backend);
       saveAccess(project, 'root@pam!ci=only-for-the-test');
       const text = await next();
-      const files = Object.values(generatedFiles(await readSite(project))).join('');
+      const files = Object.values(generatedFiles(await readCiFacts(project))).join('');
       for (const [, name = ''] of files.matchAll(/\b(?:secrets|vars)\.([A-Z_]+)/g))
         assert.ok(text.includes(name), name);
       assert.doesNotMatch(text, /only-for-the-test/);

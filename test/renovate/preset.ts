@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { writeFiles } from '../../driver/cli/ci/init/files';
 import { PRESET } from '../../driver/cli/ci/init/renovatePreset';
-import { readSite } from '../../driver/cli/ci/init/site';
+import { readCiFacts } from '../../driver/cli/ci/init/facts';
 import { moveProposedRelease } from '../../driver/cli/ci/proposedRelease';
 import { readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { git } from '../support/actionsRunner';
@@ -44,7 +44,7 @@ export async function checkPreset(renovate: Renovate): Promise<void> {
     // Both slots have the same Kubernetes version, and the active one comes second.
     writeFileSync(stackFile, readFileSync(stackFile, 'utf8').replace('talos: v1.13.9', 'talos: v1.13.8'));
     await setRelease(stackFile, { talos: 'v1.13.9' });
-    writeFiles(await readSite(project), false);
+    writeFiles(await readCiFacts(project), false);
     await renovate.validate(PRESET, root);
     passed(`renovate-config-validator --strict ${PRESET}`);
     addUsersFiles(root, `http://127.0.0.1:${(server.address() as AddressInfo).port}/preset.json5`);

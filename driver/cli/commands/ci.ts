@@ -12,7 +12,7 @@ import { repositoryFrom } from '../ci/github';
 import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
 import { writeFiles } from '../ci/init/files';
 import { instructions } from '../ci/init/instructions';
-import { readSite } from '../ci/init/site';
+import { readCiFacts } from '../ci/init/facts';
 import { finding, syncIssue, type Finding } from '../ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
@@ -36,16 +36,18 @@ import { rollCommand } from './roll';
 /** `prox-ops ci init`: writes the workflows and a Renovate preset into the repository, and shows what to set up. */
 export async function ciInitCommand(options: CommonOptions & { overwrite?: boolean }): Promise<ExitCode> {
   const project = projectFrom(options);
-  const site = await readSite(project);
-  const files = writeFiles(site, options.overwrite === true);
-  const next = instructions(site, project);
+  const facts = await readCiFacts(project);
+  const files = writeFiles(facts, options.overwrite === true);
+  const next = instructions(facts, project);
   const text = [
-    `For the stack ${site.stack}, in ${site.root}:`,
+    `For the stack ${facts.stack}, in ${facts.root}:`,
     ...Object.entries(files).map(([path, change]) => `  ${change.padEnd(9)} ${path}`),
     '\nNext:',
     ...next.map((step, index) => `${index + 1}. ${step.replaceAll(/\n(?=.)/g, '\n   ')}`),
   ];
-  printText(`${options.json === true ? JSON.stringify({ root: site.root, files, next }, null, 2) : text.join('\n')}\n`);
+  printText(
+    `${options.json === true ? JSON.stringify({ root: facts.root, files, next }, null, 2) : text.join('\n')}\n`,
+  );
   return ExitCode.ok;
 }
 

@@ -17,7 +17,7 @@ import { askAccess, type AccessAnswers } from './access';
 import { refused, untilRight, type Dialog } from './dialog';
 import { place, proposeSize, type Size } from './placement';
 import { folderOfCiliumValues } from './scaffold';
-import { nameserversFor, readSite, type Site } from './site';
+import { nameserversFor, readInitFacts, type InitFacts } from './facts';
 import { stackText, type NewStack } from './stackText';
 import { chooseStorages, type Storages } from './storages';
 
@@ -47,27 +47,27 @@ export interface Proposal {
 /** Reads Proxmox, asks what is missing, and composes a stack file. Writes nothing. @throws CommandError. */
 export async function propose(project: Project, answers: Answers, dialog: Dialog): Promise<Proposal> {
   const { endpoint, token, certificate, client } = await askAccess(answers, dialog);
-  const site = await readSite(client);
-  refuseKnownName(site, project.stackName);
-  refuseUniqueIds(site);
-  const { network } = site;
+  const facts = await readInitFacts(client);
+  refuseKnownName(facts, project.stackName);
+  refuseUniqueIds(facts);
+  const { network } = facts;
   if (!network)
     throw refused(
-      `Expected a bridge with an address and a gateway on ${site.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
+      `Expected a bridge with an address and a gateway on ${facts.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
         `run prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
     );
-  const connected = site.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
+  const connected = facts.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
   const storages = chooseStorages(connected, answers.storage);
-  for (const line of leftOut(site, network.bridge, storages)) dialog.report(line);
+  for (const line of leftOut(facts, network.bridge, storages)) dialog.report(line);
   const size = await chooseSize(storages, answers, dialog);
   const stack: NewStack = {
     ...{ name: project.stackName, endpoint, certificate, network, storages, cni: answers.cni },
-    nameservers: nameserversFor(network, site.nameservers),
-    usedIds: site.usedIds,
-    idRules: site.idRules,
+    nameservers: nameserversFor(network, facts.nameservers),
+    usedIds: facts.usedIds,
+    idRules: facts.idRules,
     placement: place(storages, size),
     firstAddress: await untilRight(dialog, answers.address, () =>
-      chooseAddress(site, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
+      chooseAddress(facts, network.subnet, size.controlPlanes + size.workers + 1, answers, dialog),
     ),
     release: releaseOf(answers),
     imageFactory: answers.imageFactory,
@@ -80,7 +80,7 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
 }
 
 /** MAC addresses, machine UUIDs and the owners of data disks depend on the names of the cluster and its nodes. */
-function refuseKnownName({ vms }: Site, name: string): void {
+function refuseKnownName({ vms }: InitFacts, name: string): void {
   const node = vms.find(({ config }) => {
     const tags = tagsIn(config['tags']);
     return tags.includes('prox-ops') && tags.includes(name) && nodeOfHolder(tags, name) === undefined;
@@ -91,7 +91,7 @@ function refuseKnownName({ vms }: Site, name: string): void {
   );
 }
 
-function refuseUniqueIds({ idRules }: Site): void {
+function refuseUniqueIds({ idRules }: InitFacts): void {
   const problem = idRules && idProblem(idRules, idRules.lower);
   if (problem)
     throw new Blocked(
@@ -100,8 +100,8 @@ function refuseUniqueIds({ idRules }: Site): void {
 }
 
 /** Why hosts get no node. */
-function leftOut({ hosts, offline }: Site, bridge: string, chosen: Storages): string[] {
-  const lacks = ({ bridges, storages }: Site['hosts'][number]): string => {
+function leftOut({ hosts, offline }: InitFacts, bridge: string, chosen: Storages): string[] {
+  const lacks = ({ bridges, storages }: InitFacts['hosts'][number]): string => {
     if (!bridges.includes(bridge)) return `no bridge ${bridge}`;
     const missing = [chosen.disks, chosen.images].find((name) => !storages.some((one) => one.name === name));
     return missing === undefined ? 'too little memory, CPU or disk space for a node' : `no storage ${missing}`;
@@ -177,7 +177,7 @@ async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog):
 
 /** The first of `count` unused addresses. */
 async function chooseAddress(
-  { addresses }: Site,
+  { addresses }: InitFacts,
   subnet: string,
   count: number,
   { address }: Answers,

@@ -8,7 +8,7 @@ import type { Release } from '../../../config/schema';
 import { Blocked } from '../../run/exit';
 import { range } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
-import type { Network } from './site';
+import type { Network } from './facts';
 import type { Storages } from './storages';
 
 /** Everything that a new stack file needs. */

@@ -242,7 +242,7 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
   const { vmId, host, storage, node } = order;
   const volumes = await readVolumes(api, host, storage, 'images');
   for (let id = holderId(vmId, order.slot); id < LAST_ID; id++) {
-    await assertIdIsAllowed((path) => api.call('GET', path), id);
+    await assertIdIsAllowed(api, id);
     if (!(await isIdFree(api, id))) continue;
     const left = volumes.find(({ vmid }) => vmid === id);
     if (!left) return id;

@@ -43,7 +43,7 @@ export interface GuardedVm extends VmDevices {
  */
 export async function assertIdIsFree(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
   const api = new ProxmoxClient(access.endpoint, access.token);
-  await assertIdIsAllowed((path) => api.get(path), vm.vmId);
+  await assertIdIsAllowed(api, vm.vmId);
   if (await api.isIdFree(vm.vmId)) return;
   // The list omits machines that the token may not see, so the holder may be unknown.
   const holder = (await api.list()).find((row) => row.vmid === vm.vmId);

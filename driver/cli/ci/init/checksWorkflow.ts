@@ -1,4 +1,4 @@
-import type { Site } from './site';
+import type { CiFacts } from './facts';
 import {
   ACTIONS,
   clusterJob,
@@ -15,7 +15,7 @@ import {
 const MINUTES = 30;
 
 /** Watches the cluster between rollouts. */
-export function checksWorkflow(site: Site): string {
+export function checksWorkflow(facts: CiFacts): string {
   return `# Checks health, versions and the age of secrets. Opens an issue for each failed check, and closes it when it passes.
 name: prox-ops checks
 on:
@@ -25,22 +25,22 @@ on:
 concurrency:
   group: prox-ops-checks
   cancel-in-progress: false
-${preamble(site)}
+${preamble(facts)}
 
   run:
     name: run
-    if: ${trusted(site)}
-    ${clusterJob(site, 'plan', MINUTES)}
+    if: ${trusted(facts)}
+    ${clusterJob(facts, 'plan', MINUTES)}
     steps:
-      ${install(site)}
-      ${signIn(site, 'plan', MINUTES)}
+      ${install(facts)}
+      ${signIn(facts, 'plan', MINUTES)}
       - run: ${PROX_OPS} ci checks results.json
         env:
-          ${credentials(site)}
+          ${credentials(facts)}
       - uses: ${ACTIONS.upload}
         with:
           name: results
-          path: ${inProject(site, 'results.json')}
+          path: ${inProject(facts, 'results.json')}
 
   # A separate job, because its token can write.
   report:
@@ -53,12 +53,12 @@ ${preamble(site)}
       contents: read
       issues: write # To open and close issues.
     steps:
-      ${install(site)}
+      ${install(facts)}
       - if: needs.run.result == 'success'
         uses: ${ACTIONS.download}
         with:
           name: results
-          path: ${inProject(site, '.reports')}
+          path: ${inProject(facts, '.reports')}
       - if: needs.run.result == 'success'
         run: ${PROX_OPS} ci issues .reports/results.json
         env:

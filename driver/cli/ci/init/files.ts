@@ -6,7 +6,7 @@ import { checksWorkflow } from './checksWorkflow';
 import { planWorkflow } from './planWorkflow';
 import { PRESET, presetName, renovatePreset } from './renovatePreset';
 import { rolloutWorkflow } from './rolloutWorkflow';
-import type { Site } from './site';
+import type { CiFacts } from './facts';
 
 /** What happened to each file, by its path in the repository. */
 export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced'>;
@@ -19,27 +19,27 @@ const RENOVATE_FILES = ['renovate', '.github/renovate', '.gitlab/renovate', '.re
   .concat('.renovaterc');
 
 /** The workflows and the preset, by their paths in the repository. */
-export function generatedFiles(site: Site): Record<string, string> {
+export function generatedFiles(facts: CiFacts): Record<string, string> {
   const workflows = {
-    '.github/workflows/prox-ops-plan.yaml': planWorkflow(site),
-    '.github/workflows/prox-ops-rollout.yaml': rolloutWorkflow(site),
-    '.github/workflows/prox-ops-checks.yaml': checksWorkflow(site),
+    '.github/workflows/prox-ops-plan.yaml': planWorkflow(facts),
+    '.github/workflows/prox-ops-rollout.yaml': rolloutWorkflow(facts),
+    '.github/workflows/prox-ops-checks.yaml': checksWorkflow(facts),
   };
-  const all = { ...workflows, [PRESET]: renovatePreset(site, Object.keys(workflows)) };
+  const all = { ...workflows, [PRESET]: renovatePreset(facts, Object.keys(workflows)) };
   return Object.fromEntries(
     Object.entries(all).map(([path, text]) => {
       const comment = path === PRESET ? '//' : '#';
-      const first = `${comment} Written by \`prox-ops ci init\` for the stack ${site.stack}. Checksum: ${checksum(text)}`;
+      const first = `${comment} Written by \`prox-ops ci init\` for the stack ${facts.stack}. Checksum: ${checksum(text)}`;
       return [path, `${first}\n${text}`];
     }),
   );
 }
 
 /** Writes all files or none. @throws Blocked if one has content that would be lost, unless `overwrite` is set. */
-export function writeFiles(site: Site, overwrite: boolean): Written {
-  const files = Object.entries({ ...generatedFiles(site), ...firstRenovateFile(site) }).map(([path, text]) => {
-    const old = textOf(join(site.root, path));
-    return { path, text, old, problem: old === undefined ? undefined : whyKept(old, site.stack) };
+export function writeFiles(facts: CiFacts, overwrite: boolean): Written {
+  const files = Object.entries({ ...generatedFiles(facts), ...firstRenovateFile(facts) }).map(([path, text]) => {
+    const old = textOf(join(facts.root, path));
+    return { path, text, old, problem: old === undefined ? undefined : whyKept(old, facts.stack) };
   });
   const problems = files.flatMap(({ path, problem }) => (problem === undefined ? [] : [`${path}: ${problem}.`]));
   if (problems.length > 0 && !overwrite)
@@ -51,23 +51,23 @@ export function writeFiles(site: Site, overwrite: boolean): Written {
     if (old === undefined) written[path] = 'created';
     else if (old === text) written[path] = 'unchanged';
     else written[path] = problem === undefined ? 'updated' : 'replaced';
-    mkdirSync(dirname(join(site.root, path)), { recursive: true });
-    if (old !== text) writeFileSync(join(site.root, path), text);
+    mkdirSync(dirname(join(facts.root, path)), { recursive: true });
+    if (old !== text) writeFileSync(join(facts.root, path), text);
   }
   return written;
 }
 
 /** The file with the repository's configuration of Renovate, and its text. It belongs to the user. */
-export function renovateFile({ root }: Site): { path: string; text: string } | undefined {
+export function renovateFile({ root }: CiFacts): { path: string; text: string } | undefined {
   const path = RENOVATE_FILES.find((name) => existsSync(join(root, name)));
   if (path !== undefined) return { path, text: textOf(join(root, path)) ?? '' };
   const text = textOf(join(root, 'package.json')) ?? '';
   return /"renovate":\s*\{/.test(text) ? { path: 'package.json', text } : undefined;
 }
 
-function firstRenovateFile(site: Site): Record<string, string> {
-  if (site.repository === undefined || renovateFile(site)) return {};
-  return { 'renovate.json': `${JSON.stringify({ extends: ['config:recommended', presetName(site)] }, null, 2)}\n` };
+function firstRenovateFile(facts: CiFacts): Record<string, string> {
+  if (facts.repository === undefined || renovateFile(facts)) return {};
+  return { 'renovate.json': `${JSON.stringify({ extends: ['config:recommended', presetName(facts)] }, null, 2)}\n` };
 }
 
 function whyKept(text: string, stack: string): string | undefined {

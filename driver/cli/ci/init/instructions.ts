@@ -7,12 +7,12 @@ import { TRUST_BRANCHES } from '../guard';
 import { renovateFile } from './files';
 import { PRESET, presetName } from './renovatePreset';
 import { NOTIFICATIONS, ROLLOUT_MINUTES } from './rolloutWorkflow';
-import { packageOutside, STATE_CA, type Site } from './site';
+import { packageOutside, STATE_CA, type CiFacts } from './facts';
 import { ENVIRONMENTS, sessionSeconds } from './steps';
 
 /** What the user must set up, one step each. Names files with secrets, never their content. */
-export function instructions(site: Site, project: Project): string[] {
-  const outside = packageOutside(site);
+export function instructions(facts: CiFacts, project: Project): string[] {
+  const outside = packageOutside(facts);
   const tarball =
     outside === undefined
       ? []
@@ -22,17 +22,17 @@ export function instructions(site: Site, project: Project): string[] {
   return [
     ...tarball,
     'Keep the repository private: a fork of a public one can send its own workflow to your runner.',
-    secretsStep(site, project),
-    ...bucketSteps(site),
-    `Add a self-hosted runner with the label ${site.runner}, which reaches Proxmox, the nodes and the bucket.\n` +
+    secretsStep(facts, project),
+    ...bucketSteps(facts),
+    `Add a self-hosted runner with the label ${facts.runner}, which reaches Proxmox, the nodes and the bucket.\n` +
       'For another label, set the repository variable ROLLOUT_RUNNER.',
-    renovateStep(site),
-    `Commit the files to ${site.branch} and push. To try the setup: gh workflow run prox-ops-checks.yaml\n` +
+    renovateStep(facts),
+    `Commit the files to ${facts.branch} and push. To try the setup: gh workflow run prox-ops-checks.yaml\n` +
       `Maintenance windows and the rest: ${packagePath('docs/automation.md')}`,
   ];
 }
 
-function secretsStep({ branch }: Site, { directory, stackName }: Project): string {
+function secretsStep({ branch }: CiFacts, { directory, stackName }: Project): string {
   const { passphrase, token } = savedAccess(directory, stackName);
   const from = (file: string): string => {
     const path = relative(process.cwd(), file);
@@ -55,7 +55,7 @@ On GitHub Free, a private repository has no environments. Set the secrets withou
 who can push a branch can read them: gh variable set ${TRUST_BRANCHES} --body true`;
 }
 
-function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: Site): string[] {
+function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): string[] {
   const regionStep =
     region === undefined ? ['Set the repository variable STATE_REGION to the region of the bucket.'] : [];
   if (endpoint === undefined)
@@ -72,12 +72,12 @@ function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: Site): string
   ];
 }
 
-function renovateStep(site: Site): string {
-  const file = renovateFile(site);
+function renovateStep(facts: CiFacts): string {
+  const file = renovateFile(facts);
   const install = 'Enable Renovate for the repository.';
   if (file?.text.includes(PRESET) !== true)
     return (
-      `${install} In ${file?.path ?? 'renovate.json'}, add this to the end of "extends":\n  "${presetName(site)}"` +
+      `${install} In ${file?.path ?? 'renovate.json'}, add this to the end of "extends":\n  "${presetName(facts)}"` +
       (file?.text.includes('enabledManagers') === true ? '\nAdd "custom.jsonata" to "enabledManagers".' : '')
     );
   return install;

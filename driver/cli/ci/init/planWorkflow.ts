@@ -1,4 +1,4 @@
-import type { Site } from './site';
+import type { CiFacts } from './facts';
 import {
   ACTIONS,
   clusterJob,
@@ -18,26 +18,26 @@ const MINUTES = 30;
 export const BOT_EMAIL = '41898282+github-actions[bot]@users.noreply.github.com';
 
 /** Plans a pull request against the cluster, and posts the plan as a comment. */
-export function planWorkflow(site: Site): string {
-  const proposed = `"$GITHUB_WORKSPACE/.proposed/${site.folder}"`;
-  const paths = [site.stackFile, ...site.patchFiles].map((path) => JSON.stringify(path));
-  return `# Plans a pull request against the cluster. With pull_request_target, this file and all code come from ${site.branch}, so a
+export function planWorkflow(facts: CiFacts): string {
+  const proposed = `"$GITHUB_WORKSPACE/.proposed/${facts.folder}"`;
+  const paths = [facts.stackFile, ...facts.patchFiles].map((path) => JSON.stringify(path));
+  return `# Plans a pull request against the cluster. With pull_request_target, this file and all code come from ${facts.branch}, so a
 # branch cannot rewrite the job that has the secrets. Never run anything from .proposed/.
 name: prox-ops plan
 on:
   pull_request_target: # zizmor: ignore[dangerous-triggers]
-    branches: ['${site.branch}']
+    branches: ['${facts.branch}']
     paths: [${paths.join(', ')}]
 concurrency:
   group: prox-ops-plan-${expression('github.event.pull_request.number')}
   cancel-in-progress: true
-${preamble(site)}
+${preamble(facts)}
 
   # Renovate edits the active slot. This moves its release to the other one, so that a rollback remains possible.
   release:
     name: release
     if: >-
-      ${trusted(site)} &&
+      ${trusted(facts)} &&
       github.event.pull_request.head.repo.full_name == github.repository
     runs-on: ubuntu-24.04
     timeout-minutes: 15
@@ -46,7 +46,7 @@ ${preamble(site)}
     outputs:
       commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
     steps:
-      ${install(site)}
+      ${install(facts)}
       - uses: ${ACTIONS.checkout}
         with:
           ref: ${expression('github.event.pull_request.head.sha')}
@@ -61,7 +61,7 @@ ${preamble(site)}
         if: steps.release.outputs.moved == 'true'
         run: |
           git -c user.name='github-actions[bot]' -c user.email='${BOT_EMAIL}' \\
-            commit --message 'Keep the running release for a rollback' -- '${site.stackFile}'
+            commit --message 'Keep the running release for a rollback' -- '${facts.stackFile}'
           git push origin "HEAD:refs/heads/$BRANCH"
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
         working-directory: .proposed
@@ -71,12 +71,12 @@ ${preamble(site)}
   plan:
     name: plan
     needs: release
-    ${clusterJob(site, 'plan', MINUTES)}
+    ${clusterJob(facts, 'plan', MINUTES)}
     outputs:
       reports: ${expression('steps.reports.outputs.artifact-id')}
     steps:
-      ${install(site)}
-      ${signIn(site, 'plan', MINUTES)}
+      ${install(facts)}
+      ${signIn(facts, 'plan', MINUTES)}
       - uses: ${ACTIONS.checkout}
         with:
           ref: ${expression('needs.release.outputs.commit')}
@@ -89,17 +89,17 @@ ${preamble(site)}
       # Exit code 2 fails the job: a rollout would be blocked.
       - run: ${PROX_OPS} plan --out .reports/plan.md
         env:
-          ${credentials(site)}
+          ${credentials(facts)}
       - if: ${expression("!cancelled() && steps.take.outcome == 'success'")}
         run: ${PROX_OPS} check --roll --out .reports/policies.md
         env:
-          ${credentials(site)}
+          ${credentials(facts)}
       - id: reports
         if: ${expression('!cancelled()')}
         uses: ${ACTIONS.upload}
         with:
           name: reports
-          path: ${inProject(site, '.reports')}
+          path: ${inProject(facts, '.reports')}
           include-hidden-files: true
           if-no-files-found: ignore
 
@@ -114,11 +114,11 @@ ${preamble(site)}
       contents: read
       pull-requests: write # To write the comment.
     steps:
-      ${install(site)}
+      ${install(facts)}
       - uses: ${ACTIONS.download}
         with:
           name: reports
-          path: ${inProject(site, '.reports')}
+          path: ${inProject(facts, '.reports')}
       - run: |
           for report in .reports/*.md; do
             ${PROX_OPS} ci comment "$(basename "$report" .md)" "$report"

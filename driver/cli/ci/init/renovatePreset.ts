@@ -1,5 +1,5 @@
 import { BOT_EMAIL } from './planWorkflow';
-import type { Site } from './site';
+import type { CiFacts } from './facts';
 
 export const PRESET = '.github/prox-ops-renovate.json5';
 
@@ -7,7 +7,7 @@ export const PRESET = '.github/prox-ops-renovate.json5';
  * Rules for the releases in the stack file. A preset passes all its options to the configuration that extends it, so this one
  * sets nothing that changes other updates.
  */
-export function renovatePreset({ stackFile }: Site, workflows: string[]): string {
+export function renovatePreset({ stackFile }: CiFacts, workflows: string[]): string {
   const ours = { matchFileNames: [stackFile], matchManagers: ['custom.jsonata'] };
   const manager = (key: string, depName: string, datasource: string, packageName: string): object => ({
     customType: 'jsonata',
@@ -64,6 +64,6 @@ export function renovatePreset({ stackFile }: Site, workflows: string[]): string
 }
 
 /** The entry for `extends` in the configuration of the repository. */
-export function presetName({ repository = 'OWNER/REPOSITORY' }: Site): string {
+export function presetName({ repository = 'OWNER/REPOSITORY' }: CiFacts): string {
   return `local>${repository}//${PRESET}`;
 }

@@ -1,4 +1,4 @@
-import type { Site } from './site';
+import type { CiFacts } from './facts';
 import {
   ACTIONS,
   clusterJob,
@@ -25,14 +25,14 @@ export const NOTIFICATIONS = [
 ];
 
 /** Rolls out what was merged. */
-export function rolloutWorkflow(site: Site): string {
+export function rolloutWorkflow(facts: CiFacts): string {
   return `# Rolls out a merged release, inside the maintenance windows of the stack file. The schedule starts or continues it when a
 # window opens. A run by hand applies every change at once. To stop all rollouts, disable this workflow.
 name: prox-ops rollout
 on:
   push:
-    branches: ['${site.branch}']
-    paths: ['${site.stackFile}']
+    branches: ['${facts.branch}']
+    paths: ['${facts.stackFile}']
   schedule:
     - cron: '7 * * * *'
   workflow_dispatch:
@@ -55,29 +55,29 @@ on:
 concurrency:
   group: prox-ops-rollout
   cancel-in-progress: false
-${preamble(site)}
+${preamble(facts)}
 
   roll:
     name: roll
-    if: ${trusted(site)}
+    if: ${trusted(facts)}
     outputs:
       handed-over: ${expression('steps.roll.outputs.handed-over')}
-    ${rollJob(site, true)}
+    ${rollJob(facts, true)}
 
   # Continues on another runner if the first one is on the node that is replaced next.
   continue:
     name: continue
     needs: roll
     if: needs.roll.outputs.handed-over == 'true'
-    ${rollJob(site, false)}
+    ${rollJob(facts, false)}
 `;
 }
 
-function rollJob(site: Site, canHandOver: boolean): string {
-  return `${clusterJob(site, 'production', ROLLOUT_MINUTES)}
+function rollJob(facts: CiFacts, canHandOver: boolean): string {
+  return `${clusterJob(facts, 'production', ROLLOUT_MINUTES)}
     steps:
-      ${install(site)}
-      ${signIn(site, 'production', ROLLOUT_MINUTES)}
+      ${install(facts)}
+      ${signIn(facts, 'production', ROLLOUT_MINUTES)}
       # With exec, prox-ops gets the signal when the job is cancelled.
       - id: roll
         run: exec ${PROX_OPS} ci roll
@@ -91,18 +91,18 @@ function rollJob(site: Site, canHandOver: boolean): string {
           ROLL_STRATEGY: ${expression("inputs.strategy != 'as in the stack file' && inputs.strategy || ''")}
           ROLL_APPROVE_MAJOR: ${expression('inputs.approve-major')}
           ROLL_REASON: ${expression('inputs.reason')}
-          ${credentials(site, ...NOTIFICATIONS)}
+          ${credentials(facts, ...NOTIFICATIONS)}
       # GitHub kills a cancelled step after ten seconds, which is too short to restore a node. So this step does it.
       - if: cancelled() && steps.roll.outcome != 'skipped'
         run: exec ${PROX_OPS} ci stopped
         env:
-          ${credentials(site)}
+          ${credentials(facts)}
       # Event log and reports. etcd snapshots are in another folder.
       - if: always()
         uses: ${ACTIONS.upload}
         with:
           name: report-${expression('github.job')}
-          path: ${inProject(site, '.prox-ops/runs')}
+          path: ${inProject(facts, '.prox-ops/runs')}
           include-hidden-files: true
           if-no-files-found: ignore`;
 }

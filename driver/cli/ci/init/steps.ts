@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { PUBLIC_REPOSITORY, TRUST_BRANCHES } from '../guard';
-import { STATE_CA, type Site } from './site';
+import { STATE_CA, type CiFacts } from './facts';
 
 /* The parts that the generated workflows share. */
 
@@ -29,13 +29,13 @@ export function lines(indent: number, ...all: (string | false)[]): string {
 }
 
 /** A path of the project as actions need it: from the root of the repository. */
-export function inProject({ folder }: Site, path: string): string {
+export function inProject({ folder }: CiFacts, path: string): string {
   return posix.join(folder, path);
 }
 
 /** What follows the triggers of each workflow, up to the first job. */
-export function preamble(site: Site): string {
-  const { stack, bucket, folder } = site;
+export function preamble(facts: CiFacts): string {
+  const { stack, bucket, folder } = facts;
   return `permissions: {}
 defaults:
   run:
@@ -58,26 +58,26 @@ jobs:
 }
 
 /** The condition of each job that a trigger starts directly. */
-export function trusted({ branch }: Site): string {
+export function trusted({ branch }: CiFacts): string {
   return `github.event.repository.private && github.ref == 'refs/heads/${branch}'`;
 }
 
 /** The keys of a job that reaches the cluster. It cannot write to GitHub. */
-export function clusterJob(site: Site, environment: Environment, minutes: number): string {
+export function clusterJob(facts: CiFacts, environment: Environment, minutes: number): string {
   return lines(
     4,
-    `runs-on: ${expression(`vars.ROLLOUT_RUNNER || '${site.runner}'`)}`,
+    `runs-on: ${expression(`vars.ROLLOUT_RUNNER || '${facts.runner}'`)}`,
     `environment: ${environment}`,
     `timeout-minutes: ${minutes}`,
     'permissions:',
     '  contents: read',
     '  actions: read # To check the settings of the environment.',
-    site.bucket.endpoint === undefined && '  id-token: write # To access the state bucket without a key.',
+    facts.bucket.endpoint === undefined && '  id-token: write # To access the state bucket without a key.',
   );
 }
 
 /** Steps that install the default branch. A self-hosted runner need not have Node. */
-export function install({ branch }: Site): string {
+export function install({ branch }: CiFacts): string {
   // The newest commit: a run that waited, or is repeated later, must not bring back an older release.
   return `- uses: ${ACTIONS.checkout}
         with:
@@ -90,7 +90,7 @@ export function install({ branch }: Site): string {
 }
 
 /** Steps that precede the first use of credentials. @param minutes of the job: the AWS session must outlast it. */
-export function signIn({ bucket }: Site, environment: Environment, minutes: number): string {
+export function signIn({ bucket }: CiFacts, environment: Environment, minutes: number): string {
   const guard = `- run: ${PROX_OPS} ci guard ${environment}
         env:
           GITHUB_TOKEN: ${expression('github.token')}
@@ -110,7 +110,7 @@ export function sessionSeconds(jobMinutes: number): number {
 }
 
 /** The variables of a step that reaches the cluster. Only such steps get them, and `npm ci` does not. */
-export function credentials({ bucket, hasStateCa }: Site, ...others: string[]): string {
+export function credentials({ bucket, hasStateCa }: CiFacts, ...others: string[]): string {
   const secret = (name: string): string => `${name}: ${expression(`secrets.${name}`)}`;
   // The login has set these if there is a role.
   const key = (name: string): string =>

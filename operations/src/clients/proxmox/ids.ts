@@ -38,8 +38,8 @@ export function idProblem(
 }
 
 /** Call before an id is looked up: Proxmox answers for a forbidden one as for a used one. @throws Error with the rule. */
-export async function assertIdIsAllowed(get: <T>(path: string) => Promise<T>, vmId: number): Promise<void> {
-  const problem = idProblem(await readIdRules({ get }), vmId);
+export async function assertIdIsAllowed(api: Reader, vmId: number): Promise<void> {
+  const problem = idProblem(await readIdRules(api), vmId);
   if (problem)
     throw new Error(`VM id ${vmId}: expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`);
 }

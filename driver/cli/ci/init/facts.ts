@@ -12,7 +12,7 @@ import { git } from '../git';
 export const STATE_CA = '.github/state-ca.pem';
 
 /** Everything that the generated files depend on. Paths are relative to `root`. */
-export interface Site {
+export interface CiFacts {
   /** Of the Git repository. */
   root: string;
   /** Of the project: `.` or `clusters/home`. */
@@ -38,7 +38,7 @@ interface Bucket {
 }
 
 /** Reads the project and its repository. @throws Blocked if workflows could not run there. */
-export async function readSite(project: Project): Promise<Site> {
+export async function readCiFacts(project: Project): Promise<CiFacts> {
   const { directory, stackName } = project;
   const config = await readStackFile(project.stackFile);
   const bucket = bucketOf(directory);
@@ -73,7 +73,7 @@ export async function readSite(project: Project): Promise<Site> {
 }
 
 /** The file that prox-ops was installed from, if a checkout of the repository would not have it. */
-export function packageOutside({ root, folder }: Site): string | undefined {
+export function packageOutside({ root, folder }: CiFacts): string | undefined {
   const manifest = readFileSync(join(root, folder, 'package.json'), 'utf8');
   const file = /"prox-ops":\s*"file:([^"]+)"/.exec(manifest)?.[1];
   return file === undefined || resolve(root, folder, file).startsWith(root + sep) ? undefined : file;

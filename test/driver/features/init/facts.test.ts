@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findNetwork, nameserversFor, type Interface } from '../../../../driver/features/init/site';
+import { findNetwork, nameserversFor, type Interface } from '../../../../driver/features/init/facts';
 
 describe('the network of a new cluster', () => {
   const bridge: Interface = { iface: 'vmbr0', type: 'bridge' };

@@ -6,7 +6,7 @@ import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/
 import { contains, hostOf, networkOf, parseNetwork } from '../../../config/ip';
 
 /** What a new cluster can use. */
-export interface Site extends Details {
+export interface InitFacts extends Details {
   /** Ids of all guests. */
   usedIds: Set<number>;
   idRules: IdRules | undefined;
@@ -38,7 +38,7 @@ export interface Interface {
 }
 
 /** Reads everything that the proposal depends on. Changes nothing. @throws ProxmoxError. */
-export async function readSite(client: ProxmoxClient): Promise<Site> {
+export async function readInitFacts(client: ProxmoxClient): Promise<InitFacts> {
   const site = await client.site();
   const details = await readDetails(client, { ...site, storages: site.storages.filter(({ available }) => available) });
   const { hosts, vms } = details;

@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process';
-import type { Readable } from 'node:stream';
 import type { PulumiCommand } from '@pulumi/pulumi/automation';
 import * as automationErrors from '@pulumi/pulumi/automation/errors';
+import { type Ended, startProgram } from '@prox-ops/operations/runtime/startProgram';
 import { CommandError } from '../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 import { endedBy, passphraseProblem } from './engineFailure';
@@ -64,15 +63,10 @@ function call(
 ): Promise<CallResult> {
   return new Promise((resolve, reject) => {
     const env = cliEnvironment(args, { ...process.env, ...environment, PULUMI_AUTOMATION_API: 'true' });
-    const child = spawn(command, [...args, '--non-interactive'], {
-      cwd,
-      env,
-      detached: true,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
+    const { child, ended } = startProgram(command, [...args, '--non-interactive'], { cwd, env });
     if (child.pid !== undefined) ownEngines.add(child.pid);
-    const stdout = collected(child.stdout, onOutput);
-    const stderr = collected(child.stderr, onError);
+    if (onOutput) child.stdout?.on('data', onOutput);
+    if (onError) child.stderr?.on('data', onError);
     const interrupt = () => child.kill('SIGINT');
     signal?.addEventListener('abort', interrupt);
     // After SIGINT, the engine would still wait to write the state. The next run cleans up as after a crash.
@@ -89,32 +83,19 @@ function call(
       void fallsSilent(cwd, env, timeout, watch.signal).then((isSilent) => {
         if (isSilent) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
       });
-    child.on('error', (error) => {
-      clearTimeout(timer);
-      watch.abort();
-      reject(failed(NOT_STARTED, `${command}: ${error.message}`, error));
-    });
-    child.on('close', (code, ended) => {
-      clearTimeout(timer);
-      watch.abort();
-      signal?.removeEventListener('abort', interrupt);
-      if (code === 0) resolve({ stdout: stdout().replace(/\r?\n$/, ''), stderr: stderr(), code });
-      else {
-        const how = ended === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), ended);
-        reject(passphraseProblem(stderr(), env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr()}\n${stdout()}`));
-      }
-    });
+    const finish = ({ code, signal: killedBy, stdout, stderr }: Ended): void => {
+      if (code === 0) return resolve({ stdout: stdout.replace(/\r?\n$/, ''), stderr, code });
+      const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
+      reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
+    };
+    ended
+      .finally(() => {
+        clearTimeout(timer);
+        watch.abort();
+        signal?.removeEventListener('abort', interrupt);
+      })
+      .then(finish, (error: Error) => reject(failed(NOT_STARTED, `${command}: ${error.message}`, error)));
   });
-}
-
-/** @returns a function that returns the stream's text up to now. */
-function collected(stream: Readable, listener: Listener): () => string {
-  const chunks: string[] = [];
-  stream.setEncoding('utf8').on('data', (chunk: string) => {
-    chunks.push(chunk);
-    listener?.(chunk);
-  });
-  return () => chunks.join('');
 }
 
 function failed(code: number, stderr: string, err?: Error): Error {

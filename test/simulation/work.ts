@@ -2,7 +2,7 @@ import type { VirtualClock } from './clock';
 import type { RollRequest } from './request';
 import type { Scenario } from './scenario';
 import type { Any } from './world/apiServer';
-import type { Session } from './world/clients';
+import type { Session } from './world/session';
 import type { Vm } from './world/vm';
 import type { World } from './world/world';
 

@@ -6,7 +6,6 @@ import {
   type Kubernetes,
   type Linstor,
   type Proxmox,
-  type Session as Clients,
   type Talos,
 } from '@prox-ops/operations';
 import { checkNewSettings } from '../oneNodeFirst';
@@ -14,15 +13,8 @@ import type { Process } from '../process';
 import type { Any } from './apiServer';
 import type { Vm } from './vm';
 import { ProxmoxTasks } from './proxmoxTasks';
+import type { Session } from './session';
 import type { World } from './world';
-
-export interface Session {
-  kubernetes: Kubernetes;
-  apiServers: Clients['apiServers'];
-  talos: Talos;
-  proxmox: Proxmox;
-  linstor?: Linstor;
-}
 
 /** Milliseconds until a client gives up. */
 const GIVES_UP = { kubernetes: 40_000 };

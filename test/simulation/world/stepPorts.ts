@@ -2,7 +2,8 @@ import type { Clock } from '@prox-ops/operations';
 import type { StepDeps } from '@prox-ops/operations/step/step';
 import type { Processes } from '@prox-ops/operations/runtime/processes';
 import type { Process } from '../process';
-import { sessionOf, type Session } from './clients';
+import { sessionOf } from './clients';
+import { type Session } from './session';
 import type { World } from './world';
 
 export interface StepPorts {

@@ -4,7 +4,7 @@ import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
 import { KUSTOMIZATION, Truth } from '../truth';
 import { ApiServer } from './apiServer';
-import type { Session } from './clients';
+import type { Session } from './session';
 import { LinstorWorld } from './linstor';
 import { LonghornWorld } from './longhorn';
 import { RookWorld } from './rook';

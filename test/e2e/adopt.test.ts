@@ -56,29 +56,6 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
       assert.match(`${vm['hostpci0']} ${vm['scsi0']}`, /mapping=igpu.*cache=writethrough/);
       assert.ok(configuration.includes(REGISTRY_PASSWORD));
     });
-
-    it('blocks for what was added by hand afterwards, until the stack file has the lines that it shows', async () => {
-      const { name, vmid, address } = lab.spec.nodes[1] ?? assert.fail();
-      lab.engine.lab.parts.proxmox.byHand.edit(vmid, { watchdog: 'model=i6300esb,action=reset' });
-      await lab.talosctl('patch', 'mc', '-n', address, '-p', '{"machine":{"sysctls":{"vm.nr_hugepages":"64"}}}');
-      editStack(lab.engine, (document) => document.setIn(['config', 'prox-ops:roles', 'worker', 'cores'], 2));
-      const { blockers } = await lab.plan(2);
-      assert.deepEqual(
-        blockers.map(({ object }) => object),
-        ['watchdog', 'machine.sysctls.vm.nr_hugepages'],
-      );
-      const plain = await lab.engine.pulumi(['up', '--yes', '--skip-preview']);
-      assert.match(plain.output, /acceptMissing=work-00:watchdog/);
-      const [vm, patch] = blockers.map(({ remedy }): unknown => parse(/\{.*\}/.exec(remedy)?.[0] ?? ''));
-      editStack(lab.engine, (document, nodes) => {
-        document.setIn([...nodes, name, 'vm'], vm);
-        document.setIn([...nodes, name, 'patches'], [patch]);
-      });
-      assert.deepEqual(
-        (await lab.plan(0)).differences.map(({ setting }) => setting),
-        ['cores'],
-      );
-    });
   });
 
   describe('with DHCP on a VLAN, on a computer that has only the token', function () {

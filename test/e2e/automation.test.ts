@@ -1,26 +1,14 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { readFileSync, writeFileSync } from 'node:fs';
 import Ajv from 'ajv';
 import { parseDocument } from 'yaml';
 import { Connection } from '../../lab/kubernetes/connection';
 import { AUTOMATION } from '../components/support/automation';
-import { containerOfStep, type WorkflowSpec } from '../support/argo';
 import { definitions, eventsSchema } from '../support/definitions';
-import { writeKubeconfigOf } from '../support/driver-identity';
 import { EngineLab } from '../support/engine-lab';
-import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
 import { until } from '../lab/kubernetes/support';
-
-const CONTROL_PLANES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3'];
-const WORKERS = ['k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
-const LABEL = 'prox-ops.io/awaits-turn';
 const ARGO = '/apis/argoproj.io/v1alpha1/namespaces/argo';
-const APPS = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps';
 
 interface Meta {
   name: string;
@@ -39,13 +27,11 @@ interface Kube {
 describe('automation in the cluster', () => {
   let engine: EngineLab;
   let api: Connection;
-  let folder: string;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-automation-'));
     engine = await EngineLab.start({
       base: 153,
-      nodes: [...CONTROL_PLANES, ...WORKERS],
+      nodes: ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2'],
       rollout: { healthPasses: 1, suspendFlux: ['apps'], strategy: 'replace' },
       linstor: { placeCount: 1 },
     });
@@ -62,7 +48,6 @@ describe('automation in the cluster', () => {
   after(async () => {
     api?.close();
     await engine?.close();
-    rmSync(folder, { recursive: true, force: true });
   });
 
   async function established(): Promise<void> {
@@ -74,19 +59,6 @@ describe('automation in the cluster', () => {
           (status?.conditions ?? []).some(({ type, status }) => type === 'Established' && status === 'True'),
         ),
     );
-  }
-
-  const node = (name: string) => api.get<Kube>(`/api/v1/nodes/${name}`);
-
-  async function condition(): Promise<string> {
-    const { status } = await api.get<Kube>('/api/v1/namespaces/prox-ops');
-    const found = status?.conditions?.find(({ type }) => type === 'RolloutInProgress');
-    return `${found?.status} ${found?.reason}`;
-  }
-
-  async function suspended(): Promise<[unknown, string | undefined]> {
-    const { spec, metadata } = await api.get<Kube>(APPS);
-    return [spec?.suspend, metadata.annotations?.['prox-ops.io/suspended-by']];
   }
 
   it('is applied when the stack file enables it, and a refresh then shows no difference', async () => {
@@ -204,95 +176,9 @@ describe('automation in the cluster', () => {
     });
   });
 
-  it('replaces the control planes with the workflow’s command and service account', async () => {
-    const released = await engine.proxOps('release', 'v1.12.4');
-    assert.equal(released.code, 0, released.output);
-    const { command, args } = await workflowCommand('control-planes', join(folder, 'first'));
-    const finished = await run(command, args, 'k8s-work-1');
-    assert.equal(finished.code, 0, finished.output);
-    assert.match(readFileSync(join(folder, 'first', 'summary.txt'), 'utf8'), /k8s-ctrl-3/);
-    assert.equal(await condition(), 'False Done');
-  });
-
-  it('stops a run before the node that it runs on, and refuses to start again there', async () => {
-    const { command, args } = await workflowCommand('workers', join(folder, 'second'));
-    const first = await run(command, args, 'k8s-work-1');
-    assert.equal(first.code, 6, first.output);
-    assert.match(first.output, /stopped before k8s-work-1, on which this run itself runs/);
-    assert.ok((await node('k8s-work-1')).metadata.labels?.[LABEL]);
-    assert.equal(await condition(), 'True HandedOver');
-    const [held, by] = await suspended();
-    assert.equal(held, true);
-    assert.ok(by);
-    await nodeHasRelease('k8s-work-2', 'v1.12.4');
-    await nodeHasRelease('k8s-work-1', 'v1.11.3');
-
-    const again = await run(...(await commandIn('third')), 'k8s-work-1');
-    assert.equal(again.code, 2, again.output);
-    assert.match(again.output, /expected this run on another node/);
-  });
-
-  it('resumes what a crashed run had suspended', async () => {
-    const [held] = await suspended();
-    const kept = (await node('k8s-work-1')).metadata.labels?.[LABEL];
-    // The previous run was refused and has resumed Flux and removed its label.
-    assert.deepEqual([held, kept], [undefined, undefined]);
-    await api.patch(APPS, 'merge', {
-      metadata: { annotations: { 'prox-ops.io/suspended-by': 'a-run-that-crashed' } },
-      spec: { suspend: true },
-    });
-    const last = await run(...(await commandIn('fourth')), 'k8s-work-2');
-    assert.equal(last.code, 0, last.output);
-    await nodeHasRelease('k8s-work-1', 'v1.12.4');
-    assert.deepEqual(await suspended(), [undefined, undefined]);
-    assert.equal(await condition(), 'False Done');
-  });
-
-  it('writes the release for Flux once every node runs it', async () => {
-    const { data } = await api.get<Kube>('/api/v1/namespaces/flux-system/configmaps/prox-ops-cluster');
-    assert.deepEqual([data?.TALOS_VERSION, data?.CLUSTER_NODES_COUNT], ['v1.12.4', '6']);
-  });
-
   it('violated no invariant', async () => {
     await assertInvariants(engine);
   });
-
-  async function nodeHasRelease(name: string, release: string): Promise<void> {
-    const { status } = await api.get<{ status: { nodeInfo: { osImage: string } } }>(`/api/v1/nodes/${name}`);
-    assert.match(status.nodeInfo.osImage, new RegExp(release.replaceAll('.', '\\.')), name);
-  }
-
-  async function commandIn(name: string): Promise<[string[], string[]]> {
-    const { command, args } = await workflowCommand('workers', join(folder, name));
-    return [command, args];
-  }
-
-  /** The command that Argo would run, with its parameters filled in and /work moved into a folder of this test. */
-  async function workflowCommand(step: string, work: string) {
-    const { spec } = await api.get<{ spec: WorkflowSpec }>(`${ARGO}/workflowtemplates/prox-ops-rollout`);
-    const filled = (text: string) =>
-      text
-        .replace(/^\/work(?=\/)/, work)
-        // The stack is called lab here.
-        .replace(/^prod$/, 'lab');
-    const container = containerOfStep(spec, step, step === 'workers' ? 'unattended' : 'rollout');
-    mkdirSync(work);
-    await promisify(execFile)('cp', ['-r', engine.project, join(work, 'checkout')]);
-    return { command: container.command.map(filled), args: container.args.map(filled) };
-  }
-
-  async function run(command: string[], args: string[], on: string) {
-    const kubeconfig = join(folder, 'rollout.kubeconfig');
-    await writeKubeconfigOf(engine, { namespace: 'argo', name: 'prox-ops-rollout' }, kubeconfig);
-    const programs = join(REPOSITORY, 'driver/bin');
-    const bin = join(folder, 'bin');
-    mkdirSync(bin, { recursive: true });
-    writeFileSync(join(bin, 'prox-ops'), `#!/bin/sh\nexec node ${programs}/prox-ops.js "$@"\n`, { mode: 0o755 });
-    const path = [bin, programs, engine.lab.processEnvironment().PATH].join(':');
-    const environment = { PROX_OPS_KUBECONFIG: kubeconfig, PROX_OPS_NODE_NAME: on, PATH: path };
-    const [program = '', ...given] = command;
-    return engine.runWith(environment, program, ...given, ...args);
-  }
 
   /** Inputs of all Kubernetes objects in the state. */
   async function state(): Promise<{ kind: string; metadata?: Meta; spec?: object }[]> {

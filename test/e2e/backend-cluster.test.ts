@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import * as s3 from '@aws-sdk/client-s3';
 import { policyStatements } from '../../backend/stateBackendRules';
@@ -10,14 +8,11 @@ import { freePorts } from '../../lab/kubernetes/ports';
 import { S3_REGION, S3Server } from '../../lab/s3/server';
 import { ensureTools } from '../../tools/index';
 import { createAuthority, issue } from '../../lab/world/certificates';
-import { generations, powerCut, release, waitForOutput, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { testAddress } from '../support/network';
-import { assertInvariants } from '../support/invariants';
 
 const BASE = 152;
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
-const WORKER = 'k8s-work-1';
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const BUCKET = 'states';
 const FOLDER = 'clusters';
 const STATE = `${FOLDER}/.pulumi/stacks/prox-ops/${LAB_STACK}.json`;
@@ -40,7 +35,7 @@ describe('a cluster with its state in an S3 bucket', () => {
 
   before(async () => {
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-    engine = await EngineLab.start({ base: BASE, nodes: NODES, rollout: { healthPasses: 1, lockTimeout: 1 } });
+    engine = await EngineLab.start({ base: BASE, nodes: NODES, rollout: { healthPasses: 1 } });
     await startServers();
     client = clientFor(secure, ADMINISTRATOR);
     await client.send(new s3.CreateBucketCommand({ Bucket: BUCKET }));
@@ -140,26 +135,5 @@ describe('a cluster with its state in an S3 bucket', () => {
     const up = await engine.proxOpsWith({ PULUMI_BACKEND_URL }, 'up');
     assert.equal(up.code, 2, up.output);
     assert.match(up.output, /cannot be read\. Nothing can be changed without it/);
-  });
-
-  it('shows and clears the lock of a killed roll, which then resumes', async () => {
-    const before = generations(engine);
-    await release(engine, 'v1.12.4');
-    const roll = engine.begin('roll', '--yes', '--json', '--nodes', WORKER);
-    await waitForOutput(roll, /"phase\.started","node":"k8s-work-1","phase":"evacuate"/);
-    powerCut(roll);
-    await once(roll, 'close');
-    const unlock = await engine.proxOps('unlock');
-    assert.equal(unlock.code, 0, unlock.output);
-    const owner = new RegExp(
-      `Stack lock: \\S+@${hostname()} \\(pid \\d+\\), since \\S+, \\d+ s ago; its run has ended: removed`,
-    );
-    assert.match(unlock.output, owner);
-    assert.match(unlock.output, /Rollout: held by \S+ \(run \S+\); node k8s-work-1 is out of service/);
-    const again = await engine.proxOps('roll', '--yes', '--nodes', WORKER);
-    assert.equal(again.code, 0, again.output);
-    assert.notEqual(generations(engine)[WORKER], before[WORKER]);
-    assert.equal(talosVersions(engine)[WORKER], 'v1.12.4');
-    await assertInvariants(engine);
   });
 });

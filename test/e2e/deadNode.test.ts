@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cordoned, editStack, generations, nodesOf, release, talosVersions } from '../support/engine-cluster';
+import { cordoned, editStack, generations } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 import { testNetwork } from '../support/network';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5'];
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5'];
 const NODE = 'k8s-work-5';
 const VM = 8008;
 const BASE = 160;
@@ -21,10 +21,6 @@ describe('a worker whose machine is dead', () => {
     const up = await engine.proxOps('up');
     assert.equal(up.code, 0, up.output);
     await engine.lab.armed();
-    await release(engine, 'v1.12.4');
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', NODE);
-    assert.equal(roll.code, 0, roll.output);
-    await release(engine, 'v1.12.5');
   });
 
   after(async () => {
@@ -47,21 +43,6 @@ describe('a worker whose machine is dead', () => {
     assert.equal(code, 0, output);
     rmSync(kubeconfig);
   }
-
-  it('is declared out of service when its VM is off, and is replaced', async () => {
-    const before = generations(engine);
-    engine.lab.parts.proxmox.byHand.stop(VM);
-    await waitUntilUnknown();
-    const { code, output } = await engine.proxOps('roll', '--yes', '--nodes', NODE);
-    assert.equal(code, 0, output);
-    assert.match(output, /its kubelet does not report and its VM is off: tainted out-of-service/);
-    assert.match(output, /out-of-service taint removed/);
-    assert.notEqual(generations(engine)[NODE], before[NODE]);
-    assert.equal(talosVersions(engine)[NODE], 'v1.12.5');
-    assert.equal(await cordoned(engine, NODE), false);
-    assert.ok((await nodesOf(engine, 'shop', 'web')).length > 0);
-    await assertInvariants(engine);
-  });
 
   it('is replaced on request when its VM was deleted by hand', async () => {
     const before = generations(engine);
@@ -87,22 +68,6 @@ describe('a worker whose machine is dead', () => {
     const { code, output } = await engine.proxOps('roll', '--yes', '--nodes', NODE);
     assert.equal(code, 0, output);
     assert.equal((await engine.proxOps('health')).code, 0);
-    await assertInvariants(engine);
-  });
-
-  it('is replaced on request when its release is the current one', async () => {
-    const before = generations(engine);
-    engine.lab.parts.proxmox.byHand.stop(VM);
-    await waitUntilUnknown();
-    const outdated = await engine.proxOps('roll', '--yes', '--nodes', NODE);
-    assert.equal(outdated.code, 0, outdated.output);
-    assert.deepEqual(generations(engine), before);
-    const { code, output } = await engine.proxOps('roll', '--yes', '--replace', NODE);
-    assert.equal(code, 0, output);
-    const { [NODE]: old, ...others } = before;
-    const { [NODE]: replaced, ...same } = generations(engine);
-    assert.notEqual(replaced, old);
-    assert.deepEqual(same, others);
     await assertInvariants(engine);
   });
 

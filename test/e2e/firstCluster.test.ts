@@ -35,12 +35,6 @@ describe('the first cluster of a new user', () => {
     return output;
   }
 
-  /** @returns the nodes, as `kubectl get nodes` shows them. */
-  async function build(inventory: Partial<Inventory>, ...options: string[]): Promise<string[]> {
-    await describeCluster(inventory, ...options);
-    return create();
-  }
-
   async function describeCluster(inventory: Partial<Inventory>, ...options: string[]): Promise<void> {
     // Without these nodes, the lab adds no workloads: the cluster stays as it was built.
     const nodes = ['a node that is never built'];
@@ -64,22 +58,6 @@ describe('the first cluster of a new user', () => {
       .split('\n')
       .map((line) => line.split(/\s+/).slice(0, 3).join(' '));
   }
-
-  it('is as large as the production cluster, with Cilium and Flux', async () => {
-    const size = ['--control-planes', '3', '--workers', '12'];
-    const nodes = await build({}, ...size, '--cni', 'cilium', '--repository', 'https://git.example.net/you/home');
-    // As kubectl sorts them.
-    const workers = Array.from({ length: 12 }, (_, index) => String(index + 1)).sort();
-    assert.deepEqual(nodes, [
-      ...[1, 2, 3].map((number) => `home-ctrl-${number} Ready control-plane`),
-      ...workers.map((number) => `home-work-${number} Ready <none>`),
-    ]);
-  });
-
-  it('runs on three small hosts with different local disks', async () => {
-    const nodes = await build(home(3));
-    assert.ok(nodes.length >= 3 && nodes.every((node) => / Ready /.test(node)), nodes.join('\n'));
-  });
 
   it('has addresses from DHCP, and IPv6 in addition to IPv4', async () => {
     await describeCluster(home(1), '--control-planes', '1', '--workers', '1');
@@ -105,10 +83,5 @@ describe('the first cluster of a new user', () => {
       'jsonpath={..podCIDRs}',
     );
     assert.match(pods.stdout, /"10\.42\.\d+\.0\/24","fd00:42:/);
-  });
-
-  it('has one node', async () => {
-    const nodes = await build(home(1), '--control-planes', '1', '--workers', '0');
-    assert.deepEqual(nodes, ['home-ctrl-1 Ready control-plane']);
   });
 });

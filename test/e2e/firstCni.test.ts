@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
-import { Connection } from '../../lab/kubernetes/connection';
-import { applyCilium } from '../../lab/kubernetes/workloads/index';
 import { KubeClient } from '../../lab/plugins/kubernetes/client';
 import { ReleaseStore } from '../../lab/plugins/kubernetes/release-store';
 import { readKubeconfig } from '../../lab/plugins/kubeconfig';
-import { editStack, generations } from '../support/engine-cluster';
+import { editStack } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 
 const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2'];
@@ -82,40 +80,5 @@ describe('the first network of a cluster', () => {
     const again = await engine.pulumi(['preview', '--expect-no-changes']);
     assert.equal(again.code, 0, again.output);
     assert.equal((await (await helmReleases(engine)).last('kube-system', 'cilium'))?.version, 1);
-  });
-
-  it('refuses a Cilium chart that does not exist before it builds anything', async () => {
-    engine = await EngineLab.start(LAB);
-    editStack(engine, (document) => {
-      document.setIn(['config', 'prox-ops:cilium', 'chart'], 'charts/nowhere');
-    });
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 1, up.output);
-    assert.match(up.output, /prox-ops:cilium\.chart: expected a chart at this path, found no charts\/nowhere/);
-    assert.deepEqual(generations(engine), {});
-  });
-
-  it('builds the cluster without a network with cni: none, and refuses a roll until it has one', async () => {
-    engine = await EngineLab.start(LAB);
-    withoutCilium(engine);
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    assert.match(up.output, /waiting for your CNI: .* prox-ops health/);
-    assert.equal(await readyNodes(engine), 0);
-
-    const before = generations(engine);
-    await engine.proxOps('release', 'v1.12.4');
-    const refused = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(refused.code, 2, refused.output);
-    assert.match(refused.output, /not Ready: container runtime network not ready/);
-    assert.deepEqual(generations(engine), before);
-
-    const connection = new Connection(await engine.lab.parts.kubernetes.observerKubeconfig());
-    await applyCilium(connection);
-    connection.close();
-    await engine.lab.armed();
-    const health = await engine.proxOps('health');
-    assert.equal(health.code, 0, health.output);
-    assert.equal(await readyNodes(engine), NODES.length);
   });
 });

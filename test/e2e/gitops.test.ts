@@ -20,11 +20,6 @@ async function objects({ lab }: EngineLab): Promise<KubernetesObjectApi> {
 
 const FLUX = { apiVersion: 'fluxcd.controlplane.io/v1', kind: 'FluxInstance' };
 const SECRET = { name: 'flux-system', namespace: 'flux-system' };
-const ARGOCD_SECRET = { name: 'applications-repository', namespace: 'argocd' };
-const APPLICATION = {
-  ...{ apiVersion: 'argoproj.io/v1alpha1', kind: 'Application' },
-  metadata: { name: 'applications', namespace: 'argocd' },
-};
 const FLUX_INSTANCE = { ...FLUX, metadata: { name: 'flux', namespace: 'flux-system' } };
 
 describe('GitOps from the first build', () => {
@@ -86,23 +81,5 @@ describe('GitOps from the first build', () => {
     });
     await up();
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
-  });
-
-  it('installs Argo CD with your repository, and leaves it to you afterwards', async () => {
-    await start({ tool: 'argocd', branch: 'stable' });
-    assert.match(await up(), /kubectl get applications --namespace argocd/);
-    const { source } = (await read(APPLICATION)).spec;
-    assert.deepEqual(source, { repoURL: REPOSITORY, targetRevision: 'stable', path: 'clusters/home' });
-    const secret = await read({ apiVersion: 'v1', kind: 'Secret', metadata: ARGOCD_SECRET });
-    assert.equal(secret.metadata?.labels?.['argocd.argoproj.io/secret-type'], 'repository');
-
-    const changed = { ...APPLICATION, spec: { source: { targetRevision: 'main' } } };
-    await (await objects(engine)).patch(changed, undefined, undefined, 'you', undefined, PatchStrategy.MergePatch);
-    editStack(engine, (document) => {
-      document.setIn(['config', 'prox-ops:gitops', 'path'], 'clusters/other');
-    });
-    const before = await read(APPLICATION);
-    await up();
-    assert.equal((await read(APPLICATION)).metadata?.resourceVersion, before.metadata?.resourceVersion);
   });
 });

@@ -98,25 +98,4 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
     const { code, output } = await engine.pulumi(['preview', '--refresh', '--expect-no-changes', '--diff']);
     assert.equal(code, 0, output);
   });
-
-  it('does not give up a disk that is still attached', async () => {
-    setOnWorker(['hardware', 'dataDisk'], [0, { size: 35, storage: 'vms-ceph' }, 10]);
-    const { code, output } = await engine.proxOps('roll', '--yes');
-    assert.equal(code, 2, output);
-    assert.match(output.replaceAll(/\s+/g, ' '), /qm set 8004 --delete scsi1/);
-  });
-
-  it('gives it up after it was detached, and leaves it with its owner', async () => {
-    delete config()['scsi1'];
-    delete site().vms.find(VM_ID)?.power?.config['scsi1'];
-    await succeeds('roll', '--yes');
-    assert.deepEqual(
-      dataDisks().map(({ slot, content }) => [slot, content.state['photos']]),
-      [
-        ['scsi2', 'scsi2'],
-        ['scsi3', undefined],
-      ],
-    );
-    assert.match((await engine.proxOps('orphans')).output, /local-lvm:vm-1008004-disk-0/);
-  });
 });

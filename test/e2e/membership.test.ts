@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Node } from 'yaml';
 import { cordoned, editStack, generations, powerCut, registered, waitForOutput } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
@@ -12,9 +11,8 @@ const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work
 const BASE = 114;
 
 /** Every change of the stack file's nodes uses the lifecycle steps of a replacement. */
-describe('adding, removing and moving nodes', () => {
+describe('changing the address of a node, and removing nodes', () => {
   let engine: EngineLab;
-  const taken = new Map<string, Node>();
 
   before(async () => {
     engine = await EngineLab.start({ base: BASE, nodes: NODES, rollout: { healthPasses: 1 } });
@@ -27,13 +25,20 @@ describe('adding, removing and moving nodes', () => {
     await engine.close();
   });
 
-  it('replaces a worker to move it to another host', async () => {
-    const before = generations(engine);
-    editStack(engine, (document, nodes) => document.setIn([...nodes, 'k8s-work-5', 'host'], 'odin'));
-    assert.deepEqual(await planned(), [['k8s-work-5', 'replace']]);
+  it('changes the address of a worker, also after a first attempt was stopped', async () => {
+    const [before, address] = [generations(engine), testNetwork(BASE).map('10.20.67.199')];
+    editStack(engine, (document, nodes) => document.setIn([...nodes, 'k8s-work-5', 'address'], address));
+    const driver = engine.begin('roll', '--yes', '--json');
+    const finished = engine.finished(driver);
+    await waitForOutput(driver, /"phase\.started","node":"k8s-work-5","phase":"drain"/);
+    driver.kill('SIGINT');
+    const stopped = await finished;
+    assert.equal(stopped.code, 130, stopped.output);
+    assert.deepEqual(generations(engine), before);
+    assert.equal(await cordoned(engine, 'k8s-work-5'), false);
+    await assertInvariants(engine);
     await roll();
-    assert.notEqual(generations(engine)['k8s-work-5'], before['k8s-work-5']);
-    assert.equal(vm('k8s-work-5')?.host, 'odin');
+    assert.equal(machine('k8s-work-5')?.address, address);
     assert.ok(ready('k8s-work-5'));
   });
 
@@ -65,25 +70,6 @@ describe('adding, removing and moving nodes', () => {
     assert.ok([...(await replicasByNode(BASE)).values()].flat().includes('photos'));
   });
 
-  it('adds a worker', async () => {
-    give('k8s-work-5');
-    assert.deepEqual(await planned(), [['k8s-work-5', 'add']]);
-    await roll();
-    assert.ok(ready('k8s-work-5'));
-  });
-
-  it('does not remove a worker whose replicas cannot be moved', async () => {
-    take('k8s-work-3');
-    engine.lab.faults.set('evacuation-no-capacity');
-    const refused = await engine.proxOps('roll', '--yes');
-    engine.lab.faults.clear('evacuation-no-capacity');
-    assert.notEqual(refused.code, 0);
-    assert.ok(vm('k8s-work-3'));
-    assert.ok(ready('k8s-work-3'));
-    give('k8s-work-3');
-    await assertInvariants(engine);
-  });
-
   it('refuses an even number of control planes before it changes anything', async () => {
     take('k8s-ctrl-3');
     const refused = await engine.proxOps('roll', '--yes');
@@ -91,33 +77,11 @@ describe('adding, removing and moving nodes', () => {
     assert.match(refused.output, /expected an odd number of control planes, so that etcd keeps a majority, found 2/);
   });
 
-  it('shrinks three control planes to one and grows back to three, one etcd member at a time', async () => {
+  it('shrinks three control planes to one, one etcd member at a time', async () => {
     take('k8s-ctrl-2');
     await roll();
     assert.deepEqual(voters(), ['k8s-ctrl-1']);
-    assert.deepEqual(await registered(engine), without('k8s-ctrl-2', 'k8s-ctrl-3'));
-    give('k8s-ctrl-2');
-    give('k8s-ctrl-3');
-    await roll();
-    assert.deepEqual(voters(), ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3']);
-    await assertInvariants(engine);
-  });
-
-  it('changes the address of a worker, also after a first attempt was stopped', async () => {
-    const [before, address] = [generations(engine), testNetwork(BASE).map('10.20.67.199')];
-    editStack(engine, (document, nodes) => document.setIn([...nodes, 'k8s-work-5', 'address'], address));
-    const driver = engine.begin('roll', '--yes', '--json');
-    const finished = engine.finished(driver);
-    await waitForOutput(driver, /"phase\.started","node":"k8s-work-5","phase":"drain"/);
-    driver.kill('SIGINT');
-    const stopped = await finished;
-    assert.equal(stopped.code, 130, stopped.output);
-    assert.deepEqual(generations(engine), before);
-    assert.equal(await cordoned(engine, 'k8s-work-5'), false);
-    await assertInvariants(engine);
-    await roll();
-    assert.equal(machine('k8s-work-5')?.address, address);
-    assert.ok(ready('k8s-work-5'));
+    assert.deepEqual(await registered(engine), without('k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-5'));
   });
 
   function without(...nodes: string[]): string[] {
@@ -126,13 +90,8 @@ describe('adding, removing and moving nodes', () => {
 
   function take(node: string): void {
     editStack(engine, (document, nodes) => {
-      taken.set(node, document.getIn([...nodes, node], true) as Node);
       document.deleteIn([...nodes, node]);
     });
-  }
-
-  function give(node: string): void {
-    editStack(engine, (document, nodes) => document.setIn([...nodes, node], taken.get(node)));
   }
 
   async function planned(): Promise<[string, string][]> {

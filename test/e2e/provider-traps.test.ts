@@ -16,7 +16,7 @@ import { EngineLab } from '../support/engine-lab';
 import { type ExportedResource, privateValues, resourcesOf } from '../support/state-secrets';
 import { assertInvariants } from '../support/invariants';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 /** Where k8s-work-1 runs. */
 const HOST = 'thor';

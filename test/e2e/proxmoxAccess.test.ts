@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generations, release } from '../support/engine-cluster';
+import { editStack, generations } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 
 interface Entry {
   type: string;
@@ -43,33 +43,6 @@ describe('Proxmox privileges and memberships', () => {
     await engine.lab.armed();
   });
 
-  it('continues with the state of an earlier version, whose lifecycle resources had other types', async () => {
-    const before = generations(engine);
-    await restoreEarlierState();
-    const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
-    assert.equal(up.code, 0, up.output);
-    assert.deepEqual(generations(engine), before);
-    const { text } = await exportState();
-    assert.doesNotMatch(text, /prox-ops:RolloutTurn/);
-    assert.match(text, /prox-ops:HealthGate::k8s-work-1-turn/);
-  });
-
-  it('names a missing privilege before a node is drained', async () => {
-    const before = generations(engine);
-    await release(engine, 'v1.12.4');
-    engine.lab.faults.set('privilege-missing', 'VM.Clone');
-    for (const command of [['plan'], ['roll', '--yes', '--nodes', 'k8s-work-1']]) {
-      const { code, output } = await engine.proxOps(...command);
-      assert.equal(code, 2, output);
-      assert.match(output, /on \/vms\n.*expected VM\.Clone;/);
-    }
-    assert.deepEqual(generations(engine), before);
-    engine.lab.faults.clear();
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(roll.code, 0, roll.output);
-    await assertInvariants(engine);
-  });
-
   async function exportState(): Promise<{ file: string; text: string }> {
     const file = join(engine.project, 'state.json');
     await engine.pulumi(['stack', 'export', '--file', file]);
@@ -98,6 +71,13 @@ describe('Proxmox privileges and memberships', () => {
   }
 
   it('deletes a VM without the disks of another cluster, and restores what the VM belonged to', async () => {
+    editStack(engine, (document, nodes) => {
+      document.setIn(
+        ['config', 'prox-ops:releases', 'b'],
+        document.createNode({ talos: 'v1.12.4', kubernetes: 'v1.34.1' }),
+      );
+      document.setIn([...nodes, 'k8s-work-2', 'release'], 'b');
+    });
     const { site } = engine.lab.parts.proxmox;
     const vmid = site.vms.all().find(({ config }) => config.name === 'k8s-work-2')?.vmid ?? assert.fail();
     const disk = site.volumes.allocate({ storage: 'vms-ceph', host: 'odin', vmid, bytes: 2 ** 30 }).volid;

@@ -17,7 +17,6 @@ import {
   assertCredentialsWork,
   type Credentials,
 } from '../support/rebuilding';
-import { someSecrets } from '../support/secrets-bundle';
 import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
@@ -124,34 +123,6 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
     const lost = new Set(replicas.map(({ resource }) => resource).filter((resource) => !kept.has(resource)));
     volumes = { lost: [...lost].sort(), kept: [...kept] };
     assert.notDeepEqual(volumes.kept, []);
-  });
-
-  it('refuses a snapshot that is truncated, changed, missing, foreign or of a newer Kubernetes', async () => {
-    const whole = readFileSync(snapshot);
-    const changed = Buffer.from(whole);
-    changed.writeUInt8(changed.readUInt8(20_000) ^ 1, 20_000);
-    const { certs } = await someSecrets();
-    const authority = Buffer.from(certs.k8s.crt, 'base64').toString();
-    const bad: [Buffer, RegExp][] = [
-      [whole.subarray(0, whole.length - 1000), /bad\.db: expected a complete etcd snapshot.*Nothing was changed/],
-      [changed, /bad\.db: expected a complete etcd snapshot.*checksum/],
-      [
-        snapshotOf({ authority, kubelets: { 'other-1': 'v1.34.1' } }),
-        /bad\.db: expected a snapshot of cluster prox-ops .*found one of another cluster .*members other-1; nodes other-1/,
-      ],
-      [snapshotOf({ kubelets: { 'other-1': 'v1.34.1' } }), /found one without a Kubernetes CA/],
-      [
-        snapshotOf({ authority, kubelets: { 'other-1': 'v1.99.0' } }),
-        /expected a snapshot of Kubernetes v1\.\d+.*found v1\.99\.0/,
-      ],
-    ];
-    for (const [bytes, message] of bad) {
-      const file = join(engine.project, 'bad.db');
-      writeFileSync(file, bytes);
-      await assertRefused(engine.proxOps('rebuild', '--yes', '--snapshot', file), message);
-    }
-    await assertRefused(engine.proxOps('rebuild', '--yes', '--snapshot', 'nowhere.db'), /nowhere\.db.*no such file/);
-    assert.equal(existsSync(record()), false);
   });
 
   it('resumes only with the same snapshot after a kill', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { editStack, release } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { blocksOf, namedCommands, runbooks, type Block } from '../support/runbooks';
 import { NODE, Scenes } from '../support/runbook-scenes';
@@ -7,6 +8,8 @@ import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+/** These nodes stay on the first release, so a command for the whole cluster changes only two workers. */
+const KEPT = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-3'];
 /** The first runbook builds the cluster and the last one loses it. Secrets can only be rotated without pending changes. */
 const ORDER = [
   'build.md',
@@ -29,7 +32,11 @@ describe('the commands of the runbooks, in the lab', () => {
   let scenes: Scenes;
 
   before(async () => {
-    engine = await EngineLab.start({ base: 151, nodes: NODES, rollout: { healthPasses: 1 } });
+    engine = await EngineLab.start({ base: 151, nodes: NODES, rollout: { healthPasses: 1, strategy: 'replace' } });
+    await release(engine, 'v1.12.4');
+    editStack(engine, (document, nodes) => {
+      for (const node of KEPT) document.setIn([...nodes, node, 'release'], 'b');
+    });
     scenes = new Scenes(engine);
   });
 

@@ -237,7 +237,7 @@ describe('rotating client credentials and the Proxmox token', () => {
 
     it('works in a roll, like the new certificates', async () => {
       await release(engine, 'v1.12.4');
-      const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-ctrl-2', 'k8s-work-2');
+      const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-2');
       assert.equal(roll.code, 0, roll.output);
       await assertWorking(await exportCredentials());
       await assertInvariants(engine);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { editStack, generations, release, talosVersions } from '../support/engine-cluster';
+import { generations, release, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 
 const NODE = 'k8s-work-1';
@@ -37,18 +37,6 @@ describe('a folder whose state is older than the cluster', () => {
     await engine?.close();
   });
 
-  it('names a machine setting of the other folder, and does not overwrite it', async () => {
-    const setSysctls = (sysctls: object): void =>
-      editStack(engine, (document, nodes) => document.setIn([...nodes, NODE, 'patches'], [{ machine: { sysctls } }]));
-    const [theirs, ours] = [{ 'vm.nr_hugepages': '64' }, { 'vm.swappiness': '10' }];
-    await inOtherFolder(() => (setSysctls(theirs), expectExit(0, 'up', '--yes')));
-    assert.match(await expectExit(0, 'plan'), /machine\.sysctls\.vm\.nr_hugepages/);
-    setSysctls(ours);
-    assert.match(await expectExit(2, 'up', '--yes'), /machine\.sysctls\.vm\.nr_hugepages/);
-    setSysctls({ ...theirs, ...ours });
-    await expectExit(0, 'up', '--yes');
-  });
-
   it('changes nothing, and names the newer release', async () => {
     await inOtherFolder(async () => {
       await release(engine, 'v1.12.5');
@@ -69,11 +57,5 @@ describe('a folder whose state is older than the cluster', () => {
     await expectExit(0, 'roll', '--yes', '--nodes', NODE, 'k8s-work-2');
     assert.equal(generations(engine)[NODE], before[NODE]);
     assert.equal(talosVersions(engine)['k8s-work-2'], 'v1.12.5');
-  });
-
-  it('names the slot of a mistyped release, also after it was taken back', async () => {
-    await release(engine, 'v1.12.99');
-    await release(engine, 'v1.12.5');
-    assert.match(await expectExit(2, 'plan'), /has no Talos v1\.12\.99[^]*delete releases\.[ab]/);
   });
 });

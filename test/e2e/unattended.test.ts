@@ -15,7 +15,7 @@ import { editStack, release, talosVersions, waitForOutput } from '../support/eng
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const [OLD, NEW] = ['v1.11.3', 'v1.12.4'];
 const ROLL = ['roll', '--unattended', '--nodes', 'k8s-work-1', 'k8s-work-2'];
 

@@ -3,8 +3,6 @@ import {
   CoreV1Api,
   type KubernetesObject,
   KubernetesObjectApi,
-  PatchStrategy,
-  PolicyV1Api,
   type V1Deployment,
   type V1PersistentVolumeSpec,
   type V1PodSpec,
@@ -92,18 +90,6 @@ export async function deleteLonghornVolume(engine: EngineLab, name: string): Pro
   await objects.delete(ofLonghorn('Volume', name, {}));
 }
 
-/** Names of all replicas, and the settings that decide how long Longhorn waits for them. */
-export async function longhornState(engine: EngineLab): Promise<{ replicas: string[]; settings: unknown[] }> {
-  const objects = await clientOf(engine);
-  const list = async (kind: string): Promise<(KubernetesObject & { value?: string; spec?: object })[]> =>
-    (await objects.list('longhorn.io/v1beta2', kind, LONGHORN)).items;
-  const [replicas, settings, volumes] = [await list('Replica'), await list('Setting'), await list('Volume')];
-  return {
-    replicas: replicas.map(({ metadata }) => metadata?.name ?? '').sort(),
-    settings: [...settings.map(({ value }) => value), ...volumes.map(({ spec }) => spec)],
-  };
-}
-
 /** Longhorn reports the disk once its manager runs. */
 async function diskOf(objects: KubernetesObjectApi, name: string): Promise<{ diskID: string; diskPath: string }> {
   const header = { apiVersion: 'longhorn.io/v1beta2', kind: 'Node', metadata: { name, namespace: LONGHORN } };
@@ -113,33 +99,6 @@ async function diskOf(objects: KubernetesObjectApi, name: string): Promise<{ dis
     if (diskID !== undefined) return { diskID, diskPath: spec.disks['default']?.path ?? '' };
     await pause();
   }
-}
-
-/** Replaces the lab's external Ceph with one that Rook runs in the cluster: an OSD on each of the nodes, three monitors. */
-export async function rookCeph(engine: EngineLab, nodes: string[]): Promise<void> {
-  const daemons = [
-    ...nodes.map((node) => ({ app: 'rook-ceph-osd', node })),
-    ...nodes.slice(0, 3).map((node) => ({ app: 'rook-ceph-mon', node })),
-  ];
-  for (const { app, node } of daemons) {
-    const spec = {
-      nodeSelector: { 'kubernetes.io/hostname': node },
-      containers: [{ name: app, image: 'quay.io/ceph/ceph:v19.2.3' }],
-    };
-    await runPod(engine, 'rook-ceph', `${app}-${node}`, spec, { app, 'topology-location-host': node });
-  }
-  await untilReady(engine, daemons.length);
-  const objects = await clientOf(engine);
-  const metadata = { name: 'rook-ceph', namespace: 'rook-ceph' };
-  const spec = { external: { enable: false }, mon: { count: 3 } };
-  const ceph: KubernetesObject & { spec: object } = {
-    apiVersion: 'ceph.rook.io/v1',
-    kind: 'CephCluster',
-    metadata,
-    spec,
-  };
-  await objects.patch(ceph, undefined, undefined, undefined, undefined, PatchStrategy.MergePatch);
-  await untilComplete(engine);
 }
 
 async function clientOf(engine: EngineLab): Promise<KubernetesObjectApi> {
@@ -197,29 +156,6 @@ async function runPod(
     },
   };
   await api.createNamespacedDeployment({ namespace, body });
-}
-
-async function untilReady(engine: EngineLab, expected: number): Promise<void> {
-  const api = (await adminConfig(engine)).makeApiClient(CoreV1Api);
-  for (;;) {
-    const labelSelector = 'app in (rook-ceph-osd, rook-ceph-mon)';
-    const { items } = await api.listNamespacedPod({ namespace: 'rook-ceph', labelSelector });
-    const ready = items.filter(({ status }) =>
-      status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True'),
-    );
-    if (ready.length === expected) return;
-    await pause();
-  }
-}
-
-/** Rook creates this budget when all copies are complete. */
-async function untilComplete(engine: EngineLab): Promise<void> {
-  const api = (await adminConfig(engine)).makeApiClient(PolicyV1Api);
-  for (;;) {
-    const { items } = await api.listNamespacedPodDisruptionBudget({ namespace: 'rook-ceph' });
-    if (items.some(({ metadata }) => metadata?.name === 'rook-ceph-osd')) return;
-    await pause();
-  }
 }
 
 function pause(): Promise<void> {

@@ -19,7 +19,7 @@ export function writeDriverKubeconfig(engine: EngineLab, path: string): Promise<
 }
 
 /** Writes a kubeconfig with a token of a service account. */
-export async function writeKubeconfigOf(
+async function writeKubeconfigOf(
   engine: EngineLab,
   account: { namespace: string; name: string },
   path: string,

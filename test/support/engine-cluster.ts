@@ -148,7 +148,7 @@ export function familyOf(child: ChildProcess): number[] {
 }
 
 /** Sends a signal to a process and its descendants. */
-export function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
+function signalFamily(child: ChildProcess, signal: NodeJS.Signals): void {
   for (const pid of familyOf(child).reverse()) {
     try {
       process.kill(pid, signal);

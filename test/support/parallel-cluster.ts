@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import type { Recorded as WorldEvent } from '../../lab/world/events';
 import { loosenBudgets } from './loose-budgets';
-import { EngineLab, type Finished } from './engine-lab';
+import { EngineLab } from './engine-lab';
 import { release, talosVersions } from './engine-cluster';
 
-const CONTROL_PLANES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3'];
+const CONTROL_PLANES = ['k8s-ctrl-1'];
 /** On four hosts, so some share a host and its template. */
 export const WORKERS = ['k8s-work-1', 'k8s-work-2', 'k8s-work-3', 'k8s-work-5', 'k8s-work-6', 'k8s-work-11'];
 /** Patch number of the first release. Each rollout uses the next one, so every node has to be replaced. */
@@ -72,23 +71,4 @@ export class ParallelCluster {
     const roll = await this.engine.proxOps('roll', '--yes', '--nodes', ...stale);
     assert.equal(roll.code, 0, roll.output);
   }
-
-  /** Asserts that another roll succeeds and returns every node to service. */
-  async converges(first: Finished, ...args: string[]): Promise<Finished> {
-    const again = await this.engine.proxOps('roll', '--yes', ...args);
-    assert.equal(again.code, 0, `${first.output}\n--- run again:\n${again.output}`);
-    return again;
-  }
-}
-
-/** How many machines of these nodes were down at the same time, at most. */
-export function mostDown(events: readonly WorldEvent[], nodes: readonly string[]): number {
-  const down = new Set<string>();
-  let most = 0;
-  for (const event of events) {
-    if (event.type === 'machine.down' && nodes.includes(event.node)) down.add(event.node);
-    if (event.type === 'machine.running' && nodes.includes(event.node)) down.delete(event.node);
-    most = Math.max(most, down.size);
-  }
-  return most;
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { PHASES, type Phase } from '../../driver/run/phases';
-import { cordoned, generations, powerCut, providerHosts, release, rollAt, talosVersions } from './engine-cluster';
+import { generations, providerHosts, release, rollAt, talosVersions } from './engine-cluster';
 import { EngineLab, type Finished } from './engine-lab';
 import { rawStack } from './stack-files';
 import { assertInvariants } from './invariants';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const RELEASES = ['v1.12.4', 'v1.12.5'] as const;
 /** A patch release would be an upgrade in place without the strategy. */
 const ROLLOUT = { healthPasses: 1, strategy: 'replace' };
@@ -53,34 +53,6 @@ export class RolloutCluster {
     assert.ok(target, `${nodes.join(', ')} run ${running.join(', ')}`);
     if (activeRelease(this.engine) !== target) await release(this.engine, target);
     return target;
-  }
-
-  /** Two workers that run the same release. Of three workers and two releases there are always two. */
-  workersOnSameRelease(): [string, string] {
-    const versions = talosVersions(this.engine);
-    const workers = NODES.filter((node) => !node.startsWith('k8s-ctrl'));
-    for (const one of workers)
-      for (const other of workers) if (one < other && versions[one] === versions[other]) return [one, other];
-    return assert.fail(JSON.stringify(versions));
-  }
-
-  /** Kills a roll when the phase begins, while the node's VM still exists. `abort` must restore the node. */
-  async abortAt(node: string, phase: Phase): Promise<void> {
-    const { engine } = this;
-    await this.releaseFor(node);
-    const before = [generations(engine), talosVersions(engine)];
-    const { driver, finished } = await rollAt(engine, node, phase);
-    powerCut(driver);
-    await finished;
-    const abort = await engine.proxOps('abort', node);
-    assert.equal(abort.code, 0, abort.output);
-    assert.deepEqual([generations(engine), talosVersions(engine)], before);
-    assert.equal(await cordoned(engine, node), false, abort.output);
-    const health = await engine.proxOps('health');
-    assert.equal(health.code, 0, health.output);
-    const plan = await engine.proxOps('plan', '--nodes', node);
-    assert.equal(plan.code, 0, plan.output);
-    await assertInvariants(engine);
   }
 
   /**

@@ -57,8 +57,9 @@ export class Scenes {
       NODE,
       CONTROL_PLANE: controlPlane,
       PREVIOUS: this.otherRelease(),
-      PATCH: 'v1.12.5',
-      VERSION: 'v1.12.4',
+      VERSION: RELEASES[1],
+      // Back to the release of the first build, which most nodes have never left.
+      PATCH: RELEASES[0],
       TALOSCONFIG: join(project, 'talosconfig'),
       KUBECONFIG: join(project, 'kubeconfig'),
     };

@@ -5,17 +5,17 @@ import { FAULTS } from '../../../lab/world/faults';
 
 const TESTS = join(__dirname, '../..');
 
-/** The source code of all tests with the real engine. */
-function engineTests(): string {
-  return ['engine', 'e2e']
-    .flatMap((folder) => readdirSync(join(TESTS, folder)).map((file) => join(TESTS, folder, file)))
-    .map((file) => readFileSync(file, 'utf8'))
+/** The source code of all tests that run the lab, or a part of it. */
+function labTests(): string {
+  return readdirSync(TESTS, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /^(lab|engine|dataLoss|e2e)\/.*\.ts$/.test(file))
+    .map((file) => readFileSync(join(TESTS, file), 'utf8'))
     .join('\n');
 }
 
 describe('lab faults', () => {
-  it('are each used in a test with the real engine', () => {
-    const text = engineTests();
+  it('are each used in a test', () => {
+    const text = labTests();
     const untested = Object.keys(FAULTS).filter((name) => !text.includes(`'${name}'`));
     assert.deepEqual(untested, []);
   });

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import type { V1NodeList } from '@kubernetes/client-node';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
+import { testComeBack } from './comeBack';
 
 /** Neither a host nor the VIP has it. */
 const NO_HOST = '192.168.77.200';
 const MIRROR = `http://${GATEWAY}:${PORTS.registry}`;
 
-/** Each test leaves the cluster and the stack file as it found them. */
+/** Each mistake leaves the cluster and the stack file as it found them. */
 describe('mistakes in the settings of real Talos nodes', function () {
   this.timeout(20 * MINUTE);
   let lab: RealLab;
@@ -96,5 +97,11 @@ describe('mistakes in the settings of real Talos nodes', function () {
       ['200', '200', '200'],
     );
     assert.match(await lab.proxOps('plan'), /Nothing to do/);
+  });
+
+  // Mocha runs a nested suite after all tests above.
+  describe('an application that does not come back', function () {
+    this.bail(true);
+    testComeBack(() => lab);
   });
 });

@@ -1,21 +1,15 @@
 import assert from 'node:assert/strict';
 import { keptServing } from '../../../lab/real/tally';
-import { eventually, MINUTE, RealLab, shellOn } from '../harness';
+import { eventually, type RealLab, shellOn } from '../harness';
 
-/** The second test continues with the cluster of the first. */
-describe('an application that does not come back on real Talos', function () {
-  this.timeout(15 * MINUTE);
-  this.bail(true);
+/** The tests of an application that does not come back. They need two workers, and leave the control plane outdated. */
+export function testComeBack(cluster: () => RealLab): void {
   let lab: RealLab;
 
-  before(async function () {
-    // A new machine compiles Talos first.
-    this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-come-back', 1, 2);
-    await lab.proxOps('up');
+  before(async () => {
+    lab = cluster();
     await lab.succeeds('monitor', '--wait');
   });
-  after(() => lab?.close());
 
   it('stops the rollout after one worker, also when it is run again', async () => {
     // Its first pod is made ready by hand, so no later one is.
@@ -57,4 +51,4 @@ describe('an application that does not come back on real Talos', function () {
     assert.notEqual(await bootId(), before);
     assert.ok(keptServing(requests), JSON.stringify(requests));
   });
-});
+}

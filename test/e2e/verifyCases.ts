@@ -1,26 +1,22 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HealthReport } from '../../operations/src/index';
 import { editStack } from '../support/engine-cluster';
-import { EngineLab, type Finished } from '../support/engine-lab';
+import type { EngineLab, Finished } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
-
-describe('prox-ops verify', () => {
+/** The tests of `prox-ops verify`. They need a new cluster of six nodes, and leave it healthy. */
+export function testVerify(cluster: () => EngineLab): void {
   let engine: EngineLab;
+  let stackFile: string;
 
-  before(async () => {
-    engine = await EngineLab.start({ base: 152, nodes: NODES });
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    await engine.lab.armed();
+  before(() => {
+    engine = cluster();
+    stackFile = readFileSync(engine.stackFile, 'utf8');
   });
 
-  after(async () => {
-    await engine?.close();
-  });
+  after(() => writeFileSync(engine.stackFile, stackFile));
 
   const reported = ({ stdout }: Finished): HealthReport => JSON.parse(stdout) as HealthReport;
 
@@ -75,4 +71,4 @@ describe('prox-ops verify', () => {
     assert.deepEqual(await failures(), {});
     await assertInvariants(engine);
   });
-});
+}

@@ -28,78 +28,16 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }} # Without it, GitHub limits requests to a few per hour.
       - run: npm start -- --plugins installed
-      - run: npm run test:e2e -- test/engine/rollout.test.ts test/e2e/dataDisk.test.ts
+      - run: npm run test:e2e -- test/engine/rollout.test.ts test/dataLoss/dataLoss.test.ts
         env:
           PROX_OPS_TEST_PLUGINS: installed
 
-  e2e:
-    name: e2e
+  slow:
+    name: slow
     runs-on: ubuntu-24.04
-    timeout-minutes: 350
+    timeout-minutes: 300
     permissions:
       contents: read
-    strategy:
-      fail-fast: false
-      max-parallel: 10
-      matrix:
-        suite:
-          - addons
-          - adopt
-          - automation
-          - backend
-          - backend-cluster
-          - backupBucket
-          - cancelledRollout
-          - config-changes
-          - controlPlanes
-          - dataDisk
-          - deadNode
-          - drivers
-          - engineModel
-          - faults
-          - firstCluster
-          - firstCni
-          - gitops
-          - identity
-          - inPlace
-          - keptStorage
-          - killed
-          - kubernetes
-          - labKubernetes
-          - labPodNetwork
-          - labProxmoxPlugin
-          - localData
-          - lostState
-          - machines
-          - membership
-          - moveState
-          - newcomer
-          - newerEtcd
-          - ntfy
-          - oneReading
-          - onlyControlPlane
-          - orphans
-          - parallel
-          - plan
-          - podNetwork
-          - policies
-          - policyTopics
-          - production
-          - provider-traps
-          - proxmoxAccess
-          - rebuild
-          - rebuildAll
-          - rebuildSnapshot
-          - rollback
-          - runbooks
-          - secondYear
-          - secretsRotate
-          - silences
-          - staleFolder
-          - talosMinors
-          - unattended
-          - verify
-          - workflows
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
@@ -107,9 +45,16 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           lab: true
-      - run: npm run test:e2e -- "test/e2e/$SUITE.test.ts"
-        env:
-          SUITE: ${{ matrix.suite }}
+      - name: Prepare the host for real Talos nodes
+        run: |
+          sudo modprobe --all br_netfilter vxlan
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
+          sudo ln --symbolic "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
+      # Real Talos nodes need root. HOME has the cache of the tools.
+      - run: sudo --preserve-env=CI,HOME env "PATH=$PATH" npm run test:slow
+      # The step that saves the cache runs without root.
+      - if: always()
+        run: sudo chown --recursive "$USER" "$HOME/.cache"
 
   simulate:
     name: simulate
@@ -132,24 +77,9 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }}
 
-  mutations:
-    name: mutations
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-        with:
-          lab: true
-      - run: npm run test:mutations
-
   report:
     name: report
-    needs: [rehearse, e2e, mutations]
+    needs: [rehearse, slow]
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -161,9 +91,8 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "e2e=$E2E" --job "mutations=$MUTATIONS"
+      - run: npx prox-ops ci issues --job "rehearsal=$REHEARSAL" --job "slow-tests=$SLOW"
         env:
           GITHUB_TOKEN: ${{ github.token }}
           REHEARSAL: ${{ needs.rehearse.result }}
-          E2E: ${{ needs.e2e.result }}
-          MUTATIONS: ${{ needs.mutations.result }}
+          SLOW: ${{ needs.slow.result }}

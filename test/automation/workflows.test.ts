@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { parse } from 'yaml';
 import { generatedFiles } from '../../driver/cli/ci/init/files';
 import { rollInputs } from '../../driver/cli/ci/rollInputs';
-import { REPOSITORY } from '../support/stack-files';
 import { type Context, expressions, type Expressions, type Job, type Workflow, workflows } from '../support/workflows';
 
 const OURS = 'example/cluster';
@@ -34,13 +32,10 @@ describe('the workflows of this repository', () => {
       assert.deepEqual([usesSecret(job), job.environment, job['runs-on']], [false, undefined, 'ubuntu-24.04'], where);
   });
 
-  it('run each slow test suite every night in a separate job', () => {
-    const suites = readdirSync(join(REPOSITORY, 'test/e2e')).filter((name) => name.endsWith('.test.ts'));
-    assert.deepEqual(
-      workflows().nightly?.jobs.e2e?.strategy?.matrix.suite,
-      suites.map((name) => name.replace('.test.ts', '')).sort(),
-      'the matrix of .github/workflows/nightly.yaml',
-    );
+  it('run the gate and all other tests with the commands of a contributor', () => {
+    const scripts = (job?: Job) => job?.steps.map(({ run }) => run).join('\n') ?? '';
+    assert.match(scripts(workflows().ci?.jobs.gate), / bash \.ci\/run$/m);
+    assert.match(scripts(workflows().nightly?.jobs.slow), / npm run test:slow$/m);
   });
 });
 

@@ -23,7 +23,6 @@ export interface Job {
   permissions?: Record<string, string>;
   outputs?: Record<string, string>;
   env?: Record<string, string>;
-  strategy?: { matrix: Record<string, string[]> };
   steps: Step[];
 }
 

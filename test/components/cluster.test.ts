@@ -297,12 +297,6 @@ describe('the resources of the production cluster', () => {
       }
     });
 
-    it('wait until their configuration is valid', async () => {
-      const { created } = await Recording.of(configuration(), undefined, { slowValidation: true });
-      const order = created.filter((name) => name === 'validation' || name.endsWith('-vm'));
-      assert.deepEqual([order[0], order.length], ['validation', 2 * 15]);
-    });
-
     it('depend on no output whose value is a resource, which the SDK would search through', () => {
       for (const { name, dependsOn } of nodeVms(recording)) {
         const others = dependsOn.filter((one) => !one.startsWith('template-a-'));

@@ -119,6 +119,12 @@ describe('the validation of machine configurations', () => {
     recording = await Recording.of(configuration());
   });
 
+  it('keeps every VM waiting, however long it takes', async () => {
+    const { created } = await Recording.of(configuration(), undefined, { slowValidation: true });
+    const order = created.filter((name) => name === 'validation' || name.endsWith('-vm'));
+    assert.deepEqual([order[0], order.length], ['validation', 2 * 15]);
+  });
+
   it('reads standard input, and ends before the node gets a VM', () => {
     const validations = recording.calls.filter(({ token }) => token === VALIDATION);
     assert.equal(validations.length, 15);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../lab/world/clock.js';
 
-/** A clock that only moves when the test tells it to. */
+/** A clock that only moves when the test advances it. */
 export class ManualClock implements Clock {
   private time = Date.UTC(2026, 10, 21, 14);
   private timers: { at: number; wake: () => void }[] = [];

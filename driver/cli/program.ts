@@ -1,3 +1,4 @@
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
@@ -28,11 +29,22 @@ function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknow
     try {
       const act = await load();
       // The last argument is the Command object of commander.
+      announce(args.at(-1) as Command);
       process.exitCode = await act(...(args.slice(0, -1) as A));
     } catch (error) {
       await fail(error);
     }
   };
+}
+
+/** Remedies are worded for the running command, in this process and in the engines that it starts. */
+function announce(command: Command): void {
+  const { parent } = command;
+  const stackFlags = Object.entries(command.opts<Record<string, string>>())
+    .filter(([key]) => key === 'stack' || key === 'cwd')
+    .map(([key, value]) => `--${key} ${/^[\w./-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`}`);
+  const name = parent?.parent ? `${parent.name()} ${command.name()}` : command.name();
+  Object.assign(process.env, runEnvironment({ command: { name, stackFlags } }));
 }
 
 /** Prints the message of an expected error, and the stack trace of any other. */

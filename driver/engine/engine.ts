@@ -1,5 +1,8 @@
 import { runContext, runEnvironment, type RunContext } from '@prox-ops/operations/runtime/runContext';
 import { TEARDOWN } from '@prox-ops/operations/runtime/teardown';
+import type { StepError } from '@prox-ops/operations/runtime/errors';
+import { runningCommand } from '@prox-ops/operations/runtime/remedy';
+import { splitData } from '@prox-ops/operations/step/stepError';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';
@@ -35,6 +38,8 @@ export class UpdateError extends CommandError {
     message: string,
     /** The resource that failed, if the engine named one. */
     readonly urn: string | undefined,
+    /** The error of the step, if nothing else has failed. */
+    readonly stopped?: StepError,
   ) {
     super(message);
     this.name = 'UpdateError';
@@ -124,7 +129,8 @@ async function runOnce(
 ): Promise<void> {
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
-  const context = runEnvironment({ ...runContext(environment), ...options.run });
+  const command = runningCommand(clusterPorts(stack).deps.env);
+  const context = runEnvironment({ command, ...runContext(environment), ...options.run });
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.
   const controller = new AbortController();
@@ -151,10 +157,15 @@ async function runOnce(
 class FailureCollector {
   private readonly messages: string[] = [];
   private urn: string | undefined;
+  private stopped: StepError | undefined;
 
   add(event: EngineEvent): void {
     const diagnostic = event.diagnosticEvent;
-    if (diagnostic?.severity === 'error') this.messages.push(clean(diagnostic.message));
+    if (diagnostic?.severity === 'error') {
+      const { message, stopped } = splitData(clean(diagnostic.message));
+      this.messages.push(message);
+      this.stopped ??= stopped;
+    }
     const violation = event.policyEvent;
     if (violation?.enforcementLevel === 'mandatory')
       this.messages.push(`policy ${violation.policyName}: ${clean(violation.message)}`);
@@ -163,8 +174,9 @@ class FailureCollector {
 
   toError(cause: Error): UpdateError {
     const reported = this.messages.filter((message) => !/^update failed$/i.test(message.trim()));
-    const messages = plainFailure(reported, cause.message);
-    return new UpdateError(messages.length > 0 ? firstOf([...new Set(messages)]) : lastLines(cause.message), this.urn);
+    const messages = [...new Set(plainFailure(reported, cause.message))];
+    const text = messages.length > 0 ? firstOf(messages) : lastLines(splitData(cause.message).message);
+    return new UpdateError(text, this.urn, messages.length === 1 ? this.stopped : undefined);
   }
 }
 

@@ -1,10 +1,12 @@
 import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
-import { StepError, type NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/hostDevices';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { StepError } from '@prox-ops/operations/runtime/errors';
+import { runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { targetOf } from '../../config/plan';
 import { vmHardware } from '../../config/vmHardware';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
@@ -39,7 +41,8 @@ export async function repeatLeftSteps(
   const node = ownerOfVm(progress) ?? inputs.node;
   const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
   const options = stepOptions(run, name, tracker);
-  const env = { ...options.deps?.env, ...runEnvironment({ steps: { settings: inputs.settings } }) };
+  const command = runningCommand(options.deps?.env);
+  const env = { ...options.deps?.env, ...runEnvironment({ command, steps: { settings: inputs.settings } }) };
   const steps = new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } });
   // If the VM still owns its disks, the steps need the holders that the update would create before them.
   if (keepsDataDisk && !state.keepsDataDisk(name) && hasVm)

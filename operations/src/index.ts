@@ -18,8 +18,8 @@ export {
   type Role,
   type Settings,
   type StepContext,
-  StepError,
 } from './runtime/contract.js';
+export { StepError } from './runtime/errors.js';
 export * from './migrations/exports.js';
 export { LIFECYCLE, lifecycleType, typeToken } from './runtime/table.js';
 export { DEFAULT_SETTINGS, stepSettings } from './runtime/settings.js';

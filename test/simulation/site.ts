@@ -1,4 +1,5 @@
 import { KubernetesUnreachable, ProxmoxError, StepError, TalosError, type ClusterAccess } from '@prox-ops/operations';
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Recorded } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import type { Entry } from './engine/model';
@@ -294,7 +295,7 @@ export class SimulatedSite implements Site {
     const process = new Process(this.world, host, command);
     this.message = '';
     this.wasReady = false;
-    process.env = this.variables;
+    process.env = { ...this.variables, ...runEnvironment({ command: { name: command } }) };
     const stack = new SimulatedStack(this, process, this.request.nodes).asStack();
     const notices: string[] = [];
     const log = this.log(process, notices);

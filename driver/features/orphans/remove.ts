@@ -2,7 +2,7 @@ import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import { releaseOrphanLease, forgetOrphan } from '@prox-ops/operations/lifecycle/steps';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import { StepError } from '@prox-ops/operations/runtime/contract';
+import { StepError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
 import { CommandError, ExitCode } from '../../run/exit';

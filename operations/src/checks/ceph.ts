@@ -13,6 +13,7 @@ import {
   reportedCodes,
 } from '../storage/rookCeph/health.js';
 import { skipped, verdict, type Check, type CheckContext, type Problem } from '../cluster/check.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export const cephCheck: Check = {
   id: 'ceph',
@@ -70,7 +71,7 @@ function problemOf(
 }
 
 function remedyOf(warnings: readonly string[], node: string | undefined): string {
-  if (node !== undefined) return `repair ${node}, or replace it first: prox-ops roll --replace ${node}`;
+  if (node !== undefined) return `repair ${node}, or replace it first: ${proxOps(`roll --replace ${node}`)}`;
   const repair = 'wait until Ceph has recovered, or repair it (ceph health detail)';
   const acceptable = warnings.filter(
     (code) => isAcceptable(code) && (!isRecovery(code) || warnings.every(isAcceptable)),

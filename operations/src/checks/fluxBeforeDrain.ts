@@ -3,7 +3,7 @@ import type { HeldLease } from '../lease/rolloutLease.js';
 import { waitFor, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { PreconditionFailed } from '../runtime/errors.js';
-import { howToAccept, isAccepted } from '../workloads/accepted.js';
+import { isAccepted } from '../workloads/accepted.js';
 import { textOf } from '../cluster/check.js';
 import { fluxProblems, type FluxProblem } from './flux.js';
 import { isBroken } from '../cluster/nodes.js';
@@ -36,11 +36,11 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
       return { waiting: `Flux to finish its work: ${textOf(working)}`, left: { objects: working.length } };
     },
     onTimeout: () => {
-      const accept = howToAccept(working.map(({ subject }) => subject));
+      const subjects = working.map(({ subject }) => subject);
       throw new PreconditionFailed(
         `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
         textOf(working),
-        `wait until Flux has finished, then run the same command again. To continue without waiting, add ${accept}`,
+        { fix: 'wait until Flux has finished', next: 'retry', accept: ['continue without waiting', subjects] },
       );
     },
   });

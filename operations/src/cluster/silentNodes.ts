@@ -12,7 +12,7 @@ export const OUT_OF_SERVICE: V1Taint = {
 };
 
 /** The next step for a drain that timed out on a node whose kubelet does not report. */
-export const STOP_ITS_VM = 'stop its VM in Proxmox, so that its pods cannot run any longer; then npx prox-ops roll';
+export const STOP_ITS_VM = { fix: 'stop its VM in Proxmox, so that its pods cannot run any longer' };
 
 /** Whether the kubelet has stopped reporting. Then it is unknown whether its pods still run. */
 export function isSilent(node: Node): boolean {

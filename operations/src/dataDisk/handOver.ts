@@ -35,7 +35,6 @@ const SHUTDOWN = 120;
 const LAST_SLOT = 30;
 /** Keys of disks in a VM's configuration. */
 const DISK = /^(scsi|virtio|sata|ide|unused)\d+$/;
-const THEN_ROLL = '; then npx prox-ops roll';
 
 /** How the data disk of a node will outlive its VM. */
 interface HandOver {
@@ -96,7 +95,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
   if (!holder) {
     const owner = rows.find(({ vmid }) => vmid !== vmId && vmid === ownerOf(attached));
     if (owner && attached !== undefined) throw await withoutHolder(api, user, attached, owner);
-    const next = `${restoreHolder(user, attached)}${THEN_ROLL}`;
+    const next = restoreHolder(user, attached);
     throw wouldBeLost(user, attached, `VM ${holderName(user)}, which owns it`, 'no such VM', next);
   }
   const held = await heldVolume(api, holder);
@@ -105,11 +104,11 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
   if (isOwn && held !== undefined) {
     const { vmid, node } = holder;
     const remove = `on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`;
-    const next = `save what you need of the old disk ${held}, then delete it ${remove}${THEN_ROLL}`;
+    const next = `save what you need of the old disk ${held}, then delete it ${remove}`;
     throw wouldBeLost(user, attached, `VM ${vmid} without another disk`, held, next);
   }
   if (volume === undefined || (!isOwn && held !== volume)) {
-    const next = held === undefined ? `${restoreHolder(user, attached, holder)}${THEN_ROLL}` : undefined;
+    const next = held === undefined ? restoreHolder(user, attached, holder) : undefined;
     throw wouldBeLost(user, attached, `it as unused0 of VM ${holder.vmid}`, held ?? 'no disk', next);
   }
   await refuseSharedDisk(api, rows, user, attached ?? volume);
@@ -126,7 +125,7 @@ export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskU
   throw new PreconditionFailed(
     `no other VM to use the data disk of ${user.node} (${volume}), because two running VMs destroy its file system`,
     `VM ${other.row.vmid} on ${other.row.node}`,
-    `${other.detach}${THEN_ROLL}`,
+    { fix: other.detach },
   );
 }
 
@@ -195,12 +194,13 @@ function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
     .filter(({ volume }) => ownerOf(volume) === vmId || volume?.startsWith('/'))
     .sort((one, other) => slotOf(one.key) - slotOf(other.key));
   if (others.length === 0) return;
+  const fix =
+    `list those on scsi1, scsi2 ... in nodes.${node}.hardware.dataDisk. Or move their data away and detach them in Proxmox. ` +
+    'Then remove the unused disks there, or give them to another VM (Disk Action, Reassign Owner)';
   throw new PreconditionFailed(
     `no other disks of VM ${vmId} than the system disk and the data disk of ${node}, because its next VM does not get them`,
     others.map(({ key, volume }) => `${key} (${volume})`).join(', '),
-    `list those on scsi1, scsi2 ... in nodes.${node}.hardware.dataDisk. Or ` +
-      'move their data away and detach them in Proxmox. Then remove the unused disks there, or give them to another VM ' +
-      `(Disk Action, Reassign Owner)${THEN_ROLL}`,
+    { fix },
   );
 }
 
@@ -214,10 +214,11 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
       ATTACHED.test(key) && !kept.includes(key) && holders.some(({ vmid }) => vmid === ownerOf(fileIn(config[key]))),
   );
   if (dropped.length === 0) return;
+  const detach = `qm set ${vmId} --delete ${dropped.join(',')}`;
   throw new PreconditionFailed(
     `the next VM of ${node} to get all data disks that VM ${vmId} uses`,
     `${dropped.map((key) => `${key} (${fileIn(config[key])})`).join(', ')}, which the stack file does not have`,
-    `list it in dataDisk again. Or move its data away, and detach it on ${host}: qm set ${vmId} --delete ${dropped.join(',')}${THEN_ROLL}`,
+    { fix: `list it in dataDisk again. Or move its data away, and detach it on ${host}: ${detach}` },
   );
 }
 
@@ -232,8 +233,7 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
   throw new PreconditionFailed(
     `no detached disk of VM ${vmId}, because Proxmox deletes it with the VM`,
     found.map((key) => `${key} (${fileIn(config[key])})`).join(', '),
-    'look whether you need what is on it. Give it to another VM (Disk Action, Reassign Owner), or remove it in Proxmox' +
-      THEN_ROLL,
+    { fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it' },
   );
 }
 
@@ -255,17 +255,14 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   const { name } = await readConfig(api, owner);
   if (name !== holderName(user)) return failed(node);
   if (node === host)
-    return failed(
-      `${node}, without its tags`,
-      `on ${host}: qm set ${vmid} --tags '${holderTags(user).join(';')}'${THEN_ROLL}`,
-    );
+    return failed(`${node}, without its tags`, `on ${host}: qm set ${vmid} --tags '${holderTags(user).join(';')}'`);
   const images = await readVolumes(api, host, volume.split(':')[0] ?? '', 'images');
   const exists = images.some(({ volid }) => volid === volume);
   const folder = (of: string): string => `/etc/pve/nodes/${of}/qemu-server/`;
   return failed(
     `${node}, with an old copy of the disk`,
     exists
-      ? `on ${host}: mv ${folder(node)}${vmid}.conf ${folder(host)}${THEN_ROLL}`
+      ? `on ${host}: mv ${folder(node)}${vmid}.conf ${folder(host)}`
       : `do not stop VM ${vmId}: its disk was deleted, and exists only until then. Back up its volumes from inside the cluster`,
   );
 }
@@ -289,7 +286,7 @@ export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, 
   throw new PreconditionFailed(
     `no snapshot of VM ${vmId} that includes the data disk of ${node} (${volume})`,
     names.join(', '),
-    `delete them on ${host}: ${names.map((name) => `qm delsnapshot ${vmId} ${name}`).join('; ')}${THEN_ROLL}`,
+    { fix: `delete them on ${host}: ${names.map((name) => `qm delsnapshot ${vmId} ${name}`).join('; ')}` },
   );
 }
 
@@ -319,8 +316,8 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
       `the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}) as ${key} of VM ${vmId}`,
       attached ?? 'no disk',
       held === undefined
-        ? `${restoreHolder(user, attached, holder)}${THEN_ROLL}`
-        : `shut VM ${vmId} down and detach its ${key}; then npx prox-ops roll, which attaches the right disk`,
+        ? { fix: restoreHolder(user, attached, holder) }
+        : { fix: `shut VM ${vmId} down and detach its ${key}`, which: 'attaches the right disk' },
     );
   if (attached !== undefined) return;
   // Proxmox backed it up while the VM owned it.
@@ -338,11 +335,8 @@ function wouldBeLost(
   disk: string | undefined,
   expected: string,
   found: string,
-  next = `correct this in Proxmox${THEN_ROLL}`,
+  fix = 'correct this in Proxmox',
 ): PreconditionFailed {
-  return new PreconditionFailed(
-    `the data disk of ${node} (${disk ?? 'not attached'}) to outlive its VM: ${expected}`,
-    found,
-    next,
-  );
+  const what = `the data disk of ${node} (${disk ?? 'not attached'})`;
+  return new PreconditionFailed(`${what} to outlive its VM: ${expected}`, found, { fix });
 }

@@ -3,6 +3,7 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { handOverProblem } from './handOver.js';
 import { attachedVolume, findHolder, heldVolume, ownerOf, type Api, type DiskUser } from './holder.js';
 import { holderName } from '../clients/diskSlots.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /**
  * Call for a VM whose data disk the state does not keep. The state may be old or wrong, so this asks Proxmox who owns the
@@ -16,13 +17,13 @@ export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolea
   if (ownerOf(volume) !== vmId) return;
   const expected = `the data disk of ${node} (${volume}) to outlive its VM`;
   const found = `VM ${vmId} owns it, so Proxmox would delete it`;
-  const roll = `npx prox-ops roll --replace ${node}, which gives the disk to ${holderName(user)} first`;
+  const roll = `${proxOps(`roll --replace ${node}`)}, which gives the disk to ${holderName(user)} first`;
   if (isWanted) throw (await handOverProblem(api, user)) ?? new PreconditionFailed(expected, found, roll);
   const holder = await findHolder(api, await machines(api), user);
   if (!holder || (await heldVolume(api, holder)) !== undefined) return;
   throw new PreconditionFailed(
     expected,
     `${found}, although VM ${holder.vmid} (${holderName(user)}) was created to keep it`,
-    `${roll}. If the node no longer needs this disk: delete the empty VM ${holder.vmid} in Proxmox, then npx prox-ops roll`,
+    { fix: `${roll}. If the node no longer needs this disk: delete the empty VM ${holder.vmid} in Proxmox` },
   );
 }

@@ -18,7 +18,7 @@ import { takeSnapshot } from '../preflight/snapshot.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { batchOf } from '../step/batch.js';
-import { waitFor, type Step } from '../step/step.js';
+import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract.js';
 
 /** Milliseconds. */
@@ -60,17 +60,13 @@ export async function waitForBootServices(step: Step): Promise<void> {
     );
     return down.length === 0 ? { done: undefined } : { waiting: listed(texts) };
   };
-  await waitFor(step, {
+  await expectWithin(step, {
     timeout: settings.drainTimeout,
     every: LOOK_EVERY,
     look,
-    onTimeout: ({ waiting }) => {
-      throw new PreconditionFailed(
-        `what ${node.name} needs to boot to run without it within ${settings.drainTimeout} s (rollout.drainTimeout)`,
-        waiting,
-        listed(missing.map((need) => bootRemedy(node.name, need))),
-      );
-    },
+    expected: `what ${node.name} needs to boot to run without it`,
+    setting: 'rollout.drainTimeout',
+    remedy: () => listed(missing.map((need) => bootRemedy(node.name, need))),
   });
 }
 

@@ -33,12 +33,8 @@ export async function drainNode(step: Step): Promise<void> {
   await cordon(step, node);
   const { evict, leave, refused } = sortPods(await podsOf(step), step.settings);
   // Checked before the first eviction: do not start a drain that cannot finish.
-  if (refused.length > 0)
-    throw new PreconditionFailed(
-      'only pods that may be evicted',
-      listed(refused),
-      'fix these pods or change the setting, then npx prox-ops roll',
-    );
+  const fix = 'fix these pods or change the setting';
+  if (refused.length > 0) throw new PreconditionFailed('only pods that may be evicted', listed(refused), { fix });
   step.report(`${evict.length} pods to evict, ${leave.length} stay on the node`);
   await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);

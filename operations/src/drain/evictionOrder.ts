@@ -3,7 +3,7 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import type { Watcher } from '../runtime/waiting.js';
 import { watching, type Step } from '../step/step.js';
 import { workloadOf } from '../workloads/objects.js';
-import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
+import { isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn, type LastReplicas } from '../workloads/lastReplicas.js';
 import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
@@ -11,6 +11,7 @@ import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from '../node/cordon.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
+import type { NextAction } from '../runtime/remedy.js';
 
 /** Milliseconds for a controller to create the successor of a pod that is gone. It may have to be elected first. */
 const SUCCESSOR_WITHIN = 30_000;
@@ -96,10 +97,10 @@ export class EvictionOrder {
   }
 
   /** What to do if the drain has timed out while pods are held. */
-  get wayOut(): string | undefined {
+  get wayOut(): NextAction | undefined {
     const subjects = [...this.guarded, ...this.members].map(({ workload }) => subjectOf(workload));
     if (subjects.length === 0) return undefined;
-    return `fix the pod that does not start, then npx prox-ops roll. To accept the downtime, add ${howToAccept(subjects)}`;
+    return { fix: 'fix the pod that does not start', accept: ['accept the downtime', subjects] };
   }
 
   /** What may still give the workload a Ready pod on another node; undefined if nothing does. */

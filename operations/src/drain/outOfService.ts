@@ -68,9 +68,6 @@ async function changeTaints(step: Step, change: (taints: V1Taint[]) => V1Taint[]
       if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
     }
   }
-  throw new PreconditionFailed(
-    'to change the taints of the node',
-    `write conflicts in ${WRITE_TRIES} attempts`,
-    'run the same command again',
-  );
+  const found = `write conflicts in ${WRITE_TRIES} attempts`;
+  throw new PreconditionFailed('to change the taints of the node', found, { next: 'retry' });
 }

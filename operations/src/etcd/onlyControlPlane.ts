@@ -3,15 +3,8 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOnlyMember, memberOf, readEtcd, type EtcdView } from '../cluster/etcdView.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
-import {
-  StepError,
-  type Clock,
-  type ClusterAccess,
-  type NodeTarget,
-  type Settings,
-  type StepContext,
-} from '../runtime/contract.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import type { Clock, ClusterAccess, NodeTarget, Settings, StepContext } from '../runtime/contract.js';
+import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
 import { realClock } from '../runtime/clock.js';
 import type { Step, StepDeps, StepInputs } from '../step/step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
@@ -19,6 +12,7 @@ import { recordProgress } from '../lease/rolloutLease.js';
 import { takeSnapshot } from './snapshot.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
 import { assertCanSpare } from '../preflight/etcdSpare.js';
+import { FIX } from '../runtime/remedy.js';
 
 /*
  * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first
@@ -117,9 +111,9 @@ export async function isSavedAndDeleted(
       expected: 'an answer from etcd before the VM is deleted',
       found: messageOf(error),
       state: `an earlier run saved etcd in ${file}`,
-      next:
-        `start VM ${node.vmId} in Proxmox if it is off. Only if the interrupted run created it, and its etcd never ran, delete it ` +
-        'there; then npx prox-ops roll',
+      next: {
+        fix: `start VM ${node.vmId} in Proxmox if it is off. Only if the interrupted run created it, and its etcd never ran, delete it there`,
+      },
     });
   }
 }
@@ -130,7 +124,7 @@ function withoutSnapshot({ name, vmId }: NodeTarget, file: string): StepError {
     expected: `the snapshot ${file}, because VM ${vmId} had the only copy of etcd`,
     found: 'no such file',
     state: 'the cluster has no etcd',
-    next: 'continue on the machine that began the replacement, or copy your latest etcd snapshot to that path; then npx prox-ops roll',
+    next: { fix: 'continue on the machine that began the replacement, or copy your latest etcd snapshot to that path' },
   });
 }
 
@@ -152,12 +146,7 @@ export async function restoreSavedEtcd(
     if (!(error instanceof PreconditionFailed)) throw error;
     const { expected, found } = error;
     const state = `the cluster has no etcd; its data is in ${snapshot}`;
-    throw new StepError(name, 'etcd restore', {
-      expected,
-      found,
-      state,
-      next: 'fix the problem, then npx prox-ops roll',
-    });
+    throw new StepError(name, 'etcd restore', { expected, found, state, next: { fix: FIX } });
   }
   await fileSnapshot(inputs, clock);
 }

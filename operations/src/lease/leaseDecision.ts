@@ -1,5 +1,6 @@
 import type { Holder, Processes } from '../runtime/processes.js';
 import { withNode, type NodeInProgress, type RolloutLease } from './leaseRecord.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /** Who asks for the rollout lease, and for which node. */
 export interface LeaseRequest {
@@ -27,8 +28,6 @@ export type LeaseDecision =
 
 /** Step name in the lease while records of an orphaned machine are removed. */
 export const ORPHAN_STEP = 'orphan';
-
-const FINISH = 'npx prox-ops roll (finishes that node) or npx prox-ops abort (returns it to service unchanged)';
 
 /** Whether `asking` may take the lease. Pure: `gone` is passed in. */
 export function decideLease(
@@ -87,14 +86,17 @@ function refuseForOthers(
   gone: Processes['gone'],
 ): LeaseDecision {
   if (record.host !== undefined)
-    return { kind: 'refuse', found: `host ${record.host} is drained`, next: `npx prox-ops host resume ${record.host}` };
+    return { kind: 'refuse', found: `host ${record.host} is drained`, next: proxOps(`host resume ${record.host}`) };
   const lives = holder !== '' && !(record.process && gone(record.process));
   const by = lives ? `; ${holder} is working on it` : '';
   const found = others.map(
     ({ node, step }) => `node ${node} is out of service (step ${step}, run ${record.run || 'unknown'}${by})`,
   );
   const orphan = others.some(({ step }) => step === ORPHAN_STEP);
-  const finish = orphan ? 'npx prox-ops orphans --delete (finishes its removal)' : FINISH;
+  // Not the node of the running command, so it makes no difference which one that is.
+  const finish = orphan
+    ? `${proxOps('orphans --delete')} (finishes its removal)`
+    : `${proxOps('roll')} (finishes that node) or ${proxOps('abort')} (returns it to service unchanged)`;
   return { kind: 'refuse', found: found.join('; '), next: lives ? `wait for ${holder}, then ${finish}` : finish };
 }
 

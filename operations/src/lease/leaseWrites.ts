@@ -44,7 +44,7 @@ async function retryConflicts<T>({ ctx }: Step, attempt: () => Promise<T | undef
   throw new PreconditionFailed(
     'to write the rollout lease',
     `another program changed it during every attempt for ${RETRY_FOR / 1000} s`,
-    'stop what else writes the lease, then run the same command again',
+    { fix: 'stop what else writes the lease', next: 'retry' },
   );
 }
 

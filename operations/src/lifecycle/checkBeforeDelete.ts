@@ -10,7 +10,7 @@ import { endMemberships } from '../vm/memberships.js';
 import { memberOf } from '../cluster/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { sortPods } from '../workloads/podFilters.js';
@@ -31,12 +31,8 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   const node = await readNode(step);
   const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
   if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
-    const next = `find out whose machine it is; npx prox-ops abort returns ${step.node.name} to service unchanged`;
-    throw new PreconditionFailed(
-      `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`,
-      `it runs on ${uuid}`,
-      next,
-    );
+    const expected = `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`;
+    throw new PreconditionFailed(expected, `it runs on ${uuid}`, OTHER_MACHINE);
   }
   let isOnlyControlPlane = false;
   if (vm && node) await assertDrained(step, node);
@@ -84,12 +80,8 @@ async function hasRejoinedEtcd(step: Step): Promise<boolean> {
 export async function assertDrained(step: Step, node: Node): Promise<void> {
   const { name } = step.node;
   if (node.spec?.unschedulable !== true) {
-    const next = `npx prox-ops abort ${name}, then npx prox-ops roll, which drains it first`;
-    throw new PreconditionFailed(
-      `node ${name} cordoned before its ${step.name === 'last check' ? 'VM is deleted' : 'machine stops'}`,
-      'a node that accepts pods',
-      next,
-    );
+    const expected = `node ${name} cordoned before its ${step.name === 'last check' ? 'VM is deleted' : 'machine stops'}`;
+    throw new PreconditionFailed(expected, 'a node that accepts pods', { next: 'restart', which: 'drains it first' });
   }
   const { evict, refused } = sortPods(await podsOf(step), step.settings);
   if (evict.length + refused.length > 0) await drainNode(step);

@@ -15,6 +15,7 @@ import { deviceId } from '../vmOptions/vmDifferences.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
 import { isTornDown } from '../runtime/teardown.js';
 import { STEP } from '../runtime/table.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export interface LifecycleDiff {
   changes: boolean;
@@ -74,7 +75,7 @@ function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<N
   if (wanted === undefined || wanted === role) return;
   throw new Error(
     `${name}: expected the role ${role}, which a node keeps, found ${wanted}. Nothing was changed. Next: remove the node from the ` +
-      `stack file, and run npx prox-ops roll; then add it again as ${wanted}, and run npx prox-ops up`,
+      `stack file, and run ${proxOps('roll')}; then add it again as ${wanted}, and run ${proxOps('up')}`,
   );
 }
 

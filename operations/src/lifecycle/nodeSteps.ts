@@ -16,8 +16,6 @@ export interface InPlaceOptions {
 export class NodeSteps {
   /** The last phase that failed. */
   failed: InPlacePhase | undefined;
-  /** The next command after a failure. */
-  next = 'fix the problem, then run the same command again, which resumes here';
   private readonly deps: Partial<StepDeps>;
   /** For what must finish once begun: the restore, and everything from the change on. */
   private readonly unstoppable: Partial<StepContext>;
@@ -66,12 +64,12 @@ export class NodeSteps {
   }
 
   underLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {
-    return continueStep(name, this.inputs, this.next, act, this.unstoppable, this.deps);
+    return continueStep(name, this.inputs, act, this.unstoppable, this.deps);
   }
 
   /** For reads, and for the only control plane while its API server is down. */
   withoutLease<T>(name: string, act: (step: Step) => Promise<T>): Promise<T> {
-    return stepWithoutLease(name, this.inputs, this.next, act, this.unstoppable, this.deps);
+    return stepWithoutLease(name, this.inputs, act, this.unstoppable, this.deps);
   }
 
   async phase(phase: InPlacePhase, act: () => Promise<unknown>): Promise<void> {

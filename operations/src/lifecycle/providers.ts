@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
 import { accessForInputs, withAccess } from './storedAccess.js';
-import { StepError, type LifecycleInputs, type LifecycleStep, type StepContext } from '../runtime/contract.js';
+import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
 import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
@@ -9,6 +9,8 @@ import { noteSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from '../runtime/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/table.js';
+import { StepError } from '../runtime/errors.js';
+import { messageWithData } from '../step/stepError.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
@@ -29,11 +31,12 @@ export function lifecycleProvider(
   deps?: Partial<StepDeps>,
 ): Provider<TaintedInputs> {
   return storingAccessOnce(deps?.env, {
-    create: async (inputs) => {
-      const found = await join(step, inputs, ctx, deps);
-      if (step === STEP.NodeReady && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
-      return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
-    },
+    create: (inputs) =>
+      withoutTrace(async () => {
+        const found = await join(step, inputs, ctx, deps);
+        if (step === STEP.NodeReady && inputs.node.role === 'worker') await taint(inputs, ctx, deps);
+        return { id: `${inputs.node.name}/${step}`, outs: { ...inputs, found } };
+      }),
     diff: (_id, olds, news) => withoutTrace(() => diffStep(step, olds, news, deps?.processes, deps?.env)),
     // Stores the new inputs, for a later delete.
     update: async (_id, { taints, ...olds }, news) => {
@@ -70,6 +73,7 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
+    if (error instanceof StepError) error.message = messageWithData(error);
     if (error instanceof StepError || (error instanceof Error && error.constructor === Error))
       Object.assign(error, { toString: () => 'Stopped', stack: 'the error of the resource has the reason' });
     throw error;

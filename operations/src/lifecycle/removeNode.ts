@@ -60,11 +60,9 @@ async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
   const held = resources.filter((resource) => sameName(resource.node_name, step.node.name) && isDiskful(resource));
   if (held.length === 0) return;
   const names = listed(held.map(({ name }) => name));
-  throw new PreconditionFailed(
-    `no replica on LINSTOR node ${step.node.name} before it is removed`,
-    names,
-    `check that each has enough replicas on other nodes, then linstor node lost ${step.node.name}; then run the same command again`,
-  );
+  const expected = `no replica on LINSTOR node ${step.node.name} before it is removed`;
+  const fix = `check that each has enough replicas on other nodes, then linstor node lost ${step.node.name}`;
+  throw new PreconditionFailed(expected, names, { fix, next: 'retry' });
 }
 
 async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {

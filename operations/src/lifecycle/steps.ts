@@ -25,7 +25,7 @@ import { probeDuringJoin } from '../checks/networkProbes.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './forgetOrphan.js';
 import { forgetNode } from './removeNode.js';
-import { expectedBack, orAccept, releaseWithRecord } from '../node/servedRecords.js';
+import { expectedBack, releaseWithRecord } from '../node/servedRecords.js';
 import { restoreSettings } from '../storageSteps/storageSettings.js';
 import { setTaints, type TaintedInputs } from '../node/taints.js';
 import { ORPHAN_STEP } from '../lease/leaseDecision.js';
@@ -43,7 +43,7 @@ import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { isDeferredToRun } from '../step/batch.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
 import { runContext } from '../runtime/runContext.js';
-import { orRollBack, stepError } from '../step/stepError.js';
+import { stepError } from '../step/stepError.js';
 import { entryOf, STEP, stepsFor, stepsOf } from '../runtime/table.js';
 import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
@@ -60,6 +60,7 @@ import {
 } from '../step/step.js';
 import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
+import { FIX, type NextAction } from '../runtime/remedy.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -104,18 +105,15 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
 /** After these steps of a join, storage systems and pods use the node's data disk. */
 const USES_DATA = stepsFor('drain');
 
-const AFTER_LEAVE =
-  'fix the problem, then npx prox-ops roll; or npx prox-ops abort, which returns the node to service unchanged';
-const AGAIN = 'fix the problem, then run the same command again';
-const FINISH = 'fix the problem, then npx prox-ops roll';
+const AGAIN: NextAction = { fix: FIX, next: 'retry' };
 
 /** What a step does, and how to revert it if it fails. */
 interface Reversible<T> {
   act: () => Promise<T>;
   /** @returns the state after that, for the operator. */
   undo: () => Promise<string>;
-  /** The next command if the action fails and does not name another one. */
-  next?: string;
+  /** The remedy if the action fails without one. */
+  next?: NextAction;
 }
 
 /** Runs one step of taking a node out of service. Safe to repeat. @throws StepError; then the VM must not be touched. */
@@ -131,7 +129,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     return reportTo(ctx)(
       `[${inputs.node.name}] ${entryOf(stepName).leaving}: skipped, its VM was deleted and its etcd is saved`,
     );
-  await withStepError(entryOf(stepName).leaving, inputs, run, AFTER_LEAVE, async (opened) => {
+  await withStepError(entryOf(stepName).leaving, inputs, run, { fix: FIX, or: 'abort' }, async (opened) => {
     const step = await ofPresentDisk(opened);
     await assertNotRestored(step);
     const lease = await acquireLease(step);
@@ -195,8 +193,8 @@ export async function join(
     };
     const state = 'the rollout lease is still held for this node, so no other node is replaced';
     // If its storage does not return, another replacement would only move more data.
-    const next = USES_DATA.includes(stepName) ? FINISH : finishOrRollBack(step);
-    return { act, undo: () => Promise.resolve(state), next };
+    const or = USES_DATA.includes(stepName) ? undefined : 'roll back';
+    return { act, undo: () => Promise.resolve(state), next: { fix: FIX, or } };
   });
 }
 
@@ -207,19 +205,14 @@ export async function taint(inputs: TaintedInputs, ...run: Run): Promise<void> {
   );
 }
 
-function finishOrRollBack({ node }: Step): string {
-  return FINISH + orRollBack(node.name);
-}
-
 /** Runs an extra step on a node that is out of service, under its lease. @throws StepError. */
 export async function continueStep<T>(
   name: string,
   inputs: StepInputs,
-  next: string,
   act: (step: Step) => Promise<T>,
   ...run: Run
 ): Promise<T> {
-  return withStepError(name, inputs, run, next, async (step) => {
+  return withStepError(name, inputs, run, { fix: FIX, which: 'resumes here' }, async (step) => {
     await assertNotRestored(step);
     await acquireLease(step);
     return { act: () => act(step), undo: () => Promise.resolve('the rollout lease is still held for this node') };
@@ -230,12 +223,11 @@ export async function continueStep<T>(
 export function stepWithoutLease<T>(
   name: string,
   inputs: StepInputs,
-  next: string,
   act: (step: Step) => Promise<T>,
   ...run: Run
 ): Promise<T> {
   const undo = (): Promise<string> => Promise.resolve('the rollout lease is unchanged');
-  return withStepError(name, inputs, run, next, (step) => Promise.resolve({ act: () => act(step), undo }));
+  return withStepError(name, inputs, run, AGAIN, (step) => Promise.resolve({ act: () => act(step), undo }));
 }
 
 /**
@@ -257,8 +249,7 @@ export async function removeNode(inputs: StepInputs, ...run: Run): Promise<void>
  * lease. The caller has proved that no host has the machine. Safe to repeat. @throws StepError.
  */
 export async function forgetOrphan(inputs: StepInputs, remembered: Remembered, ...[ctx, deps]: Run): Promise<void> {
-  const next = 'npx prox-ops orphans';
-  await withStepError(ORPHAN_STEP, inputs, [ctx, { ...OWN_RUN, ...deps }], next, async (step) => {
+  await withStepError(ORPHAN_STEP, inputs, [ctx, { ...OWN_RUN, ...deps }], AGAIN, async (step) => {
     const { wasInService } = await acquireLease(step);
     const act = async (): Promise<void> => {
       await forgetRemembered(step, remembered);
@@ -274,7 +265,7 @@ export async function forgetOrphan(inputs: StepInputs, remembered: Remembered, .
 
 /** Releases the lease after `forgetOrphan` was killed between its last removal and the release. @throws StepError. */
 export async function releaseOrphanLease(inputs: StepInputs, ...[ctx, deps]: Run): Promise<void> {
-  await continueStep(ORPHAN_STEP, inputs, 'run the same command again', releaseLease, ctx, { ...OWN_RUN, ...deps });
+  await continueStep(ORPHAN_STEP, inputs, releaseLease, ctx, { ...OWN_RUN, ...deps });
 }
 
 /** Runs an action, and its undo if it fails. @throws StepError. */
@@ -282,7 +273,7 @@ async function withStepError<T>(
   name: string,
   inputs: StepInputs,
   run: Run,
-  next: string,
+  next: NextAction,
   begin: (step: Step) => Promise<Reversible<T>>,
 ): Promise<T> {
   const step = await openStep(name, inputs, ...run);
@@ -321,14 +312,14 @@ function reportTo(ctx: Partial<StepContext> | undefined): StepContext['report'] 
 async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<void> {
   const { proxmox } = { ...realDeps, ...deps };
   const connect: StepDeps['connect'] = (access) => Promise.resolve({ proxmox: proxmox(access) } as Session);
-  const next = 'find out whose machine it is, then run the same destroy again';
+  const own = { ...ctx, command: 'destroy' };
   const check = async (step: Step): Promise<void> => {
     const { host } = step.node;
     if ((await step.session.proxmox.hostState(host)) !== 'online')
       step.report(`skipped: ${host} does not answer, so it cannot delete the VM either`);
-    else if (await plannedVm(step, next)) await saveDataDisk(step);
+    else if (await plannedVm(step)) await saveDataDisk(step);
   };
-  await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [ctx, { ...deps, connect }], next, (step) =>
+  await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [own, { ...deps, connect }], AGAIN, (step) =>
     Promise.resolve({ act: () => check(step), undo: nothingToUndo }),
   );
 }
@@ -396,13 +387,13 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
-  const next = mayBeRelease ? finishOrRollBack(step) : `${FINISH}. ${node.name} itself is healthy: do not roll it back`;
-  const broken = (await otherBrokenNodes(step)).map((name) => ({ subject: nodeSubject(name) }));
-  throw new PreconditionFailed(
-    `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
-    health.summary,
-    next + orAccept([...broken, ...failed.flatMap(({ problems = [] }) => problems)]),
-  );
+  const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ subject }) => subject ?? []));
+  const expected = `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`;
+  throw new PreconditionFailed(expected, health.summary, {
+    fix: FIX,
+    ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy: do not roll it back` }),
+    accept: ['continue without what is missing', [...(await otherBrokenNodes(step)).map(nodeSubject), ...subjects]],
+  });
 }
 
 /**

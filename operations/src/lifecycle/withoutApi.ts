@@ -23,7 +23,7 @@ export async function isWithoutApi({ session, node, inputs }: Step): Promise<boo
 /** Instead of `fenced`. @throws PreconditionFailed if the API server has started after all. */
 export async function onlyWithoutApi<T>(step: Step, write: () => Promise<T>): Promise<T> {
   if (await isWithoutApi(step)) return write();
-  throw new PreconditionFailed('an API server that does not start', 'it is ready by now', 'npx prox-ops roll');
+  throw new PreconditionFailed('an API server that does not start', 'it is ready by now', { next: 'resume' });
 }
 
 /**

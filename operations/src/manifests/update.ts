@@ -41,8 +41,8 @@ export async function updateComponent({ name, workload, others }: Component, upd
     look: async () => progressOf(await live()),
     onWaiting: (text) => report(`${name}: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
-      const next = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem, then prox-ops roll`;
-      throw new PreconditionFailed(`new pods of ${name} within ${seconds} s (rollout.healthTimeout)`, waiting, next);
+      const fix = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem`;
+      throw new PreconditionFailed(`new pods of ${name} within ${seconds} s (rollout.healthTimeout)`, waiting, { fix });
     },
   });
 }

@@ -33,7 +33,7 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
     look: () => downloads.with({ waiting: image }),
     onTimeout: () => {
       const found = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes`;
-      const next = `talosctl -n ${node.address} logs machined shows why. Then npx prox-ops roll`;
+      const next = { fix: `find out why with talosctl -n ${node.address} logs machined` };
       throw new PreconditionFailed('the download of the image to advance', found, next);
     },
   });

@@ -4,17 +4,17 @@ import type { Node, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { readNode } from './cordon.js';
 import { requireLease } from '../lease/rolloutLease.js';
-import { waitFor, type Step } from '../step/step.js';
-import { orRollBack } from '../step/stepError.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { expectWithin, type Step } from '../step/step.js';
+import { listed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
-import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
+import { isAccepted, subjectOf } from '../workloads/accepted.js';
 import { nodeOfDaemon } from '../workloads/missing.js';
 import { whyNotReady } from '../workloads/podState.js';
 import { byWorkload } from '../workloads/replicas.js';
 import type { Served } from '../workloads/served.js';
 import { Downloads } from './downloads.js';
+import { FIX } from '../runtime/remedy.js';
 
 const CNI_DIRECTORY = /^\/(etc|opt)\/cni(\/|$)/;
 
@@ -42,7 +42,7 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
     if (late.length === 0) return { done: undefined };
     return downloads.with({ waiting: listed(late.map(({ text }) => text)), left: { plugins: late.length } });
   };
-  await waitFor<void>(step, {
+  await expectWithin<void>(step, {
     timeout: settings.healthTimeout,
     look: () =>
       look().catch((error: unknown) => {
@@ -50,14 +50,10 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
         if (error instanceof KubernetesUnreachable) return { waiting: 'the Kubernetes API to answer' };
         throw error;
       }),
-    onTimeout: ({ waiting }) => {
-      const accept = subjects.length > 0 ? `. To continue without it: npx prox-ops roll ${howToAccept(subjects)}` : '';
-      throw new PreconditionFailed(
-        `the network plugins of ${node.name} to run within ${settings.healthTimeout} s (rollout.healthTimeout), before it gets pods`,
-        waiting,
-        `fix the problem, then npx prox-ops roll${orRollBack(node.name)}${accept}`,
-      );
-    },
+    expected: `the network plugins of ${node.name} to run`,
+    setting: 'rollout.healthTimeout',
+    why: 'before it gets pods',
+    remedy: () => ({ fix: FIX, or: 'roll back', accept: ['continue without it', subjects] }),
   });
 }
 

@@ -2,9 +2,7 @@ import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
 import { textOf } from '../cluster/check.js';
 import { cordonedByUs } from '../cluster/nodes.js';
 import { describeUsable } from './usable.js';
-import { PreconditionFailed } from '../runtime/errors.js';
-import { waitFor, type Step } from '../step/step.js';
-import { howToAccept } from '../workloads/accepted.js';
+import { expectWithin, type Step } from '../step/step.js';
 import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
 import { missingOf, readServing, type Missing } from '../workloads/missing.js';
 import { isEmpty, servedBy, withoutAccepted, type Served } from '../workloads/served.js';
@@ -39,20 +37,16 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
   const { settings } = step;
   let missing = await reviewEarlier(step, node);
   if (missing.length === 0) return false;
-  return waitFor(step, {
+  return expectWithin(step, {
     timeout: settings.healthTimeout,
     every: LOOK_EVERY,
     look: async () => {
       missing = await reviewEarlier(step, node);
       return missing.length === 0 ? { done: true } : { waiting: textOf(missing), left: { missing: missing.length } };
     },
-    onTimeout: ({ waiting }) => {
-      throw new PreconditionFailed(
-        `what earlier nodes of this rollout served to be back within ${settings.healthTimeout} s (rollout.healthTimeout)`,
-        waiting,
-        `fix it, then npx prox-ops roll${orAccept(missing)}`,
-      );
-    },
+    expected: 'what earlier nodes of this rollout served to be back',
+    setting: 'rollout.healthTimeout',
+    remedy: () => ({ fix: 'fix it', accept: ['continue without what is missing', missing.map((one) => one.subject)] }),
   });
 }
 
@@ -71,14 +65,6 @@ async function reviewEarlier(step: Step, node: Node): Promise<Missing[]> {
   });
   if (JSON.stringify(kept) !== JSON.stringify(earlier)) await recordEarlier(step, kept);
   return awaitedBefore(node, records, cluster, moment);
-}
-
-/** The end of a message that names the way out for these problems; empty if none can be accepted. */
-export function orAccept(problems: readonly { subject?: string }[]): string {
-  const subjects = problems.flatMap(({ subject }) => subject ?? []);
-  return subjects.length === 0
-    ? ''
-    : `. To continue without what is missing: npx prox-ops roll ${howToAccept(subjects)}`;
 }
 
 /**

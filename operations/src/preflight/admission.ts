@@ -11,6 +11,7 @@ import type { PreflightRequest } from './request.js';
 import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 import { readWebhooks, webhookFindings } from './webhooks.js';
+import { withSetting } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -94,8 +95,7 @@ async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: Prefl
     object: 'the network probe',
     expected: `admission to allow its Job in ${namespace}`,
     found: error.explanation,
-    remedy:
-      'allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: prox-ops roll --set rollout.networkProbe=false',
+    remedy: `allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: ${withSetting('rollout.networkProbe=false')}`,
   });
 }
 

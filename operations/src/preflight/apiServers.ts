@@ -2,6 +2,7 @@ import type { Problem } from '../cluster/check.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { blocksRollout } from './nodes.js';
 import type { Change } from './change.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -12,7 +13,7 @@ export function apiServerFindings(problems: Problem[], changes: Change[]): Findi
       object: `node ${node}`,
       expected: 'all other API servers ready before a node is drained',
       found: text,
-      remedy: `correct its patches, then prox-ops roll; or replace it first: prox-ops roll ${option} ${node}`,
+      remedy: `correct its patches, then ${proxOps('roll')}; or replace it first: ${proxOps(`roll ${option} ${node}`)}`,
     });
   });
 }

@@ -3,9 +3,10 @@ import { isServing } from '../clients/podLife.js';
 import { podsBehind, type Exposed, type Service } from '../clients/services.js';
 import type { BootNeed, Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
-import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
+import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { movingPods, type Drain } from './pods.js';
+import { howToAccept } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
 

@@ -3,7 +3,7 @@ import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import type { Settings } from '../runtime/contract.js';
 import { listed } from '../runtime/errors.js';
-import { howToAccept, isAccepted, subjectOf } from '../workloads/accepted.js';
+import { isAccepted, subjectOf } from '../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../workloads/lastReplicas.js';
 import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
@@ -12,6 +12,7 @@ import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { deleteCommand, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
+import { howToAccept, remedyText } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -51,7 +52,7 @@ function silentKubelet(node: string): Finding {
     object: `node ${node}`,
     expected: 'a kubelet that stops its pods, or a VM that is off',
     found: 'its kubelet does not report, but its VM runs',
-    remedy: STOP_ITS_VM,
+    remedy: remedyText(STOP_ITS_VM),
   });
 }
 
@@ -110,7 +111,7 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
       object: workload,
       expected: 'a Ready pod on another node before its last one is evicted',
       found: listed(awaited.map(whyNotReady)),
-      remedy: `fix that pod; or accept the downtime: prox-ops roll ${howToAccept([subjectOf(workload)])}`,
+      remedy: `fix that pod; or accept the downtime: ${howToAccept([subjectOf(workload)])}`,
     });
   });
 }

@@ -12,6 +12,7 @@ import { assertCanSpare, type Runner } from './etcdSpare.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('etcd');
 
@@ -99,7 +100,7 @@ export function memberFindings(
       object: 'etcd',
       expected: 'all other members healthy voters before a node is drained',
       found,
-      remedy: 'fix that control plane, or replace it first: prox-ops roll --replace NODE',
+      remedy: `fix that control plane, or replace it first: ${proxOps('roll --replace NODE')}`,
     }),
   );
 }

@@ -3,6 +3,7 @@ import type { EtcdMember } from '../clients/talosOutput.js';
 import type { Environment } from '../runtime/runContext.js';
 import type { Change } from './change.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /** What runs a change. */
 export interface Runner {
@@ -34,6 +35,6 @@ export function assertCanSpare(
     throw new PreconditionFailed(
       'a run on a machine that keeps its disk, because etcd of the only control plane is saved there',
       `this command runs in ${runner.temporaryHost}`,
-      `run npx prox-ops roll on your own machine, at least for ${name}`,
+      `run ${proxOps('roll')} on your own machine, at least for ${name}`,
     );
 }

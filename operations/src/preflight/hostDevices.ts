@@ -42,7 +42,7 @@ export async function refuseAbsentDevices(
   if (pci.length + usb.length + directories.length === 0) return;
   const { name, host } = ctx.successor ?? node;
   const findings = missingDevices(await session.proxmox.site(), { name, host, pci, usb, directories });
-  refuseBlockers(findings, 'run the same command again');
+  refuseBlockers(findings, { next: 'retry' });
 }
 
 const KINDS: Record<MappingKind, string> = { pci: 'PCI', usb: 'USB', dir: 'directory' };

@@ -1,6 +1,7 @@
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import type { Processes } from '../runtime/processes.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -19,7 +20,7 @@ function drainedHost({ inProgress }: RolloutLease, host: string): Finding {
     object: `host ${host}`,
     expected: 'all nodes in service',
     found: `it is drained: ${inProgress.map(({ node }) => node).join(', ')}`,
-    remedy: `when the work on it is done: prox-ops host resume ${host}`,
+    remedy: `when the work on it is done: ${proxOps(`host resume ${host}`)}`,
   });
 }
 
@@ -48,7 +49,7 @@ function unfinishedNodes(record: RolloutLease): Finding[] {
       object: `node ${node}`,
       expected: 'all nodes in service',
       found: `out of service since run ${record.run || 'unknown'} (last step: ${step})`,
-      remedy: 'prox-ops roll finishes or restores this node first; prox-ops abort only restores it',
+      remedy: `${proxOps('roll')} finishes or restores this node first; ${proxOps('abort')} only restores it`,
     }),
   );
 }

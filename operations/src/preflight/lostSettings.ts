@@ -5,9 +5,10 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { kindOf } from '../vmOptions/optionTable.js';
 import { deviceId, devicesIn, type Difference, vmDifferences } from '../vmOptions/vmDifferences.js';
 import { liveOptions } from '../vmOptions/vmOptions.js';
-import { howToAccept, isAccepted, subjectOn } from '../workloads/accepted.js';
+import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
 import type { Finding } from '../runtime/finding.js';
+import { howToAccept } from '../runtime/remedy.js';
 
 /** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
 export function lostSettingFindings(

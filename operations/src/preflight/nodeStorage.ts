@@ -13,6 +13,7 @@ import { lossFindings } from './losses.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 import type { Snapshot } from './snapshot.js';
 import type { Settings } from '../runtime/contract.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -175,7 +176,7 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kube
   if (broken === undefined || finding.severity !== 'blocker') return finding;
   return {
     ...finding,
-    remedy: `${broken} is not Ready, which may be the cause. Replace only that node first: prox-ops roll --nodes ${broken}`,
+    remedy: `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}`)}`,
   };
 }
 

@@ -2,10 +2,11 @@ import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../cluster/nod
 import { type EtcdView, isHealthy } from '../cluster/etcdView.js';
 import { type Node, holds } from '../clients/kubernetesObjects.js';
 import type { SiteGuest } from '../clients/proxmox/site.js';
-import { howToAccept, isAccepted, nodeSubject } from '../workloads/accepted.js';
+import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
 import type { Settings } from '../runtime/contract.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -49,10 +50,11 @@ function howToRepair(broken: string[], changes: Change[], etcd: EtcdView | undef
     return 'fix it, or restart its VM in Proxmox: no node is replaced while two etcd members are down';
   const first = [...members, ...changes.map(({ name }) => name), ...broken].find((name) => broken.includes(name));
   const planned = changes.find(({ name }) => name === first);
-  const roll = `prox-ops roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${first}`;
+  const roll = `roll ${planned && !planned.keepsVm && planned.action !== 'kubernetes' ? '--nodes' : '--replace'} ${first}`;
   const others = broken.filter((name) => name !== first);
-  if (others.length === 0) return `fix it, or replace it first: ${roll}`;
-  return `fix it, or replace the broken nodes one by one: ${roll} ${howToAccept(others.map(nodeSubject))}`;
+  if (others.length === 0) return `fix it, or replace it first: ${proxOps(roll)}`;
+  const accept = `--set rollout.acceptMissing=${others.map(nodeSubject).join(',')}`;
+  return `fix it, or replace the broken nodes one by one: ${proxOps(`${roll} ${accept}`)}`;
 }
 
 function notReady(
@@ -90,8 +92,8 @@ function cordons(node: Node, changes: Change[]): Found {
         changes[0]?.name === name && isCordoned
           ? 'nothing: this rollout continues with it'
           : isCordoned
-            ? `return it to service first: prox-ops abort ${name}`
-            : `it was uncordoned by hand. If prox-ops abort ${name} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+            ? `return it to service first: ${proxOps(`abort ${name}`)}`
+            : `it was uncordoned by hand. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
     });
   if (!isCordoned) return [];
   // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.

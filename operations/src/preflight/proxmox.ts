@@ -6,6 +6,7 @@ import { creationProblems, holderProblems, refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -77,7 +78,7 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
 function deletedMachine({ name, action, keepsVm }: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
   const details = { ...about, expected: `the VM of ${name}`, found: 'no VM with this id' } as const;
   return keepsVm
-    ? blocker({ ...details, remedy: `recreate the node: prox-ops roll --replace ${name}` })
+    ? blocker({ ...details, remedy: `recreate the node: ${proxOps(`roll --replace ${name}`)}` })
     : warning({ ...details, remedy: action === 'remove' ? 'nothing to do' : 'nothing to do: the node gets a new VM' });
 }
 
@@ -150,7 +151,7 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
       ? `${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}`
       : 'nothing with this id',
     remedy: !guest
-      ? 'prox-ops roll, which recreates it before any node is drained'
+      ? `${proxOps('roll')}, which recreates it before any node is drained`
       : guest.template && guest.name === wanted.name
         ? `migrate it back to ${wanted.host} in Proxmox`
         : OTHER_TEMPLATE_IDS,

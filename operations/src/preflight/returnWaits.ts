@@ -2,7 +2,7 @@ import { cordonedByUs } from '../cluster/nodes.js';
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { workloadOf } from '../workloads/objects.js';
-import { howToAccept, subjectOf } from '../workloads/accepted.js';
+import { subjectOf } from '../workloads/accepted.js';
 import { awaitedBefore } from '../workloads/earlierNodes.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { byWorkload } from '../workloads/replicas.js';
@@ -14,6 +14,7 @@ import { cordoned, selectedAway, tainted } from '../scheduler/nodeFilters.js';
 import type { Scene } from '../scheduler/scene.js';
 import { volumesElsewhere } from '../scheduler/volumeFilters.js';
 import type { KubernetesState } from './snapshot.js';
+import { howToAccept } from '../runtime/remedy.js';
 
 const { blocker } = findingsAbout('health');
 
@@ -31,7 +32,7 @@ export function earlierNodeFindings(
       object: subject,
       expected: 'everything that earlier nodes of this rollout served',
       found: text,
-      remedy: `fix it, or continue without it: prox-ops roll ${howToAccept([subject])}`,
+      remedy: `fix it, or continue without it: ${howToAccept([subject])}`,
     }),
   );
 }
@@ -68,7 +69,7 @@ export function returnFindings(
       object,
       expected: 'a successor for each evicted pod',
       found,
-      remedy: `fix that, or continue without it: prox-ops roll ${howToAccept([subjectOf(object)])}`,
+      remedy: `fix that, or continue without it: ${howToAccept([subjectOf(object)])}`,
     });
   });
 }

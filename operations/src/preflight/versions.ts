@@ -3,6 +3,7 @@ import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { removedFromApi, removedFromControlPlane, removedFromKubelet, type Step } from './removed.js';
 import type { NodeChange } from './request.js';
 import type { KubernetesState } from './snapshot.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('version');
 
@@ -100,7 +101,7 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
     object: 'Talos',
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
-    remedy: `run prox-ops release ${between}.x and prox-ops roll, then this update`,
+    remedy: `run ${proxOps(`release ${between}.x`)} and ${proxOps('roll')}, then this update`,
   });
 }
 
@@ -177,7 +178,7 @@ function kubeletPath({ release }: NodeChange, next: Version, fleet: Fleet, about
     ...about,
     expected: 'no kubelet that is newer than an API server',
     found: `kubelet ${release?.kubernetes}, the API server of ${oldest.name} is ${oldest.text}`,
-    remedy: `replace ${oldest.name} first; if it was rolled back: npx prox-ops rollback ${oldest.name} --clear`,
+    remedy: `replace ${oldest.name} first; if it was rolled back: ${proxOps(`rollback ${oldest.name} --clear`)}`,
   });
 }
 

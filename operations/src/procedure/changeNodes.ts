@@ -1,6 +1,4 @@
-import { StepError } from '../runtime/contract.js';
-import { orRollBack } from '../step/stepError.js';
-import { messageOf } from '../runtime/errors.js';
+import { messageOf, StepError } from '../runtime/errors.js';
 import {
   decideRecovery,
   rollbackMayHelp,
@@ -100,7 +98,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   const due = (wanted: Decision['action']): (Open & Decision)[] => decided.filter(({ action }) => action === wanted);
   const endings: Ending[] = [];
   const end = ({ method, error }: Open, ending: Ending, ...more: (string | undefined)[]): void => {
-    const why = error === undefined ? undefined : (ending === 'restored' ? reasonOf : messageOf)(error);
+    const why = error === undefined ? undefined : (ending === 'restored' ? afterRestore : messageOf)(error);
     endings.push(ending);
     run.ended(method.name, ending, [why, ...more].filter(Boolean).join('\n') || undefined, error);
   };
@@ -111,7 +109,12 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
     run.report('abort: returning the node to service', node.method.name);
     const { cause, error } = await attempt(node.method, () => node.method.restore());
     // The steps do not know that the node has kept its release.
-    if (cause) end(node, 'unfinished', `abort failed: ${messageOf(error).replace(orRollBack(node.method.name), '')}`);
+    if (cause)
+      end(
+        node,
+        'unfinished',
+        `abort failed: ${messageOf(stoppedStep(error)?.with({ next: 'resume', or: undefined }) ?? error)}`,
+      );
     else end(node, 'restored');
   };
   for (const node of due('restore').reverse()) await restore(node);
@@ -174,9 +177,18 @@ async function attempt(method: Method, act: () => Promise<void> | undefined): Pr
   }
 }
 
-/** Without state and next command, which the recovery makes outdated. */
+/** The error of a step, whether it ran in this process or in an update of the engine. */
+function stoppedStep(error: unknown): StepError | undefined {
+  return error instanceof StepError ? error : (error as { stopped?: StepError } | undefined)?.stopped;
+}
+
+/** Without state and remedy, which the recovery makes outdated. */
 function reasonOf(error: unknown): string {
-  if (!(error instanceof StepError)) return messageOf(error);
-  const { node, step, details } = error;
-  return `${node}: ${step} stopped. Expected: ${details.expected}. Found: ${details.found}`;
+  return stoppedStep(error)?.reason ?? messageOf(error);
+}
+
+/** The node is in service, so there is nothing to resume or to abort. Its problem must still be fixed. */
+function afterRestore(error: unknown): string {
+  const stopped = stoppedStep(error)?.with({ next: 'retry', which: '', or: undefined });
+  return stopped ? `${stopped.reason}. Next: ${stopped.details.next}` : messageOf(error);
 }

@@ -1,4 +1,5 @@
 import type { Phase } from '../runtime/table.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /** How far the change of a node has come. */
 export interface Progress {
@@ -65,7 +66,7 @@ export function decideRecovery(node: string, facts: Facts): Decision {
   const { cause, machine, failed, onlyForwards, isReversible, othersOut, rollback } = facts;
   const { next, hasOldConfiguration, restoreFailed } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
-  const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: prox-ops roll`;
+  const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: ${proxOps('roll')}`;
   const kept = (why = ''): string => `not rolled back: ${why}. The rollout lease is still held for it`;
   const table: [applies: boolean | undefined, action: Decision['action'], reason?: string | undefined][] = [
     [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],

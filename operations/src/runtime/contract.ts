@@ -177,6 +177,8 @@ export interface StepContext {
   batch?: readonly string[];
   /** The Proxmox host that this run drains or resumes. `batch` has its nodes, of any role. */
   host?: string;
+  /** The command for which remedies are worded. Absent: as the run context says. */
+  command?: string;
   /** The machine is changed in place: its VM and everything on its disks stay. */
   keepsVm?: true;
   /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */
@@ -207,22 +209,4 @@ export interface Clock {
   /** Milliseconds since some moment, for timeouts: it never jumps. */
   elapsed(): number;
   delay(ms: number, signal?: AbortSignal): Promise<void>;
-}
-
-/**
- * Why a step stopped, for the operator: what was expected, what was found, the state that the node is in now, and the
- * next command.
- */
-export class StepError extends Error {
-  constructor(
-    readonly node: string,
-    readonly step: string,
-    readonly details: { expected: string; found: string; state: string; next: string },
-  ) {
-    super(
-      `${node}: ${step} stopped. Expected: ${details.expected}. Found: ${details.found}. ` +
-        `State: ${details.state}. Next: ${details.next}`,
-    );
-    this.name = 'StepError';
-  }
 }

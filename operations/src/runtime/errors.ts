@@ -1,16 +1,62 @@
-/**
- * A safety check failed, so the action stopped. The step undoes its own writes and reports a StepError, with the state
- * and the next command.
- */
-export class PreconditionFailed extends Error {
+import { type NextAction, type Remedy, remedyText, runningCommand } from './remedy.js';
+
+/** The base of a plan's findings, a stack file's problems, failed checks and the errors of steps. */
+export interface Mismatch {
+  expected: string;
+  found: string;
+  /** What a person reads instead of `expected` and `found`. */
+  message?: string;
+}
+
+const FORMS = { value: ['expected', ', found'], check: ['expected', '; found'], step: ['Expected:', '. Found:'] };
+
+/** What is wrong, for a person. */
+export function mismatchText({ expected, found, message }: Mismatch, form: keyof typeof FORMS = 'value'): string {
+  return message ?? `${FORMS[form][0]} ${expected}${FORMS[form][1]} ${found}`;
+}
+
+/** A safety check failed, so the action stopped. The step undoes its own writes and reports a StepError. */
+export class PreconditionFailed extends Error implements Mismatch {
+  /** The remedy in words. */
+  readonly next: string | undefined;
+
+  /** @param remedy if it differs from the step's usual one. */
   constructor(
     readonly expected: string,
     readonly found: string,
-    /** The next command, if it differs from the step's usual one. */
-    readonly next?: string,
+    readonly remedy?: Remedy,
   ) {
-    super(`expected ${expected}; found ${found}`);
+    super(mismatchText({ expected, found }, 'check'));
     this.name = 'PreconditionFailed';
+    this.next = remedy && remedyText(remedy);
+  }
+}
+
+/** Why a step stopped, in what state that leaves the node, and what to do. */
+export class StepError extends Error {
+  /** The message without state and remedy. */
+  readonly reason: string;
+  /** The facts, with the remedy in words. */
+  readonly details: Mismatch & { state: string; next: string };
+
+  constructor(
+    readonly node: string,
+    readonly step: string,
+    readonly facts: Mismatch & { state: string; next: Remedy },
+    readonly command = runningCommand(),
+  ) {
+    super();
+    this.name = 'StepError';
+    this.reason = `${node}: ${step} stopped. ${mismatchText(facts, 'step')}`;
+    this.details = { ...facts, next: remedyText(facts.next, command, node) };
+    this.message = `${this.reason}. State: ${facts.state}. Next: ${this.details.next}`;
+  }
+
+  /** The same error with another next action, for a caller that knows what has happened since. */
+  with(change: NextAction): StepError {
+    const { node, step, facts, command } = this;
+    const next = typeof facts.next === 'string' ? facts.next : { ...facts.next, ...change };
+    return new StepError(node, step, { ...facts, next }, command);
   }
 }
 

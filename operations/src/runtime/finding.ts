@@ -1,4 +1,5 @@
-import { listed, PreconditionFailed } from './errors.js';
+import { listed, PreconditionFailed, type Mismatch } from './errors.js';
+import type { NextAction } from './remedy.js';
 
 export const TOPICS = [
   'reachability',
@@ -17,7 +18,7 @@ export const TOPICS = [
 type Topic = (typeof TOPICS)[number];
 
 /** A problem that a rollout would have. */
-export interface Finding {
+export interface Finding extends Mismatch {
   /** blocker: the rollout would stop, or must not start. warning: it continues, at this cost or after this wait. */
   severity: 'blocker' | 'warning';
   topic: Topic;
@@ -25,8 +26,6 @@ export interface Finding {
   node?: string;
   /** A pod, a budget, a LINSTOR resource, a Proxmox host … */
   object: string;
-  expected: string;
-  found: string;
   /** What to do. */
   remedy: string;
 }
@@ -49,16 +48,14 @@ export function distinct(findings: readonly Finding[]): Finding[] {
 }
 
 /**
- * Stops a step at what blocks a plan. @param then the command after the remedies.
+ * Stops a step at what blocks a plan. @param then what follows the remedies.
  * @throws PreconditionFailed if there are blockers.
  */
-export function refuseBlockers(findings: readonly Finding[], then?: string): void {
+export function refuseBlockers(findings: readonly Finding[], then?: NextAction): void {
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
   const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
-  throw new PreconditionFailed(
-    all(({ expected }) => expected),
-    all(({ object, found }) => `${object}: ${found}`),
-    all(({ remedy }) => remedy) + (then === undefined ? '' : `; then ${then}`),
-  );
+  const fix = all(({ remedy }) => remedy);
+  const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
+  throw new PreconditionFailed(expected, found, then ? { ...then, fix } : fix);
 }

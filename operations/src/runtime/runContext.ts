@@ -7,6 +7,8 @@ import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contr
 export interface RunContext {
   /** The same for all updates of a run. */
   runId?: string;
+  /** Remedies are worded for it. The driver also has it in its own environment. */
+  command?: RunningCommand;
   /** A preview for a plan, which may replace several nodes. An update must never do that. */
   planOnly?: boolean;
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
@@ -51,6 +53,9 @@ export interface RunContext {
   /** Create and configure the machines, but do not bootstrap etcd. Only for a state without a cluster. */
   beforeKubernetes?: boolean;
 }
+
+/** Its name, like `host drain`, and the user's `--stack` and `--cwd`, quoted for a shell. */
+export type RunningCommand = Partial<{ name: string; stackFlags: string[] }>;
 
 /** What a node keeps in an update, although the stack file has something else. */
 export interface ChangedInPlace {
@@ -98,6 +103,7 @@ function byName(expected: string, matches: Form[1]): Form {
 
 const FORMS: Record<keyof RunContext, Form> = {
   runId: TEXT,
+  command: ['a command', isObject],
   planOnly: FLAG,
   acceptUsedIds: FLAG,
   keepsAccessInInputs: FLAG,

@@ -37,9 +37,9 @@ export async function ownNodes(session: Session, { controlPlanes }: ClusterAcces
 }
 
 function wrong(expected: string, found: string): PreconditionFailed {
-  return new PreconditionFailed(
-    `the cluster in ${IDENTITY_VARIABLE} to have ${expected}`,
-    found,
-    `set ${IDENTITY_VARIABLE} to a kubeconfig of this cluster, or unset it; then run the same command again`,
-  );
+  const remedy = {
+    fix: `set ${IDENTITY_VARIABLE} to a kubeconfig of this cluster, or unset it`,
+    next: 'retry',
+  } as const;
+  return new PreconditionFailed(`the cluster in ${IDENTITY_VARIABLE} to have ${expected}`, found, remedy);
 }

@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { EtcdRecoverer } from '../clients/talos.js';
+import { type EtcdRecoverer, TalosCli } from '../clients/talos.js';
 import type { ApiPath } from '../clients/permissions.js';
 import { type Proxmox, ProxmoxClient } from '../clients/proxmox/client.js';
 import { connect, type Session } from '../clients/session.js';
-import { TalosCli } from '../clients/talos.js';
 import type { Clock, LifecycleInputs, NodeTarget, ReleaseTarget, Settings, StepContext } from '../runtime/contract.js';
 import { type Environment, runContext } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
@@ -12,6 +11,7 @@ import { holderName, type Processes, realProcesses } from '../runtime/processes.
 import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/stopNote.js';
 import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
+import type { Remedy } from '../runtime/remedy.js';
 
 /** External dependencies of a step. Tests replace them. */
 export interface StepDeps {
@@ -160,8 +160,8 @@ export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (wait
       report(`Ctrl-C: the storage gets ${AFTER_CTRL_C} s more, then the run stops waiting for it`);
     }
     if (end === undefined || clock.elapsed() < end) return;
-    const next = 'wait until the storage has finished, which it does without prox-ops; then npx prox-ops roll';
-    throw new StoppedWaiting(`the storage to finish within ${AFTER_CTRL_C} s after Ctrl-C`, waiting, next);
+    const fix = 'wait until the storage has finished, which it does without prox-ops';
+    throw new StoppedWaiting(`the storage to finish within ${AFTER_CTRL_C} s after Ctrl-C`, waiting, { fix });
   };
 }
 
@@ -170,13 +170,16 @@ export interface Deadline<T> extends WaitOptions<T> {
   expected: string;
   /** The setting that has the timeout. */
   setting?: string;
+  /** Why it is awaited. */
+  why?: string;
+  remedy?: () => Remedy;
 }
 
 /** Like `waitFor`. @throws PreconditionFailed after the timeout. */
-export function expectWithin<T>(step: Step, { expected, setting, ...options }: Deadline<T>): Promise<T> {
+export function expectWithin<T>(step: Step, { expected, setting, why, remedy, ...options }: Deadline<T>): Promise<T> {
   const onTimeout = ({ seconds, waiting }: WaitTimeout): never => {
     const within = `${expected} within ${seconds} s${setting === undefined ? '' : ` (${setting})`}`;
-    throw new PreconditionFailed(within, waiting);
+    throw new PreconditionFailed(why ? `${within}, ${why}` : within, waiting, remedy?.());
   };
   return waitFor(step, { ...options, onTimeout });
 }

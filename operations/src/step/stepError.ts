@@ -1,42 +1,44 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { ProxmoxError } from '../clients/proxmox/client.js';
 import { TalosError } from '../clients/talos.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
 import { LinstorError } from '../clients/linstor/client.js';
-import { StepError } from '../runtime/contract.js';
 import type { Step } from './step.js';
+import { type NextAction, proxOps, runningCommand } from '../runtime/remedy.js';
 
 /**
- * Describes any error of a step: what was expected, what was found, and the next command. Secrets are redacted.
- * @param state after the undo.
- * @param usual the next command, if the error names none.
+ * Describes any error of a step. Secrets are redacted.
+ * @param state after the undo. @param usual the remedy, if the error has none.
  */
-export function stepError(step: Step, error: unknown, state: string, usual: string): StepError {
+export function stepError(step: Step, error: unknown, state: string, usual: NextAction): StepError {
   const stop = error instanceof PreconditionFailed ? error : undefined;
+  const { ctx, node } = step;
+  const name = ctx.host === undefined ? ctx.command : 'host drain';
+  const command = { ...runningCommand(step.deps.env), ...(name && { name }) };
   // A step uses the API token of the last update.
-  const isOldToken = error instanceof ProxmoxError && error.status === 401;
-  const details = {
-    expected: stop?.expected ?? expectedOf(error),
-    found: stop?.found ?? messageOf(error),
-    state,
-    next: stop?.next ?? (isOldToken ? `npx prox-ops up, which stores the current API token; then ${usual}` : usual),
-  };
-  if (step.ctx.host !== undefined) details.next = nextForHost(details.next);
-  const clean = Object.entries(details).map(([key, text]) => [key, step.redact(text)]);
-  return new StepError(step.node.name, step.name, Object.fromEntries(clean) as typeof details);
+  if (error instanceof ProxmoxError && error.status === 401)
+    usual = { ...usual, fix: `${proxOps('up', command)}, which stores the current API token` };
+  const { expected = expectedOf(error), found = messageOf(error), remedy: next = usual } = stop ?? {};
+  const clean = (_key: string, value: unknown): unknown => (typeof value === 'string' ? step.redact(value) : value);
+  const facts = JSON.parse(JSON.stringify({ expected, found, state, next }), clean) as StepError['facts'];
+  return new StepError(node.name, step.name, facts, command);
 }
 
-/** The advice for a node whose new release may be at fault. */
-export function orRollBack(node: string): string {
-  return `; or npx prox-ops rollback ${node}, which gives it the previous release`;
+const DATA = '\nprox-ops-error ';
+
+/** The engine passes on only the message of an error. For the driver, its last line has the error as JSON. */
+export function messageWithData({ message, node, step, facts, command }: StepError): string {
+  return command.name === undefined ? message : message + DATA + JSON.stringify([node, step, facts, command]);
 }
 
-/** The steps name the commands of a rollout, which are all refused while a host is drained. */
-function nextForHost(next: string): string {
-  return next
-    .replace(/; (or )?npx prox-ops (abort|rollback)[^.;]*/g, '')
-    .replace(/(npx )?prox-ops roll(?= --set)/g, 'the same command with')
-    .replace(/(?<=[Tt]hen )(npx )?prox-ops roll(?! --|back| \()/g, 'run the same command again');
+/** The reverse, for any error message of the engine. */
+export function splitData(text: string): { message: string; stopped?: StepError } {
+  const [message = '', data = ''] = text.split(DATA);
+  try {
+    return { message, stopped: new StepError(...(JSON.parse(data) as ConstructorParameters<typeof StepError>)) };
+  } catch {
+    return { message };
+  }
 }
 
 function expectedOf(error: unknown): string {

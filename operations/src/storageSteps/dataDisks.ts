@@ -63,7 +63,7 @@ export async function checkKeys(step: Step): Promise<void> {
   if (!keepsDataDisk(step)) return;
   const volumes = await session.talos.volumes(node.address).catch(noVolumes);
   const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
-  refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), 'npx prox-ops roll');
+  refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), { next: 'resume' });
 }
 
 function noVolumes(error: unknown): [] {
@@ -199,12 +199,9 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
   const volumes = await Promise.all(
     disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, disk, disk)) ?? 'no disk'),
   );
-  throw new PreconditionFailed(
-    `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`,
-    waiting,
-    `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes; then npx prox-ops roll. ` +
-      `The node stays cordoned, and nothing was deleted`,
-  );
+  const expected = `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`;
+  const fix = `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes`;
+  throw new PreconditionFailed(expected, waiting, { fix, note: 'The node stays cordoned, and nothing was deleted' });
 }
 
 /** With the disks that the node's next VM gets, unless others are given. */

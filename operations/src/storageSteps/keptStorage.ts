@@ -140,7 +140,7 @@ async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => 
     throw new PreconditionFailed(
       `every volume to stay available while ${step.node.name} is away`,
       listed(lasting.map(describeObstacle)),
-      `${listed([...new Set(lasting.map(({ remedy }) => remedy))])}; then npx prox-ops roll`,
+      { fix: listed([...new Set(lasting.map(({ remedy }) => remedy))]) },
     );
   });
   return systems;
@@ -206,7 +206,7 @@ async function waitWhileMoving(
       return { waiting, left: { ...left, open: open.length } };
     },
     onTimeout: ({ seconds }) => {
-      const next = 'repair the storage system, then npx prox-ops roll. A rollback of the node does not help';
+      const next = { fix: 'repair the storage system', note: 'A rollback of the node does not help' };
       const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
       throw new PreconditionFailed(expected, `no progress for ${seconds} s${setting}: ${waiting}`, next);
     },

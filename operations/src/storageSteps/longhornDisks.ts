@@ -119,7 +119,7 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
   throw new PreconditionFailed(
     `Longhorn to use the new disk of ${step.node.name}`,
     `it still lists the last replica of ${volumes}, which was deleted with the old disk`,
-    `delete the claim and the volume of ${volumes}, then npx prox-ops roll`,
+    { fix: `delete the claim and the volume of ${volumes}` },
   );
 }
 

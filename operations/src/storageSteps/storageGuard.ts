@@ -8,6 +8,7 @@ import { keepsDataDisk, keptPlacesOf, keptSystems } from './keptStorage.js';
 import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../step/batch.js';
 import { refuseBlockers } from '../runtime/finding.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
@@ -29,7 +30,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   throw new PreconditionFailed(
     `another copy of every volume on ${node.name}, whose disks are deleted with its VM`,
     lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
-    isSilent ? wayOutOfSilence(lost) : `npx prox-ops roll, after one of these: ${waysOut(lost)}`,
+    isSilent ? wayOutOfSilence(lost) : `${proxOps('roll')}, after one of these: ${waysOut(lost)}`,
   );
 }
 
@@ -46,8 +47,8 @@ export async function assertEvacuated(step: Step, { systems, cluster }: StorageS
     const absence = { node, excused, away: batchOf(step), kept: false, begun: false };
     if (batchOf(step).length > 0) refuseBlockers(system.faults?.(absence) ?? []);
     const left = system.evacuation.left(node, step.settings);
-    const next = `npx prox-ops roll, which finishes the join; then the node can be evacuated and replaced`;
-    if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), next);
+    const which = 'finishes the join; then the node can be evacuated and replaced';
+    if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), { which });
   }
 }
 

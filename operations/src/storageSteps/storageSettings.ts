@@ -42,7 +42,7 @@ async function change(step: Step, setting: HeldSetting, value: string | null): P
   const now = await readSetting(step.session, setting);
   if (now === undefined || equal(now, value)) return;
   const { system, object, key } = setting;
-  const next = 'find out what sets it back, for example a GitOps tool, then npx prox-ops roll';
+  const next = { fix: 'find out what sets it back, for example a GitOps tool' };
   throw new PreconditionFailed(
     `${system} ${object} to have ${key}=${value ?? 'no value'}`,
     `${now ?? 'no value'}`,

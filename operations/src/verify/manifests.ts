@@ -1,5 +1,6 @@
 import { skipped, verdict, type Check } from '../cluster/check.js';
 import { compareManifests } from '../manifests/compare.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export const manifestsCheck: Check = {
   id: 'manifests',
@@ -10,7 +11,7 @@ export const manifestsCheck: Check = {
     if (components.length === 0) return skipped('Talos has installed none of them');
     const problems = components
       .filter(({ state }) => state === 'outdated')
-      .map(({ name, runs, wanted }) => `${name} has ${runs}, not ${wanted}. Next: prox-ops roll`);
+      .map(({ name, runs, wanted }) => `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`);
     const notes = { current: '', outdated: '', foreign: ' (managed by others)', mixed: ' (the control planes differ)' };
     const found = components.map(({ name, state }) => `${name}${notes[state]}`);
     return verdict(problems, "the images of Talos' manifests", found.join(', '));

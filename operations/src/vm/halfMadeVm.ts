@@ -4,6 +4,7 @@ import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import type { Clock } from '../runtime/contract.js';
 import { type GuestPlace, guestPath, readConfig, readStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxAccess } from './vmGuard.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export interface HalfMadeVm extends ProxmoxAccess {
   vmId: number;
@@ -32,7 +33,7 @@ export async function removeHalfMadeVm(
   if (name !== vm.name)
     throw new ForeignVmError(
       `VM ${vm.vmId} on ${row.node}: expected the half-made ${vm.name}, found ${name ?? 'a VM without a name'}, ` +
-        `which is not ours. Nothing was changed. Next: set another id for ${vm.name} in the stack file, then prox-ops roll`,
+        `which is not ours. Nothing was changed. Next: set another id for ${vm.name} in the stack file, then ${proxOps('roll')}`,
     );
   await api.untilUnlocked(path);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);

@@ -55,7 +55,7 @@ export async function waitUntilReleased(
       look,
       onWaiting: (text) => report(`waiting: ${text}`),
       onTimeout: ({ waiting }) => {
-        const then = `${next}. Then run the same command again`;
+        const then = { fix: next, next: 'retry' } as const;
         throw new PreconditionFailed(`${waiting} within ${seconds} s`, `VM ${vmId} cannot be deleted yet`, then);
       },
     });

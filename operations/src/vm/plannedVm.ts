@@ -2,14 +2,10 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/runbooks.js';
 import type { Step } from '../step/step.js';
 
-/**
- * @returns false when the VM no longer exists. @throws PreconditionFailed when another machine has its id, or it was
- * moved.
- */
-export async function plannedVm(
-  step: Step,
-  next = `find out whose machine it is; npx prox-ops abort returns ${step.node.name} to service unchanged`,
-): Promise<boolean> {
+export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
+
+/** @returns false if the VM no longer exists. @throws PreconditionFailed if it was moved, or another has its id. */
+export async function plannedVm(step: Step): Promise<boolean> {
   const { proxmox } = step.session;
   const { vmId, host, uuid } = step.node;
   const name = step.node.vmName ?? step.node.name;
@@ -27,9 +23,6 @@ export async function plannedVm(
   const found = `VM ${vmId} named ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}`;
   const same = vm.name === name && vm.uuid === uuid.toLowerCase();
   if (same && vm.host === host) return true;
-  throw new PreconditionFailed(
-    wanted,
-    found,
-    same ? `move VM ${vmId} back to ${host} in Proxmox, then run the same command again` : next,
-  );
+  const fix = `move VM ${vmId} back to ${host} in Proxmox`;
+  throw new PreconditionFailed(wanted, found, same ? { fix, next: 'retry' } : OTHER_MACHINE);
 }

@@ -18,8 +18,3 @@ export function nodeSubject(node: string): string {
 export function isAccepted(subject: string | undefined, { acceptMissing = [] }: Settings): boolean {
   return subject !== undefined && acceptMissing.includes(subject);
 }
-
-/** The option that accepts these and nothing else. */
-export function howToAccept(subjects: readonly string[]): string {
-  return `--set rollout.acceptMissing=${[...new Set(subjects)].join(',')}`;
-}

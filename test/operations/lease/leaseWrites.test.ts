@@ -13,7 +13,7 @@ describe('writes of the rollout lease', () => {
   let run: Run;
 
   const underLease = (node: string, act: (step: Step) => Promise<void>): Promise<void> =>
-    continueStep('shutdown', world.inputs(node), '', act, { ...run.ctx, host: 'pve1', batch: NODES }, run.deps);
+    continueStep('shutdown', world.inputs(node), act, { ...run.ctx, host: 'pve1', batch: NODES }, run.deps);
   const forAll = (act: (step: Step) => Promise<void>): Promise<void[]> =>
     world.clock.run(Promise.all(NODES.map((node) => underLease(node, act))));
   const inProgress = () => fromLease(world.kubernetes.at(LEASE)).inProgress;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/index';
-import { PreconditionFailed } from '../../../operations/src/runtime/errors';
 import { expectStepError } from '../support/expectStepError';
 import { LEASE, World, type Run } from '../support/world';
 
@@ -79,33 +78,6 @@ describe('leave steps', () => {
   it('refuses a VM that was moved to another host before the drain', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { host: 'pve2' });
     await expectStepError(leaveTurn('w1'), /w1 on pve2/, /move VM 8011 back to pve1/, /lease released/);
-  });
-
-  describe('the advice of a step while a host is drained', () => {
-    const whileDrained = (node: string) =>
-      leaveTurn(node, { ...run, ctx: { ...run.ctx, host: 'pve1', batch: [node], keepsVm: true } });
-
-    async function adviceFor(next?: string): Promise<string> {
-      world.proxmox.vm = () => Promise.reject(new PreconditionFailed('a VM', 'none', next));
-      return (await expectStepError(whileDrained('w1'))).message.replace(/^.*Next: /s, '');
-    }
-
-    it('is the same command by default', async () =>
-      assert.equal(await adviceFor(), 'fix the problem, then run the same command again'));
-
-    for (const [given, shown] of Object.entries({
-      'create the pool. Then npx prox-ops roll': 'create the pool. Then run the same command again',
-      'to continue: npx prox-ops roll --set a=b': 'to continue: the same command with --set a=b',
-      'or skip it: prox-ops roll --set a=b': 'or skip it: the same command with --set a=b',
-      'fix it; or npx prox-ops rollback w1, which gives it the previous release': 'fix it',
-      'replace it first: prox-ops roll --replace w2': 'replace it first: prox-ops roll --replace w2',
-    }))
-      it(`is "${shown}"`, async () => assert.equal(await adviceFor(given), shown));
-
-    it('does not name abort for another machine with the id of the VM', async () => {
-      Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
-      await expectStepError(whileDrained('w1'), /Next: find out whose machine it is$/);
-    });
   });
 
   describe('the destroy of a whole cluster', () => {

@@ -52,7 +52,7 @@ describe("Talos' manifests", () => {
     const { kubernetes, talos, proxmox, clock } = world;
     const session = { kubernetes, talos, proxmox, apiServers: talos.apiServers };
     const verify = () => manifestsCheck.run({ ...world.inputs('w1'), session, clock });
-    assert.match(JSON.stringify(await verify()), /"fail".*coredns has dns:1, not dns:2\. Next: prox-ops roll/);
+    assert.match(JSON.stringify(await verify()), /"fail".*coredns has dns:1, not dns:2\. Next: npx prox-ops roll/);
     await update(2);
     assert.equal((await verify()).outcome, 'pass');
   });

@@ -196,10 +196,10 @@ describe('preflight of a rollout', () => {
   it('warns about a node that is not Ready if there is nothing to replace, and names its VM if that is off', async () => {
     world.ready('w2', false);
     const advice = async () => (await preflight(world, [])).map(({ severity, remedy }) => `${severity}: ${remedy}`);
-    assert.deepEqual(await advice(), ['warning: fix it, or replace it first: prox-ops roll --replace w2']);
+    assert.deepEqual(await advice(), ['warning: fix it, or replace it first: npx prox-ops roll --replace w2']);
     world.proxmox.off.add(8012);
     assert.deepEqual(await advice(), [
-      'warning: start its VM 8012 in Proxmox; if that does not help, fix it, or replace it first: prox-ops roll --replace w2',
+      'warning: start its VM 8012 in Proxmox; if that does not help, fix it, or replace it first: npx prox-ops roll --replace w2',
     ]);
   });
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { orRollBack } from '../../../operations/src/step/stepError';
+import { StepError } from '../../../operations/src/runtime/errors';
 import {
   changeNodes,
   returnToService,
@@ -62,11 +62,30 @@ describe('the procedure for a batch of nodes', () => {
     assert.deepEqual(calls, ['leave a', 'leave b', 'restore b', 'b restored', 'restore a', 'a restored']);
   });
 
+  const stopped = (or: 'abort' | 'roll back') =>
+    new StepError('a', 'drain', { expected: 'x', found: 'y', state: 'z', next: { fix: 'fix it', or } });
+  /** As it is thrown in this process, and as the driver throws it for an update. */
+  const bothWays = (error: StepError) => [error, Object.assign(new Error(error.message), { stopped: error })];
+
   it('does not suggest a rollback of an unchanged node that cannot be restored', async () => {
-    const unchanged = method('a', { machine: 'old', failed: 'drain' }, 'leave');
-    unchanged.restore = () => Promise.reject(new Error(`Next: fix it${orRollBack('a')}. Or accept it`));
-    assert.equal(await changeNodes([unchanged], run), 'unfinished');
-    assert.equal(messages.at(-1), 'leave failed\nabort failed: Next: fix it. Or accept it');
+    for (const error of bothWays(stopped('roll back'))) {
+      const unchanged = method('a', { machine: 'old', failed: 'drain' }, 'leave');
+      unchanged.restore = () => Promise.reject(error);
+      assert.equal(await changeNodes([unchanged], run), 'unfinished');
+      assert.match(messages.at(-1) ?? '', /^leave failed\nabort failed: a: .*Next: fix it, then npx prox-ops roll$/);
+    }
+  });
+
+  it('says what to fix, but does not suggest abort, after it has restored the node', async () => {
+    for (const error of bothWays(stopped('abort'))) {
+      const restored = method('a', { machine: 'old', failed: 'drain' });
+      restored.leave = () => Promise.reject(error);
+      assert.equal(await changeNodes([restored], run), 'restored');
+      assert.equal(
+        messages.at(-1),
+        'a: drain stopped. Expected: x. Found: y. Next: fix it, then run the same command again',
+      );
+    }
   });
 
   it('reports a refusal as locked if another run is the reason', async () => {

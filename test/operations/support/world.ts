@@ -113,7 +113,7 @@ export class World {
 
   /** Takes the lease for the node, like the first leave step, without any other change. */
   async opened(name: string, { ctx, deps }: Run): Promise<void> {
-    await this.clock.run(continueStep('turn', this.inputs(name), '', () => Promise.resolve(), ctx, deps));
+    await this.clock.run(continueStep('turn', this.inputs(name), () => Promise.resolve(), ctx, deps));
   }
 
   node(name: string): Record<string, unknown> & {

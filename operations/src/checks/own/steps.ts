@@ -52,7 +52,7 @@ async function waitForOwnChecks(step: Step): Promise<void> {
       failedFor[index] = (failedFor[index] ?? 0) + seconds;
       if (failedFor[index] < (timeouts[index] ?? 0)) return [`${describe} (${result.found})`];
       const expected = `rollout.${id} (${describe}) to pass within ${timeouts[index]} s`;
-      throw new PreconditionFailed(expected, result.found, `${FIX_OWN_CHECK}; then npx prox-ops roll`);
+      throw new PreconditionFailed(expected, result.found, { fix: FIX_OWN_CHECK });
     });
     return left.length === 0 ? { done: report.summary } : { waiting: listed(left) };
   };

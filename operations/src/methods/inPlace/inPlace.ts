@@ -15,6 +15,7 @@ import { keepsDataDisk, waitUntilDispensable } from '../../storageSteps/keptStor
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { rebootMachine, upgradeMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/table.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** A method that keeps the node's VM, disks and etcd member, with every other guard of a replacement. */
 export abstract class InPlace implements Method {
@@ -140,9 +141,8 @@ export class Upgrade extends InPlace {
   /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
   override async restore(): Promise<void> {
     if (!(await this.steps.withoutLease('upgrade', hasPendingInstallation))) return super.restore();
-    throw new Error(
-      'an earlier run may have installed the new Talos. To finish: prox-ops roll. To undo it: prox-ops abort',
-    );
+    const next = `To finish: ${proxOps('roll')}. To undo it: ${proxOps('abort')}`;
+    throw new Error(`an earlier run may have installed the new Talos. ${next}`);
   }
 
   /** False if the machine does not answer. */

@@ -28,7 +28,6 @@ export class KubernetesUpdate extends InPlace {
     private readonly withoutApi = false,
   ) {
     super(inputs, options);
-    this.steps.next = 'fix the problem, then npx prox-ops roll, which resumes here';
   }
 
   override async leave(): Promise<void> {

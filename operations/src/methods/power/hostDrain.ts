@@ -14,6 +14,7 @@ import { restoreSettings } from '../../storageSteps/storageSettings.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor } from '../../runtime/table.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** Milliseconds for a drained machine to shut down. */
 const STOPS_WITHIN = 300_000;
@@ -103,7 +104,7 @@ export class HostDrain implements Method {
         const found = await readNode(step);
         if (found && !holds(found, 'Ready')) step.report(await uncordon(step));
         else if (found && cordonedByUs(found))
-          step.report(`still cordoned. To uncordon it: npx prox-ops abort ${step.node.name}`);
+          step.report(`still cordoned. To uncordon it: ${proxOps(`abort ${step.node.name}`)}`);
         await restoreSettings(step);
         await releaseLease(step);
       });

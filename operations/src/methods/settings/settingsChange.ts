@@ -4,9 +4,8 @@ import { checkBeforeStop, InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Undo } from '../../lease/leaseRecord.js';
 import { acquireLease, readRolloutLease, recordProgress, releaseLease } from '../../lease/rolloutLease.js';
-import { StepError } from '../../runtime/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
-import { LeaseLost, messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runtime/errors.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
 import { needsReboot, riskyChanges, withoutBootChanges } from './differences.js';
@@ -16,6 +15,7 @@ import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
 import { restartsApiServer, tryConfiguration } from './trial.js';
 import { stepsFor } from '../../runtime/table.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** From the gentlest on. apply: the node keeps its pods. reboot, restart: it is drained. A restart also stops its VM. */
 export type SettingsMethod = 'apply' | 'reboot' | 'restart';
@@ -58,7 +58,6 @@ export class SettingsChange extends InPlace {
     private readonly settings: NewSettings,
   ) {
     super(inputs, stepOptions);
-    this.steps.next = 'fix the problem, then npx prox-ops abort, which gives the node its previous settings';
   }
 
   private get isDrained(): boolean {
@@ -132,7 +131,6 @@ export class SettingsChange extends InPlace {
     // Ctrl-C must not skip a step of the way back.
     const ctx = { ...this.stepOptions.ctx, signal: new AbortController().signal };
     const steps = new NodeSteps(this.steps.inputs, { ...this.stepOptions, ctx });
-    steps.next = this.steps.next;
     if (!undo) return this.isDrained ? steps.undoDrain() : this.step(releaseLease);
     const previous = {
       configuration: settings.configuration && before?.configuration,
@@ -152,10 +150,9 @@ export class SettingsChange extends InPlace {
   }
 
   private async takeLease(): Promise<void> {
-    this.steps.next = 'fix the problem, then run the same command again';
     await this.steps.withoutLease(APPLY_STEP, async (step) => {
       if ((await readRolloutLease(step))?.inProgress.some(({ node }) => node === this.name))
-        throw new PreconditionFailed('a node in service', 'another change of it is not finished', 'npx prox-ops roll');
+        throw new PreconditionFailed('a node in service', 'another change of it is not finished', proxOps('roll'));
       await acquireLease(step);
       this.machine = 'old';
       try {
@@ -166,7 +163,6 @@ export class SettingsChange extends InPlace {
         throw error;
       }
     });
-    this.steps.next = 'fix the problem, then npx prox-ops abort, which gives the node its previous settings';
   }
 
   private async prepare(step: Step): Promise<void> {
@@ -178,7 +174,7 @@ export class SettingsChange extends InPlace {
       throw new PreconditionFailed(
         'settings that Talos applies without a reboot',
         `that ${changes.filter(needsReboot).join(', ')} would change`,
-        'npx prox-ops roll. If the machine was changed with talosctl, first add that change to the stack file',
+        `${proxOps('roll')}. If the machine was changed with talosctl, first add that change to the stack file`,
       );
     if (restartsApiServer(step, configuration, next)) {
       const etcd = await readEtcd(session.talos, inputs.access.controlPlanes);

@@ -34,6 +34,6 @@ export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1T
 export async function refuseRemoval(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<void> {
   const removal = await removalBy(kubernetes, node, taint);
   if (!removal) return;
-  const next = `${removal.remedy}; then run the same command again`;
+  const next = { fix: removal.remedy, next: 'retry' } as const;
   throw new PreconditionFailed(`${node} to keep its LINSTOR satellite`, removal.found, next);
 }

@@ -19,6 +19,7 @@ import { otherMembersOut, requireLease, recordProgress } from '../../lease/rollo
 import { refuseBlockers } from '../../runtime/finding.js';
 import { trustedStorage } from '../stepStorage.js';
 import { evacuationFindings, faultFindings } from '../../storage/linstor/findings.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -59,7 +60,7 @@ async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   const resources = await reach(step, reachTimeout(step), () => linstor.resources());
   const left = resources.filter(({ node_name }) => sameName(node_name, step.node.name)).map(({ name }) => name);
   if (left.length === 0) return;
-  const next = `npx prox-ops roll --nodes ${step.node.name}, which replaces it alone`;
+  const next = `${proxOps(`roll --nodes ${step.node.name}`)}, which replaces it alone`;
   throw new PreconditionFailed('no LINSTOR resource left on a node that is replaced in a batch', listed(left), next);
 }
 
@@ -69,7 +70,7 @@ async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView):
   refuseBlockers(
     // Do not place replicas on batch members: those are evacuated next.
     [...faultFindings(view, next), ...evacuationFindings(view, next.node, step.settings, batchOf(step))],
-    'npx prox-ops roll; or npx prox-ops abort to restore the node',
+    { or: 'abort' },
   );
   const snapshots = lastSnapshots(view, step.node.name);
   // Recorded before the request: after a crash this proves that the flag is ours.

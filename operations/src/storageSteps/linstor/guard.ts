@@ -97,6 +97,6 @@ export class Silence {
  */
 export function refuseEvicted(node: LinstorNode): void {
   if (!hasFlag(node, 'EVICTED')) return;
-  const next = `find out why LINSTOR evicted it, then linstor node restore ${node.name}, then npx prox-ops roll`;
-  throw new PreconditionFailed(`LINSTOR node ${node.name} not evicted`, `flags ${node.flags?.join(', ')}`, next);
+  const fix = `find out why LINSTOR evicted it, then linstor node restore ${node.name}`;
+  throw new PreconditionFailed(`LINSTOR node ${node.name} not evicted`, `flags ${node.flags?.join(', ')}`, { fix });
 }

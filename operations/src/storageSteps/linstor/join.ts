@@ -109,11 +109,8 @@ export async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
   const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
     const found = `flags ${node.flags?.join(', ')} (LINSTOR answered: ${describe(entries)})`;
-    throw new PreconditionFailed(
-      'the node without EVACUATE after a restore',
-      found,
-      `linstor node restore ${step.node.name}, then npx prox-ops roll`,
-    );
+    const fix = `linstor node restore ${step.node.name}`;
+    throw new PreconditionFailed('the node without EVACUATE after a restore', found, { fix });
   }
   await recordProgress(step, { evacuated: false });
   step.report('restored in LINSTOR');

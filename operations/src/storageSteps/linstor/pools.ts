@@ -41,11 +41,11 @@ export async function waitForPools(step: Step, linstor: Linstor): Promise<void> 
     const repair =
       `look at its disks: talosctl --nodes ${address} get disks. Linux can exchange the names /dev/sda and /dev/sdb: then ` +
       'restart the VM. Otherwise correct source.hostDevices in the LinstorSatelliteConfiguration, or, without the Piraeus ' +
-      'operator, create the pool in LINSTOR. Then npx prox-ops roll';
-    const next = progress.keeps?.includes(LINSTOR)
-      ? `check that the data disk of ${name} is attached to its VM; then npx prox-ops roll`
+      'operator, create the pool in LINSTOR';
+    const fix = progress.keeps?.includes(LINSTOR)
+      ? `check that the data disk of ${name} is attached to its VM`
       : repair;
-    throw new PreconditionFailed(`storage pools with capacity on ${name} within ${seconds} s`, waiting, next);
+    throw new PreconditionFailed(`storage pools with capacity on ${name} within ${seconds} s`, waiting, { fix });
   };
   const timeout = step.settings.linstorSettleTimeout;
   await waitFor(step, { timeout, every: LINSTOR_POLL, look: () => silence.tolerate(look), onTimeout });

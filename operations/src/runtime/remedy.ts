@@ -1,0 +1,74 @@
+import { type Environment, runContext, type RunningCommand } from './runContext.js';
+
+/** What to do about a problem. Text is shown as it is, so it must be right whichever command runs. */
+export type Remedy = string | NextAction;
+
+export interface NextAction {
+  /** What the user does first. */
+  fix?: string;
+  /** resume, the default: finish the node. retry: run the same command again. restart: abort, then resume. */
+  next?: 'resume' | 'retry' | 'restart';
+  /** What that command does. */
+  which?: string;
+  /** Another way out. */
+  or?: 'abort' | 'roll back' | undefined;
+  /** A further sentence. */
+  note?: string;
+  /** What the user achieves with these entries of `rollout.acceptMissing`. */
+  accept?: [purpose: string, subjects: readonly string[]];
+}
+
+export const FIX = 'fix the problem';
+
+/** These continue where they have stopped. The nodes of any other command are finished by `roll`. */
+const RESUMING = ['upgrade', 'reboot', 'abort', 'host drain', 'host resume', 'shutdown', 'start', 'destroy', 'orphans'];
+
+/** Those of them after which a way out helps and is not refused. After `roll`, all are possible. */
+const WAYS_OUT = { abort: ['upgrade', 'reboot'], 'roll back': ['upgrade'], '--set': ['host drain', 'host resume'] };
+
+const resumes = ({ name = '' }: RunningCommand): boolean => RESUMING.includes(name);
+const offers = (command: RunningCommand, way: keyof typeof WAYS_OUT): boolean =>
+  !resumes(command) || WAYS_OUT[way].includes(command.name ?? '');
+
+/** Empty in a direct `pulumi up`. */
+export function runningCommand(env?: Environment): RunningCommand {
+  return runContext(env).command ?? {};
+}
+
+/** A command for the same stack, which can be pasted. */
+export function proxOps(words: string, { stackFlags = [] } = runningCommand()): string {
+  return ['npx prox-ops', words, ...stackFlags].join(' ');
+}
+
+/** How the user continues with this setting, `KEY=VALUE`. */
+export function withSetting(setting: string, command = runningCommand()): string {
+  if (!offers(command, '--set')) return `set ${setting} in the stack file`;
+  return resumes(command) ? `the same command with --set ${setting}` : proxOps(`roll --set ${setting}`, command);
+}
+
+/** How the user accepts these and nothing else. */
+export function howToAccept(subjects: readonly string[], command = runningCommand()): string {
+  return withSetting(`rollout.acceptMissing=${[...new Set(subjects)].join(',')}`, command);
+}
+
+/** Words a remedy for the running command. It leaves out what is refused or useless after that command. */
+export function remedyText(remedy: Remedy, command = runningCommand(), node = 'NODE'): string {
+  if (typeof remedy === 'string') return remedy;
+  const { fix, next = 'resume', which, or, note, accept: [purpose, subjects = []] = [] } = remedy;
+  const retry = 'run the same command again';
+  const resume = resumes(command) ? retry : proxOps('roll', command);
+  const restart = offers(command, 'abort') ? `${proxOps(`abort ${node}`, command)}, then ${resume}` : resume;
+  const others = {
+    abort: `${proxOps('abort', command)}, which returns the node to service unchanged`,
+    'roll back': `${proxOps(`rollback ${node}`, command)}, which gives it the previous release`,
+  };
+  const parts = [
+    fix && `${fix}${/[,;:.]/.test(fix) ? ';' : ','} then `,
+    { resume, retry, restart }[next],
+    which && `, which ${which}`,
+    or && offers(command, or) && `; or ${others[or]}`,
+    note && `. ${note}`,
+    subjects.length > 0 && `. To ${purpose}: ${howToAccept(subjects, command)}`,
+  ];
+  return parts.filter(Boolean).join('');
+}

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { lifecycleProvider } from '../../../operations/src/lifecycle/providers';
+import { continueStep } from '../../../operations/src/lifecycle/steps';
+import { checkBeforeStop } from '../../../operations/src/methods/inPlace/inPlace';
+import { PreconditionFailed, StepError } from '../../../operations/src/runtime/errors';
+import { type NextAction, remedyText } from '../../../operations/src/runtime/remedy';
+import { runEnvironment, type RunningCommand } from '../../../operations/src/runtime/runContext';
+import { splitData } from '../../../operations/src/step/stepError';
+import { expectStepError } from '../support/expectStepError';
+import { World } from '../support/world';
+
+const HOST = { host: 'pve1', batch: ['w1'] };
+const AGAIN = 'run the same command again';
+
+describe('a remedy', () => {
+  const ABORT: NextAction = { fix: 'fix it', or: 'abort' };
+  const ROLL_BACK: NextAction = { or: 'roll back', accept: ['go on', ['a/b', 'a/b', 'c']] };
+  const OR_ABORT = '; or npx prox-ops abort, which returns the node to service unchanged';
+  const OR_ROLL_BACK = '; or npx prox-ops rollback w1, which gives it the previous release';
+  const SETTING = 'rollout.acceptMissing=a/b,c';
+  const texts = (command: RunningCommand) => [ABORT, ROLL_BACK].map((remedy) => remedyText(remedy, command, 'w1'));
+
+  it('names roll after roll, up and a direct pulumi up', () => {
+    for (const command of [{ name: 'roll' }, { name: 'up' }, {}])
+      assert.deepEqual(texts(command), [
+        `fix it, then npx prox-ops roll${OR_ABORT}`,
+        `npx prox-ops roll${OR_ROLL_BACK}. To go on: npx prox-ops roll --set ${SETTING}`,
+      ]);
+  });
+
+  it('offers no rollback after a reboot, and not --set, which reboot does not have', () =>
+    assert.deepEqual(texts({ name: 'reboot' }), [
+      `fix it, then ${AGAIN}${OR_ABORT}`,
+      `${AGAIN}. To go on: set ${SETTING} in the stack file`,
+    ]));
+
+  it('names no command of a rollout for a host or a shutdown', () => {
+    for (const name of ['host drain', 'host resume'])
+      assert.deepEqual(texts({ name }), [
+        `fix it, then ${AGAIN}`,
+        `${AGAIN}. To go on: the same command with --set ${SETTING}`,
+      ]);
+    for (const name of ['shutdown', 'start']) assert.doesNotMatch(texts({ name }).join(), /prox-ops/);
+  });
+
+  it('has the flags of the stack in each command', () => {
+    const text = texts({ name: 'roll', stackFlags: ['--stack prod'] }).join();
+    assert.equal(text.match(/npx prox-ops [^,;]*?(,c)? --stack prod/g)?.length, 5);
+  });
+
+  it('is still text in the field that programs read', () => {
+    assert.equal(new PreconditionFailed('a', 'b', 'call Bob').next, 'call Bob');
+    assert.equal(new PreconditionFailed('a', 'b', { fix: 'fix it' }).next, 'fix it, then npx prox-ops roll');
+    assert.equal(new StepError('w1', 'drain', { expected: 'a', found: 'b', state: 'c', next: 'd' }).details.next, 'd');
+  });
+});
+
+describe('the error of a step', () => {
+  let world: World;
+  beforeEach(() => void (world = new World()));
+
+  function stopWithoutCordon(given = {}): Promise<void> {
+    const { ctx, deps } = world.run('run-1');
+    return world.clock.run(continueStep('etcd', world.inputs('w1'), checkBeforeStop, { ...ctx, ...given }, deps));
+  }
+
+  /** The message that the engine gets. */
+  async function failInProvider(command: RunningCommand, given = {}): Promise<string> {
+    const { ctx, deps } = world.run('run-1');
+    const provider = lifecycleProvider('turn', { ...ctx, ...given }, { ...deps, env: runEnvironment({ command }) });
+    return (await expectStepError(world.clock.run(provider.delete('w1/turn', world.inputs('w1'))))).message;
+  }
+
+  it('advises abort for a node that was uncordoned', () =>
+    expectStepError(
+      stopWithoutCordon(),
+      /Next: npx prox-ops abort w1, then npx prox-ops roll, which drains it first$/,
+    ));
+
+  it('does not advise abort while a host is drained, when abort is refused', () =>
+    expectStepError(stopWithoutCordon(HOST), /Next: run the same command again, which drains it first$/));
+
+  it('does not advise abort for another machine with the id of the VM, while a host is drained', async () => {
+    Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
+    assert.match(
+      await failInProvider({}, HOST),
+      /Next: find out whose machine it is, then run the same command again$/m,
+    );
+  });
+
+  it('reaches the driver as data, without secrets', async () => {
+    const token = world.inputs('w1').access.proxmoxToken;
+    world.proxmox.vm = () =>
+      Promise.reject(new PreconditionFailed('a VM', 'none', { fix: `try ${token}`, or: 'abort' }));
+    const sent = await failInProvider({ name: 'roll', stackFlags: ['--stack prod'] });
+    assert.doesNotMatch(sent, /12345678-aaaa/);
+    const { message, stopped } = splitData(sent);
+    assert.match(message, /^w1: preflight stopped\..*abort --stack prod, which returns the node to service unchanged$/);
+    assert.equal(stopped?.message, message);
+    assert.equal(stopped.with({ or: undefined }).details.next, 'try [secret], then npx prox-ops roll --stack prod');
+  });
+
+  it('is only its message in a direct pulumi up', async () => {
+    world.proxmox.vm = () => Promise.reject(new Error('no route'));
+    assert.match(await failInProvider({}), /^w1: preflight stopped\..*unchanged$/);
+  });
+});

@@ -6,7 +6,7 @@ import { clean } from './engine';
 export type Level = 'mandatory' | 'advisory';
 
 /** A policy's message about an update. */
-export interface Finding {
+export interface PolicyMessage {
   policy: string;
   /** What the policy protects against. */
   description: string;
@@ -20,8 +20,8 @@ export interface Finding {
 
 /** Collects the policies' messages during a preview. */
 export class FindingCollector {
-  private readonly violations: Omit<Finding, 'node'>[] = [];
-  private readonly notes: Omit<Finding, 'node'>[] = [];
+  private readonly violations: Omit<PolicyMessage, 'node'>[] = [];
+  private readonly notes: Omit<PolicyMessage, 'node'>[] = [];
 
   add(event: EngineEvent): void {
     const found = event.policyEvent;
@@ -41,17 +41,17 @@ export class FindingCollector {
   }
 
   /** The violations, with their nodes. */
-  findings(changes: ChangeSet): Finding[] {
+  findings(changes: ChangeSet): PolicyMessage[] {
     return withNodes(this.violations, changes);
   }
 
   /** Policies that can only run during the update. */
-  postponed(changes: ChangeSet): Finding[] {
+  postponed(changes: ChangeSet): PolicyMessage[] {
     return withNodes(this.notes, changes);
   }
 }
 
-function withNodes(findings: Omit<Finding, 'node'>[], changes: ChangeSet): Finding[] {
+function withNodes(findings: Omit<PolicyMessage, 'node'>[], changes: ChangeSet): PolicyMessage[] {
   const all = changes.all();
   const names = new Set(changes.byNode().keys());
   return findings.map((finding) => {

@@ -7,7 +7,7 @@ import semver from 'semver';
 import { readDescription } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { isControlPlane, talosOf, ChangeSet, isTouched, type Change } from '../engine/changes';
-import { FindingCollector, type Finding } from '../engine/policyFindings';
+import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
 import { isKnown } from './planDigest';
@@ -130,7 +130,7 @@ export async function planRoll(
   return { ...planFrom(changes, forced), changes: changes.all() };
 }
 
-export function policyRefusal(stack: string, findings: Finding[]): CommandError {
+export function policyRefusal(stack: string, findings: PolicyMessage[]): CommandError {
   const lines = findings
     .filter(({ level }) => level === 'mandatory')
     .map(({ policy, message }) => `  ${policy}: ${message}`);

@@ -18,7 +18,7 @@ export interface ChangePolicyConfig {
   exceptions?: Exception[];
 }
 
-interface Problem {
+interface Violation {
   message: string;
   change?: Change;
   /** The preview does not know the value yet, so this may be a violation or not. */
@@ -29,7 +29,7 @@ interface Problem {
 export interface ChangePolicy {
   name: string;
   description: string;
-  check: (upcoming: Upcoming, config: ChangePolicyConfig) => Problem[];
+  check: (upcoming: Upcoming, config: ChangePolicyConfig) => Violation[];
 }
 
 const SECRETS = 'talos:machine/secrets:Secrets';
@@ -90,7 +90,7 @@ export const clusterIdentityKept: ChangePolicy = {
   check: ({ changes }) =>
     changes
       .filter(({ type }) => type === SECRETS || BUCKET.test(type))
-      .flatMap((change): Problem[] => {
+      .flatMap((change): Violation[] => {
         if (isDeleted(change))
           return [
             {
@@ -115,7 +115,7 @@ export const vmIdNotReused: ChangePolicy = {
   check: ({ changes }) => {
     const vms = changes.filter(({ type }) => type === VM_TYPE);
     const owners = new Map(vms.filter(({ before }) => before?.vmId !== undefined).map((vm) => [vm.before?.vmId, vm]));
-    return vms.flatMap((vm): Problem[] => {
+    return vms.flatMap((vm): Violation[] => {
       const name = vm.node ?? vm.name;
       if (isUnknown(vm.after?.vmId))
         return [{ change: vm, unknown: true, message: `${name}: the VM id is not known yet` }];
@@ -136,7 +136,7 @@ export const noDowngrade: ChangePolicy = {
   description: 'An older release may not be able to read data of a newer one, above all that of etcd.',
   check: ({ changes }, { exceptions }) =>
     changes.flatMap((change) =>
-      versions(change, changes).flatMap(([what, from, to]): Problem[] => {
+      versions(change, changes).flatMap(([what, from, to]): Violation[] => {
         const node = change.node ?? change.name;
         if (isUnknown(to)) return [{ change, unknown: true, message: `${node}: the ${what} release is not known yet` }];
         if (!semver.valid(from) || !semver.valid(to) || !semver.lt(to ?? '', from ?? '')) return [];

@@ -5,7 +5,7 @@ import { preview, UpdateError } from '../engine/engine';
 import { CommandError, messageOf } from '../run/exit';
 import { readState } from '../engine/state';
 import { CHANGE_POLICIES, type ChangePolicyConfig, type Upcoming } from './changePolicies';
-import { FindingCollector, type Finding } from '../engine/policyFindings';
+import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { packConfigs } from '../engine/policyPacks';
 import { plannedChanges, type PlannedChange } from './plannedChanges';
 
@@ -16,9 +16,9 @@ export interface PolicyReport {
   resources: number;
   /** The pending change of each resource that would change. */
   changes: PlannedChange[];
-  findings: Finding[];
+  findings: PolicyMessage[];
   /** Checks that need values which a preview does not know. The engine repeats them during the update. */
-  postponed: Finding[];
+  postponed: PolicyMessage[];
 }
 
 /** Previews the stack and runs all policies. Changes nothing. */

@@ -1,6 +1,6 @@
 import type { Log, ReportingDescriptor, Result } from 'sarif';
 import type { PolicyReport } from './check';
-import type { Finding } from '../engine/policyFindings';
+import type { PolicyMessage } from '../engine/policyFindings';
 import { type Lines, locate } from './text';
 
 /** Formats the report as SARIF 2.1.0 for code scanning. Findings point to their node in the stack file. */
@@ -17,12 +17,12 @@ export function sarifReport(report: PolicyReport, lines: Lines): Log {
   };
 }
 
-function rules(findings: Finding[]): ReportingDescriptor[] {
+function rules(findings: PolicyMessage[]): ReportingDescriptor[] {
   const descriptions = new Map(findings.map(({ policy, description }) => [policy, description]));
   return [...descriptions].map(([id, text]) => ({ id, shortDescription: { text } }));
 }
 
-function result({ policy, level, message, node, urn }: Finding, lines: Lines): Result {
+function result({ policy, level, message, node, urn }: PolicyMessage, lines: Lines): Result {
   const { file, line } = locate(lines, node);
   return {
     ruleId: policy,

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
 import { counted } from '../../config/problem';
-import type { Finding } from '../engine/policyFindings';
+import type { PolicyMessage } from '../engine/policyFindings';
 import { groupedBy } from '../run/format';
 import type { PolicyReport } from './check';
 
@@ -32,7 +32,7 @@ export function byNode<T extends { node: string | undefined }>(items: T[]): [nod
 }
 
 /** Like `byNode`, with mandatory findings first. */
-export function findingsByNode(findings: Finding[]): [node: string, findings: Finding[]][] {
+export function findingsByNode(findings: PolicyMessage[]): [node: string, findings: PolicyMessage[]][] {
   return byNode([...findings].sort((left, right) => right.level.localeCompare(left.level)));
 }
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { upsertComment } from '../../driver/cli/ci/comment';
 import { repositoryFrom } from '../../driver/cli/ci/github';
-import { LABEL, syncIssue, type Finding } from '../../driver/cli/ci/issues';
+import { LABEL, syncIssue, type ScheduledResult } from '../../driver/cli/ci/issues';
 import { GitHub } from '../support/github';
 import { REPOSITORY } from '../support/stack-files';
 
@@ -110,13 +110,13 @@ describe('GitHub', () => {
   });
 
   describe('an issue about a scheduled check', () => {
-    const check = (ok: boolean, id = 'health'): Finding => ({
+    const check = (ok: boolean, id = 'health'): ScheduledResult => ({
       id,
       ok,
       title: `${id} is not well`,
       text: 'w1: NotReady',
     });
-    const sync = (finding: Finding) => syncIssue(repository(), finding, JOB);
+    const sync = (finding: ScheduledResult) => syncIssue(repository(), finding, JOB);
 
     it('is opened once, updated without a comment, and closed when the check passes', async () => {
       assert.equal(await sync(check(false)), 'opened');

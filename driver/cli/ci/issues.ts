@@ -13,7 +13,7 @@ export const finding = z.strictObject({
   text: z.string(),
 });
 
-export type Finding = z.infer<typeof finding>;
+export type ScheduledResult = z.infer<typeof finding>;
 
 /** The label of all our issues. */
 export const LABEL = 'prox-ops-check';
@@ -25,7 +25,7 @@ export type IssueChange = 'opened' | 'updated' | 'closed' | 'none';
  * @param job the URL of the job.
  * @throws CommandError if GitHub refuses.
  */
-export async function syncIssue(to: Repository, check: Finding, job: string | undefined): Promise<IssueChange> {
+export async function syncIssue(to: Repository, check: ScheduledResult, job: string | undefined): Promise<IssueChange> {
   const [first, ...others] = await openIssues(to, check.id);
   // Two jobs at the same time can open one issue each.
   for (const issue of others) await close(to, issue, `Duplicate of #${first}.`);
@@ -50,7 +50,7 @@ export async function syncIssue(to: Repository, check: Finding, job: string | un
   return 'updated';
 }
 
-function textOf({ id, text }: Finding, job: string | undefined): string {
+function textOf({ id, text }: ScheduledResult, job: string | undefined): string {
   const last = job === undefined ? '' : `\nLast checked by ${job}. `;
   const lines = [
     marker(`check ${id}`),

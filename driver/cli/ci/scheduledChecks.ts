@@ -13,10 +13,10 @@ import { compareVersions, type Versions } from '../../stack/versions';
 import { healthOf } from '../commands/health';
 import { agesText, requireSecrets } from '../commands/secrets';
 import { installedVersions } from '../commands/versions';
-import type { Finding } from './issues';
+import type { ScheduledResult } from './issues';
 
 /** Runs the scheduled checks. A check that cannot run counts as failed; the others still run. */
-export async function runScheduledChecks(stack: Stack): Promise<Finding[]> {
+export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
   const [health, versions, ages] = [
     await attempt(async () => {
       const report = await healthOf(stack);
@@ -60,7 +60,7 @@ export function findingsOf(
     versions: CheckResult<{ versions: Versions; stale: Record<string, string[]> }>;
     secrets: CheckResult<{ ages: SecretAge[]; text: string }>;
   },
-): Finding[] {
+): ScheduledResult[] {
   return [
     toFinding('health', `${stack}: the cluster is unhealthy`, results.health, ({ report, text }) => ({
       ok: report.ok,
@@ -82,7 +82,7 @@ function toFinding<T>(
   title: string,
   results: CheckResult<T>,
   evaluate: (found: T) => { ok: boolean; text: string },
-): Finding {
+): ScheduledResult {
   if ('found' in results) return { id, title, ...evaluate(results.found) };
   return {
     id,

@@ -13,7 +13,7 @@ import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
 import { writeFiles } from '../ci/init/files';
 import { instructions } from '../ci/init/instructions';
 import { readCiFacts } from '../ci/init/facts';
-import { finding, syncIssue, type Finding } from '../ci/issues';
+import { finding, syncIssue, type ScheduledResult } from '../ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
 import { foreignDestinations } from '../ci/proposed';
@@ -190,7 +190,7 @@ async function textOf(file: string): Promise<string> {
   }
 }
 
-async function findingsIn(file: string): Promise<Finding[]> {
+async function findingsIn(file: string): Promise<ScheduledResult[]> {
   const shape = z.array(finding);
   let raw: unknown;
   try {
@@ -206,7 +206,7 @@ async function findingsIn(file: string): Promise<Finding[]> {
 }
 
 /** Skipped and cancelled jobs are ignored: they have no result. */
-function jobFinding(text: string): Finding[] {
+function jobFinding(text: string): ScheduledResult[] {
   const [, id = '', result = ''] = /^([a-z-]+)=(success|failure|cancelled|skipped)$/.exec(text) ?? [];
   if (id === '')
     throw new CommandError(

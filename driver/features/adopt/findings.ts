@@ -1,5 +1,5 @@
 /** A difference between the existing cluster and what prox-ops would create. */
-export interface Finding {
+export interface Deviation {
   /** A path in the stack file, or a node and its setting. */
   what: string;
   live: string;
@@ -12,7 +12,7 @@ export interface Finding {
 export class Findings {
   /** These prevent the adoption. */
   readonly problems: string[] = [];
-  readonly differences: Finding[] = [];
+  readonly differences: Deviation[] = [];
 
   problem(text: string): void {
     this.problems.push(text);

@@ -2,7 +2,7 @@ import { counted } from '../../../config/problem';
 import type { Project } from '../../engine/project';
 import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
-import type { Finding } from './findings';
+import type { Deviation } from './findings';
 
 function asFinding({
   node,
@@ -12,13 +12,13 @@ function asFinding({
   next = '(none)',
   vanishes,
   toKeep,
-}: Adoption['differences'][number]): Finding {
+}: Adoption['differences'][number]): Deviation {
   const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
   const what = `${node} ${of === 'configuration' ? 'machine configuration ' : ''}${setting}`;
   return { what, live, program: next, settle: vanishes ? keep : 'nothing to do: it changes when the node is replaced' };
 }
 
-export function allDifferences({ findings, differences }: Adoption): Finding[] {
+export function allDifferences({ findings, differences }: Adoption): Deviation[] {
   return [...findings.differences, ...differences.map(asFinding)];
 }
 

@@ -12,7 +12,7 @@ import {
   leftToRecover,
   reportedCodes,
 } from '../storage/rookCeph/health.js';
-import { skipped, verdict, type Check, type CheckContext, type Problem } from '../cluster/check.js';
+import { skipped, verdict, type Check, type CheckContext, type Symptom } from '../cluster/check.js';
 import { proxOps } from '../runtime/remedy.js';
 
 export const cephCheck: Check = {
@@ -29,7 +29,7 @@ export const cephCheck: Check = {
 export async function cephProblems({
   session: { kubernetes },
   settings,
-}: CheckContext): Promise<Problem[] | undefined> {
+}: CheckContext): Promise<Symptom[] | undefined> {
   const clusters = await kubernetes.list<Conditioned>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
   const [pods = [], nodes = []] = await Promise.all([
@@ -48,7 +48,7 @@ function problemOf(
   ceph: Conditioned,
   cluster: Pick<ClusterObjects, 'nodes' | 'pods'>,
   accepted: readonly string[],
-): Omit<Problem, 'key'> | undefined {
+): Omit<Symptom, 'key'> | undefined {
   const health = ceph.status?.ceph?.health ?? 'no health reported';
   if (isExternal(ceph) && !isUnavailable(ceph)) return undefined;
   const old = outdated(ceph, cluster.pods);

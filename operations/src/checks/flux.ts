@@ -2,7 +2,7 @@ import { fullName, holds, type Conditioned } from '../clients/kubernetesObjects.
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import type { Clock } from '../runtime/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
-import { skipped, verdict, type Check, type Problem } from '../cluster/check.js';
+import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
 
 const KUSTOMIZE = 'kustomize.toolkit.fluxcd.io/v1';
@@ -102,18 +102,18 @@ export async function followFlux(
   });
 }
 
-export type FluxProblem = Problem & { subject: string; atWork: boolean };
+export type FluxSymptom = Symptom & { subject: string; atWork: boolean };
 
 /** The Kustomizations and HelmReleases that have failed or are at work, and the number of all. */
 export async function fluxProblems(
   kubernetes: Kubernetes,
   now: number,
-): Promise<{ problems: FluxProblem[]; count: number }> {
+): Promise<{ problems: FluxSymptom[]; count: number }> {
   const lists = WORKLOADS.map(async ({ kind, path }) =>
     ((await kubernetes.list<Reconciled>(path)) ?? []).map((object) => ({ ...object, kind })),
   );
   const all = (await Promise.all(lists)).flat();
-  const problems = all.flatMap((object): FluxProblem[] => {
+  const problems = all.flatMap((object): FluxSymptom[] => {
     const state = fluxStateOf(object, all, now);
     if (state !== 'failed' && state !== 'at work') return [];
     const subject = fullName(object);
@@ -130,7 +130,7 @@ export function fluxBeforeCheck(failed: ReadonlySet<string> = new Set()): Check 
   return fluxCheckOf(({ key, atWork }) => !atWork || failed.has(key));
 }
 
-function fluxCheckOf(counts: (problem: FluxProblem) => boolean): Check {
+function fluxCheckOf(counts: (problem: FluxSymptom) => boolean): Check {
   return {
     id: 'flux',
     describe: 'every Flux Kustomization and HelmRelease is Ready',

@@ -5,7 +5,7 @@ import { readNode } from '../node/cordon.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { textOf } from '../cluster/check.js';
-import { fluxProblems, type FluxProblem } from './flux.js';
+import { fluxProblems, type FluxSymptom } from './flux.js';
 import { isBroken } from '../cluster/nodes.js';
 
 /** Milliseconds. */
@@ -20,10 +20,10 @@ const LOOK_EVERY = 5_000;
 export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
   const { session, settings, ctx } = step;
   let failed = new Set<string>();
-  let working: FluxProblem[] = [];
+  let working: FluxSymptom[] = [];
   // Flux may wait for pods of a node that is out of service or broken.
   if (!wasInService || record.inProgress.length > 1) return failed;
-  const read = async (): Promise<FluxProblem[]> =>
+  const read = async (): Promise<FluxSymptom[]> =>
     (await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck))?.problems ?? [];
   await waitFor<void>(step, {
     timeout: settings.healthTimeout,

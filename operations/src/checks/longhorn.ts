@@ -1,5 +1,5 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
-import { skipped, verdict, type Check, type Problem } from '../cluster/check.js';
+import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {
@@ -16,7 +16,7 @@ export const longhornCheck: Check = {
 };
 
 /** One for each missing replica: a volume that has always lacked one must still get back the one that it loses now. */
-function problemsOf(volume: UsedVolume): Problem[] {
+function problemsOf(volume: UsedVolume): Symptom[] {
   const { name, robustness, state, missing } = volume;
   return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
     key: index === 0 ? name : `${name} lacks ${index + 1}`,

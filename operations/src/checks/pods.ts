@@ -3,7 +3,7 @@ import { isLiving } from '../clients/podLife.js';
 import { workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
-import { isChecked, verdict, type Check, type Problem } from '../cluster/check.js';
+import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
 
@@ -31,7 +31,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
-        problemsOf(pod, now).map((text): Problem => ({ ...keysOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
+        problemsOf(pod, now).map((text): Symptom => ({ ...keysOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
       );
       return verdict(problems, 'all pods running', `${pods.length} pods`);
     },
@@ -42,12 +42,12 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
  * Pods that run on every node (CNI, CSI, static pods) show problems of their node. Any other pod may crash for reasons
  * that have nothing to do with the node.
  */
-function faultOf({ metadata, spec }: Pod): Pick<Problem, 'node'> {
+function faultOf({ metadata, spec }: Pod): Pick<Symptom, 'node'> {
   const perNode = metadata.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node');
   return perNode && spec?.nodeName !== undefined ? { node: spec.nodeName } : {};
 }
 
-function excusesOf(pod: Pod): Pick<Problem, 'subject' | 'occasional'> {
+function excusesOf(pod: Pod): Pick<Symptom, 'subject' | 'occasional'> {
   const workload = workloadOf(pod);
   if (workload.startsWith('CronJob ')) return { occasional: true };
   // A static pod is a part of the control plane.
@@ -66,7 +66,7 @@ function earlySigns(pod: Pod, now: number): string[] {
 }
 
 /** A workload that was broken before may get another ReplicaSet meanwhile. */
-function keysOf(pod: Pod): Pick<Problem, 'key' | 'formerKey'> {
+function keysOf(pod: Pod): Pick<Symptom, 'key' | 'formerKey'> {
   const workload = workloadOf(pod);
   return /^(Deployment|Rollout) /.test(workload) ? { key: workload, formerKey: ownerOf(pod) } : { key: ownerOf(pod) };
 }

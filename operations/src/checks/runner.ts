@@ -1,7 +1,7 @@
 import { LeaseLost, messageOf } from '../runtime/errors.js';
 import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
-import { textOf, type Check, type CheckContext, type CheckResult, type Problem } from '../cluster/check.js';
+import { textOf, type Check, type CheckContext, type CheckResult, type Symptom } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -170,7 +170,7 @@ class Rounds {
   }
 
   /** A check that has failed itself counts as one. */
-  private problems(): Partial<Problem>[] {
+  private problems(): Partial<Symptom>[] {
     return (this.last?.checks ?? []).flatMap(({ result }) =>
       result.outcome === 'fail' ? (result.problems ?? {}) : [],
     );

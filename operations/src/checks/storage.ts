@@ -3,7 +3,7 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
-import { isChecked, skipped, verdict, type Check, type CheckContext, type Problem } from '../cluster/check.js';
+import { isChecked, skipped, verdict, type Check, type CheckContext, type Symptom } from '../cluster/check.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */
@@ -41,7 +41,7 @@ export const csiBeforeCheck: Check = {
 
 interface Part {
   name: string;
-  problems: (string | Problem)[];
+  problems: (string | Symptom)[];
 }
 
 async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {

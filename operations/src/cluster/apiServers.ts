@@ -1,5 +1,5 @@
 import type { ApiServers } from '../clients/apiServers.js';
-import type { Problem } from './check.js';
+import type { Symptom } from './check.js';
 import type { EtcdView } from './etcdView.js';
 
 /**
@@ -7,8 +7,8 @@ import type { EtcdView } from './etcdView.js';
  * 1.14 the pod has no probe, so it is Ready between two crashes. Such a problem is never excused.
  * @param except the address of the node that leaves. Its replacement may be the cure.
  */
-export async function apiServerProblems(servers: ApiServers, view: EtcdView, except?: string): Promise<Problem[]> {
-  const asked = view.members.map(async ({ id, hostname: node }): Promise<Problem[]> => {
+export async function apiServerProblems(servers: ApiServers, view: EtcdView, except?: string): Promise<Symptom[]> {
+  const asked = view.members.map(async ({ id, hostname: node }): Promise<Symptom[]> => {
     const address = view.live.get(id)?.address;
     const why = address === undefined || address === except ? undefined : await servers.notReady(address);
     return why === undefined ? [] : [{ key: `API server of ${node}`, text: `API server of ${node}: ${why}`, node }];

@@ -1,4 +1,4 @@
-import { textOf, type Check, type CheckResult, type Problem } from './check.js';
+import { textOf, type Check, type CheckResult, type Symptom } from './check.js';
 
 /**
  * The problems before a node's replacement: `check key` of each, with its count. Plain JSON, kept in the lease while
@@ -29,8 +29,8 @@ export function baselineOf(checks: readonly { check: Check; result: CheckResult 
 export function withoutKnown(check: Check, result: CheckResult, baseline: Baseline): CheckResult {
   if (check.excusable !== true || result.outcome !== 'fail' || result.problems === undefined) return result;
   const left = { ...baseline };
-  const fresh: Problem[] = [];
-  const known: Problem[] = [];
+  const fresh: Symptom[] = [];
+  const known: Symptom[] = [];
   for (const problem of result.problems) {
     const former = nameOf(check, problem.formerKey ?? problem.key);
     const name = former in baseline ? former : nameOf(check, problem.key);

@@ -28,7 +28,8 @@ export interface Probe {
   forget: () => void;
 }
 
-export interface Problem {
+/** One thing that a health check has found wrong. */
+export interface Symptom {
   /** Identifies the problem, even if a pod is recreated with another name or the text changes. */
   key: string;
   /** Its key in a baseline that an earlier release has stored. */
@@ -54,7 +55,7 @@ export type CheckResult =
   /** `before`: problems that already existed before the replacement, as text. */
   | { outcome: 'pass'; found: string; before?: string }
   /** Without `problems`, the check itself failed, and the state of the cluster is not known. */
-  | { outcome: 'fail'; expected: string; found: string; problems?: Problem[] }
+  | { outcome: 'fail'; expected: string; found: string; problems?: Symptom[] }
   /** The check does not apply to this cluster. */
   | { outcome: 'skipped'; why: string };
 
@@ -82,14 +83,14 @@ export function skipped(why: string): CheckResult {
 }
 
 /** Passes with `good` if there are no problems, otherwise fails with the first few. A plain text is also its key. */
-export function verdict(problems: (string | Problem)[], expected: string, good: string): CheckResult {
+export function verdict(problems: (string | Symptom)[], expected: string, good: string): CheckResult {
   if (problems.length === 0) return pass(good);
   const all = problems.map((problem) => (typeof problem === 'string' ? { key: problem, text: problem } : problem));
   return { ...fail(expected, textOf(all)), problems: all };
 }
 
 /** The first problems as text. */
-export function textOf(problems: readonly Problem[]): string {
+export function textOf(problems: readonly Symptom[]): string {
   const more = problems.length > 5 ? `; and ${problems.length - 5} more` : '';
   return (
     problems

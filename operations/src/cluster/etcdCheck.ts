@@ -1,6 +1,6 @@
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
-import { verdict, type Check, type CheckContext, type Problem } from './check.js';
+import { verdict, type Check, type CheckContext, type Symptom } from './check.js';
 import { readEtcd, unhealthyMembers, voters } from './etcdView.js';
 
 export const etcdCheck: Check = {
@@ -17,7 +17,7 @@ export const etcdCheck: Check = {
 export async function etcdState({
   session,
   access,
-}: CheckContext): Promise<{ problems: (string | Problem)[]; good: string }> {
+}: CheckContext): Promise<{ problems: (string | Symptom)[]; good: string }> {
   const view = await readEtcd(session.talos, access.controlPlanes).catch(messageOf);
   if (typeof view === 'string') return { problems: [view], good: '' };
   const problems = [...unhealthyMembers(view), ...view.troubles];

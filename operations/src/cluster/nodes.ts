@@ -1,5 +1,5 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { type Check, type CheckContext, isChecked, type Problem, verdict } from './check.js';
+import { type Check, type CheckContext, isChecked, type Symptom, verdict } from './check.js';
 import { etcdCheck, etcdState } from './etcdCheck.js';
 
 /** Conditions that mean a problem when their status is True. */
@@ -36,12 +36,12 @@ export const nodesCheck: Check = {
   },
 };
 
-async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Problem)[]; good: string }> {
+async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Symptom)[]; good: string }> {
   const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
-  const problems: (string | Problem)[] = nodes.flatMap((node) => {
+  const problems: (string | Symptom)[] = nodes.flatMap((node) => {
     const { name } = node.metadata;
-    const wrong = (text: string): Problem[] => [{ key: text, text, node: name }];
+    const wrong = (text: string): Symptom[] => [{ key: text, text, node: name }];
     if (!holds(node, 'Ready')) return wrong(`${name} is not Ready`);
     const cordoned = cordonedByUs(node) ? ['cordoned by prox-ops'] : [];
     const why = [...pressuresOn(node), ...cordoned];

@@ -1,4 +1,4 @@
-import type { Problem } from '../cluster/check.js';
+import type { Symptom } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
@@ -36,14 +36,14 @@ export async function cordonIfRecreated(step: Step, node: Node): Promise<void> {
 }
 
 /** Why a node that has booted is of less use than before, although it is Ready. */
-export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: Served): Promise<Problem[]> {
+export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: Served): Promise<Symptom[]> {
   const node = machine && (await kubernetes.get<Node>(nodePath(name)));
   if (machine && !node)
     return [{ key: name, text: `Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts` }];
   if (!machine || !node || node.status?.nodeInfo?.bootID === machine.boot) return [];
   const problems = taintsOf(node)
     .filter(({ id }) => !machine.taints.includes(id))
-    .map(({ key, id }): Problem => {
+    .map(({ key, id }): Symptom => {
       const text = `${name} has the new taint ${id}, which keeps pods away`;
       return { key: text, text, node: name, subject: subjectOn(name, key) };
     });

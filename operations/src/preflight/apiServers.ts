@@ -1,4 +1,4 @@
-import type { Problem } from '../cluster/check.js';
+import type { Symptom } from '../cluster/check.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { blocksRollout } from './nodes.js';
 import type { Change } from './change.js';
@@ -6,7 +6,7 @@ import { proxOps } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
 
-export function apiServerFindings(problems: Problem[], changes: Change[]): Finding[] {
+export function apiServerFindings(problems: Symptom[], changes: Change[]): Finding[] {
   return problems.map(({ node = '', text }) => {
     const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
     return (blocksRollout(node, changes) ? blocker : warning)({

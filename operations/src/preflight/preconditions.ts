@@ -1,4 +1,4 @@
-import type { Problem } from '../cluster/check.js';
+import type { Symptom } from '../cluster/check.js';
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
@@ -18,7 +18,7 @@ interface Facts {
   nodes: Node[] | undefined;
   etcd: EtcdView | undefined;
   controlPlanes: string[];
-  apiServers: Problem[];
+  apiServers: Symptom[];
   storage: StorageSystem[];
   health: HealthReport | undefined;
   /** Only for better remedies. */

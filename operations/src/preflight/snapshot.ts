@@ -1,5 +1,5 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
-import type { Problem } from '../cluster/check.js';
+import type { Symptom } from '../cluster/check.js';
 import { readEtcd, type EtcdView } from '../cluster/etcdView.js';
 import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
@@ -51,7 +51,7 @@ export interface Snapshot {
   kubernetes: Read<KubernetesState>;
   etcd: Read<EtcdView>;
   /** API servers that are not ready. Absent: not known. */
-  apiServers?: Problem[];
+  apiServers?: Symptom[];
   proxmox: Read<ProxmoxSite>;
   /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
   linstor?: Read<LinstorView>;

@@ -1,4 +1,4 @@
-import type { Problem } from '../cluster/check.js';
+import type { Symptom } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { CsiNode, Node, Pod, Volume } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing, isTerminating } from '../clients/podLife.js';
@@ -18,7 +18,7 @@ export interface Serving {
   controllers: Controllers;
 }
 
-export type Missing = Problem & { subject: string };
+export type Missing = Symptom & { subject: string };
 
 export async function readServing(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving> {
   const [nodes = [], pods = [], csiNodes = [], volumes = [], controllers] = await Promise.all([

@@ -5,7 +5,7 @@ import draft04 from 'ajv/lib/refs/json-schema-draft-04.json';
 import schema from '@microsoft/jest-sarif/lib/schemas/sarif-2.1.0-rtm.5.json';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { isBlocked, type PolicyReport } from '../../../driver/policyCheck/check';
-import { type Finding, FindingCollector } from '../../../driver/engine/policyFindings';
+import { type PolicyMessage, FindingCollector } from '../../../driver/engine/policyFindings';
 import { markdownReport } from '../../../driver/policyCheck/markdown';
 import { checkSkipPolicies, OWN_PACK, packConfigs, packsFor } from '../../../driver/engine/policyPacks';
 import { plannedChanges } from '../../../driver/policyCheck/plannedChanges';
@@ -18,7 +18,7 @@ const text = readFileSync(`${REPOSITORY}/Pulumi.prod.yaml`, 'utf8');
 const lines = linesOf('/x/Pulumi.prod.yaml', text);
 const lineOf = (node: string) => text.split('\n').findIndex((line) => line.trimStart().startsWith(`${node}:`)) + 1;
 
-const finding = (node: string | undefined, more: Partial<Finding> = {}): Finding => ({
+const finding = (node: string | undefined, more: Partial<PolicyMessage> = {}): PolicyMessage => ({
   policy: 'vm-tags',
   description: 'Machines are found by their tags.',
   level: 'mandatory',

@@ -1,3 +1,4 @@
+import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { addressNumber, contains, hostOf, parseNetwork } from './ip';
 import type { StackConfig } from './schema';
 
@@ -5,11 +6,6 @@ import type { StackConfig } from './schema';
  * Conditions that are checked twice: in the stack file by config/rules, and on the planned resources by the policies.
  * A changed component can plan something else than the stack file says.
  */
-
-export interface Mismatch {
-  expected: string;
-  found: string;
-}
 
 /** Items that have a value in common, by that value. */
 export function duplicates<T, V>(items: Iterable<T>, valueOf: (item: T) => V): Map<V, [T, ...T[]]> {

@@ -1,7 +1,8 @@
+import { type Mismatch, mismatchText } from '@prox-ops/operations/runtime/errors';
 import { withoutSecret } from './secretShapes';
 
 /** One problem in a stack file. */
-export class Problem {
+export class Problem implements Mismatch {
   readonly expected: string;
   readonly found: string;
 
@@ -29,7 +30,7 @@ export class Problem {
   }
 
   get message(): string {
-    return `expected ${this.expected}, found ${this.found}`;
+    return mismatchText({ expected: this.expected, found: this.found });
   }
 
   toJSON(): object {

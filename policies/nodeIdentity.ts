@@ -1,4 +1,5 @@
-import { hostAddressProblem, isInSlot, type Mismatch, reservedAddresses, templateSlots } from '../config/conditions';
+import type { Mismatch } from '@prox-ops/operations/runtime/errors';
+import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/conditions';
 import { contains, familyOf, parseNetwork } from '../config/ip';
 import { cidr, mac } from '../config/shapes/scalars';
 import { isAsFound, stackFacts } from './support/facts';

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
 
 const MIB = 1024 * 1024;
 
@@ -9,7 +10,7 @@ export class Unreadable extends Error {
     readonly expected: string,
     readonly found: string,
   ) {
-    super(`expected ${expected}, found ${found}`);
+    super(mismatchText({ expected, found }));
   }
 }
 

@@ -2,7 +2,7 @@ import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
 import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { PreconditionFailed, mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { etcdOf } from '../../config/etcd';
 import { installerImage } from '../../config/plan';
@@ -35,7 +35,7 @@ export async function noWayBack(
     const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
       ({ severity }) => severity === 'blocker',
     );
-    return blocker && `expected ${blocker.expected}, found ${blocker.found}`;
+    return blocker && mismatchText(blocker);
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.

@@ -1,4 +1,5 @@
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import { textTable } from './table';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
@@ -13,6 +14,6 @@ export function checksText({ checks, summary }: HealthReport, how = false): stri
 }
 
 function resultText(result: CheckReport['result']): string {
-  if (result.outcome === 'fail') return `expected ${result.expected}; found ${result.found}`;
+  if (result.outcome === 'fail') return mismatchText(result, 'check');
   return result.outcome === 'pass' ? result.found : `skipped: ${result.why}`;
 }

@@ -1,5 +1,6 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../plan/settings';
@@ -188,11 +189,11 @@ function verdict({ blockers, warnings, window }: PreflightReport, nothing: boole
 type ShownFinding = Omit<Finding, 'node' | 'topic'> & { node?: string | undefined };
 
 /** Formats a finding in three lines: object, expected and found, remedy. */
-export function findingLines({ severity, node, object, expected, found, remedy }: ShownFinding): string[] {
+export function findingLines({ severity, node, object, remedy, ...wrong }: ShownFinding): string[] {
   const mark = severity === 'blocker' ? '✗' : '!';
   return [
     `  ${mark} ${node === undefined ? '' : `${node}: `}${object}`,
-    `      expected ${expected}; found ${found}`,
+    `      ${mismatchText(wrong, 'check')}`,
     `      -> ${remedy}`,
   ];
 }

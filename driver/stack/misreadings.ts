@@ -1,19 +1,16 @@
+import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { visit, type Document } from 'yaml';
 import { Problem } from '../../config/problem';
 import { valueAt } from '../../config/reading/values';
 import type { Respelled } from '../../config/reading/yaml';
 
 /** What is wrong at a position in the text. */
-interface TextProblem {
-  offset: number;
-  expected: string;
-  found: string;
-}
+type TextProblem = Mismatch & { offset: number };
 
 const SPACES = { expected: 'ordinary spaces', found: 'a non-breaking one. Type the spaces of this line again' };
 
 /** Causes that the message of a YAML reader misses. */
-const CAUSES: { pattern: RegExp; onlyIfBroken?: true; expected: string; found: string }[] = [
+const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [
   { pattern: /\r(?![\r\n]|$)/, expected: 'lines that end with LF or CRLF', found: 'only CR. Save the file with LF' },
   { pattern: /(?![\t\n\r\u0085])\p{Cc}/u, expected: 'text', found: 'a control character. Type this line again' },
   { pattern: /^```/m, onlyIfBroken: true, expected: 'YAML', found: 'a Markdown fence. Remove the lines with ```' },

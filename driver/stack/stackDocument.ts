@@ -1,3 +1,4 @@
+import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { ciliumFileProblems } from '../../config/ciliumRelease';
 import { knownKey } from '../../config/issues';
@@ -16,15 +17,11 @@ const NAMESPACE = 'prox-ops';
 const TOP_KEYS = ['config', 'encryptionsalt', 'encryptedkey', 'secretsprovider', 'environment'];
 
 /** A problem in a stack file. */
-export interface FileProblem {
+export interface FileProblem extends Mismatch {
   /** Starts at 1. Undefined if the problem has no position in the file. */
   line?: number;
   /** `prox-ops:nodes.k8s-ctrl-1.vmId` */
   path: string;
-  expected: string;
-  found: string;
-  /** What a person reads instead of `expected` and `found`. */
-  message?: string;
 }
 
 export interface CheckedStack {

@@ -2,6 +2,7 @@ import { withCurrentSchema } from '@prox-ops/operations/migrations/stackFile';
 import { statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
 import { root } from '../../tools/locations';
 import { newestContract } from '../../config/contract';
@@ -82,9 +83,9 @@ export function problemText(problems: FileProblem[]): string {
   return [`${counted(problems.length, 'problem')}:`, ...problems.map(problemLine)].join('\n  ');
 }
 
-export function problemLine({ line, path, expected, found, message }: FileProblem): string {
+export function problemLine({ line, path, ...problem }: FileProblem): string {
   const where = [line === undefined ? '' : `line ${line}`, path].filter((part) => part !== '').join(', ');
-  return `${where}: ${message ?? `expected ${expected}, found ${found}`}`;
+  return `${where}: ${mismatchText(problem)}`;
 }
 
 /**

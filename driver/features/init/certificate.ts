@@ -5,7 +5,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { hostOf } from '../../../config/ip';
-import { Blocked } from '../../run/exit';
+import { Refused } from './dialog';
 
 const TIMEOUT = 10_000;
 
@@ -14,13 +14,9 @@ export function readCertificate(endpoint: string): Promise<{ certificate: X509Ce
   const { port } = new URL(endpoint);
   const host = hostOf(endpoint);
   return new Promise((resolve, reject) => {
+    const hint = 'it is the one of the web interface, like https://192.168.1.10:8006.';
     const fail = (found: string): void =>
-      reject(
-        new Blocked(
-          `Expected Proxmox at ${endpoint}, found: ${found}. Check the address: it is the one of the web interface, ` +
-            'like https://192.168.1.10:8006. Nothing was written.',
-        ),
-      );
+      reject(new Refused(`Expected Proxmox at ${endpoint}, found: ${found}. Check the address: ${hint}`));
     const name = isIP(host) === 0 ? { servername: host } : {};
     // Not a connection to use: it only shows the certificate, which is then compared with what the user expects.
     const socket = connect({ host, port: Number(port || 443), ...name, rejectUnauthorized: false, timeout: TIMEOUT });
@@ -83,9 +79,9 @@ export async function certificateToTrust(client: ProxmoxClient, served: X509Cert
     trustProxmoxCertificate(authority.toString());
     return authority.toString();
   }
-  throw new Blocked(
+  throw new Refused(
     `The certificate of Proxmox was signed by ${served.issuer.replaceAll('\n', ', ')}, which this computer does not ` +
       'trust. Save the certificate of this authority to a file, set NODE_EXTRA_CA_CERTS and SSL_CERT_FILE to it, and run ' +
-      'this command again. Nothing was written.',
+      'this command again.',
   );
 }

@@ -1,8 +1,8 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
-import { Blocked, type CommandError } from '../../run/exit';
 import { findingLines } from '../../show/plan';
+import { Refused } from './dialog';
 
 /** The first release with the privileges that the documented role has. */
 const OLDEST_PROXMOX = 9;
@@ -53,6 +53,5 @@ export async function refuseOldProxmox(client: ProxmoxClient): Promise<void> {
   throw refused(`${expected}, found ${version}. Upgrade it first.`);
 }
 
-function refused(message: string): CommandError {
-  return new Blocked(`${message}\nNothing was written.`);
-}
+/** These reasons may end with a command. */
+const refused = (reason: string): Refused => new Refused(reason, '\n');

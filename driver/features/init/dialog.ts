@@ -1,4 +1,4 @@
-import { Blocked, type CommandError } from '../../run/exit';
+import { Blocked } from '../../run/exit';
 
 /** The user at the terminal. Without one, every question gets its default. */
 export interface Dialog {
@@ -21,12 +21,20 @@ export async function untilRight<T>(dialog: Dialog, given: unknown, ask: () => P
       return await ask();
     } catch (error) {
       if (!(error instanceof Blocked)) throw error;
-      dialog.report(error.message.replace(/\sNothing was written\.$/, '').replace(/^--[^:]+: e/, 'E'));
+      dialog.report(error instanceof Refused ? error.reason : error.message);
     }
   }
   return ask();
 }
 
-export function refused(message: string): CommandError {
-  return new Blocked(`${message}. Nothing was written.`);
+/** `init` stops before its first write. A person who can answer again reads only the reason. */
+export class Refused extends Blocked {
+  constructor(
+    readonly reason: string,
+    separator = ' ',
+  ) {
+    super(`${reason}${separator}Nothing was written.`);
+  }
 }
+
+export const refused = (sentence: string): Refused => new Refused(`${sentence}.`);

@@ -9,12 +9,11 @@ import type { Release, StackConfig } from '../../../config/schema';
 import { version } from '../../../config/shapes/scalars';
 import type { Project } from '../../engine/project';
 import { refuseMissingPrivileges } from '../../rollout/blockers';
-import { Blocked } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';
 import { askAccess, type AccessAnswers } from './access';
-import { refused, untilRight, type Dialog } from './dialog';
+import { refused, untilRight, type Dialog, Refused } from './dialog';
 import { place, proposeSize, type Size } from './placement';
 import { folderOfCiliumValues } from './scaffold';
 import { nameserversFor, readInitFacts, type InitFacts } from './facts';
@@ -93,10 +92,7 @@ function refuseKnownName({ vms }: InitFacts, name: string): void {
 
 function refuseUniqueIds({ idRules }: InitFacts): void {
   const problem = idRules && idProblem(idRules, idRules.lower);
-  if (problem)
-    throw new Blocked(
-      `Expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}\nNothing was written.`,
-    );
+  if (problem) throw new Refused(`Expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`, '\n');
 }
 
 /** Why hosts get no node. */
@@ -181,8 +177,10 @@ async function chooseAddress(
   subnet: string,
   count: number,
   { address }: Answers,
-  { ask, report }: Dialog,
+  { ask, report, interactive }: Dialog,
 ): Promise<string> {
+  const isTyped = interactive === true && address === undefined;
+  const expected = (option: string): string => (isTyped ? 'Expected' : `${option}: expected`);
   if (address === undefined) {
     const found = await findUsed(subnet, addresses, undefined);
     const proposed = freeBlock(found, count);
@@ -196,11 +194,10 @@ async function chooseAddress(
   }
   address = withoutPrefix(address?.trim() ?? 'none', subnet);
   if (!hasRoom(subnet, address, count))
-    throw refused(`--address: expected the first of ${count} free addresses in ${subnet}, found ${address}`);
+    throw refused(`${expected('--address')} the first of ${count} free addresses in ${subnet}, found ${address}`);
   const { used } = await findUsed(subnet, addresses, address);
   const taken = range(address, count).filter((one) => used.has(one));
   if (taken.length === 0) return address;
-  throw refused(
-    `--address ${address}: expected ${count} free addresses in a row, found that others use ${taken.join(', ')}`,
-  );
+  const found = `found that others use ${taken.join(', ')}`;
+  throw refused(`${expected(`--address ${address}`)} ${count} free addresses in a row, ${found}`);
 }

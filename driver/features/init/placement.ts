@@ -1,7 +1,8 @@
 import type { LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/capacity';
 import { counted } from '../../../config/problem';
-import { Blocked, type CommandError } from '../../run/exit';
+import type { CommandError } from '../../run/exit';
+import { Refused } from './dialog';
 
 /** The number of nodes of a cluster. */
 export interface Size {
@@ -157,8 +158,8 @@ function noRoom(site: Hosts, { controlPlanes, workers }: Size, remedy: string): 
     ({ host, memory, pool }) => `  ${host.name}: ${amounts(memory, host.cores * CORES_PER_THREAD, pool.free)}\n`,
   );
   const nodes = `${counted(controlPlanes, 'control plane')} and ${counted(workers, 'worker')}`;
-  return new Blocked(
+  return new Refused(
     `Expected ${needed} for ${nodes}, with the control planes spread evenly, found:\n${found.join('')}` +
-      `To fix it, ${remedy}. Nothing was written.`,
+      `To fix it, ${remedy}.`,
   );
 }

@@ -5,11 +5,11 @@ import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
 import { newestContract } from '../../../config/contract';
 import type { Release } from '../../../config/schema';
-import { Blocked } from '../../run/exit';
 import { range } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
 import type { Network } from './facts';
 import type { Storages } from './storages';
+import { Refused } from './dialog';
 
 /** Everything that a new stack file needs. */
 export interface NewStack {
@@ -153,8 +153,8 @@ function chooseIds({ usedIds, idRules, storages, placement }: NewStack): {
   for (let first = start; first + width <= upper; first += 100)
     if (![...usedIds].some((id) => id >= first && id < first + width))
       return { first: first + 1, templates: [first + nodes, first + nodes + slot] };
-  throw new Blocked(
+  throw new Refused(
     `Expected ${width} free VM ids in a row from ${start} to ${upper - 1}, found none. Widen the range in Proxmox: ` +
-      'Datacenter > Options > Next Free VMID Range. Nothing was written.',
+      'Datacenter > Options > Next Free VMID Range.',
   );
 }

@@ -1,7 +1,8 @@
 import { canStore } from '@prox-ops/operations/clients/proxmox/site';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
-import { Blocked, type CommandError } from '../../run/exit';
+import type { CommandError } from '../../run/exit';
 import { hasRoomForNode } from './placement';
+import { Refused } from './dialog';
 
 /** The storages for disks and images, and the hosts that can have nodes with them. */
 export interface Storages {
@@ -62,7 +63,8 @@ function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: 
       ? 'Add one in Proxmox: Datacenter > Storage.'
       : `Run on a Proxmox host: pvesm set ${name} --content ${[...(kinds ?? []), content].join(',')}`;
   const expected = wanted === undefined ? 'a storage' : `the storage ${wanted}`;
-  return new Blocked(
-    `Expected ${expected} for ${purpose} (content type '${content}'), found ${found}. ${remedy}\nNothing was written.`,
+  return new Refused(
+    `Expected ${expected} for ${purpose} (content type '${content}'), found ${found}. ${remedy}`,
+    '\n',
   );
 }

@@ -10,6 +10,7 @@ import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { csiBeforeCheck } from './storage.js';
 import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
+import type { Mismatch } from '../runtime/errors.js';
 
 /**
  * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
@@ -25,13 +26,8 @@ export const BEFORE_CHECKS: readonly Check[] = [
   gpuCheck,
 ];
 
-interface Failure {
-  id: string;
-  expected: string;
-  found: string;
-  /** Empty if the check has none. */
-  remedy: string;
-}
+/** `remedy` is empty if the check has none. */
+type Failure = Mismatch & { object: string; remedy: string };
 
 /** Failures that stop a replacement before it begins. @param node the one that is replaced. */
 export function blockingFailures({ checks }: HealthReport, node?: string): Failure[] {
@@ -54,12 +50,12 @@ function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
   return checks.flatMap(({ id, result }) => {
     if (result.outcome !== 'fail' || isExcusable(id, result.problems) !== excusable) return [];
     const remedy = [...new Set(result.problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
-    return [{ id, expected: result.expected, found: result.found, remedy }];
+    return [{ object: id, expected: result.expected, found: result.found, remedy }];
   });
 }
 
 function inWords(failures: readonly Failure[]): string[] {
-  return failures.map(({ id, found, remedy }) => `${id}: ${found}${remedy && ` (${remedy})`}`);
+  return failures.map(({ object, found, remedy }) => `${object}: ${found}${remedy && ` (${remedy})`}`);
 }
 
 /** A check that did not finish reports no problems that could be excused. */

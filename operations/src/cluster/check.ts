@@ -1,6 +1,7 @@
 import type { Session } from '../clients/session.js';
 import type { Clock, ClusterAccess, Settings } from '../runtime/contract.js';
 import type { Left } from '../runtime/waiting.js';
+import { listed, type Mismatch } from '../runtime/errors.js';
 
 /** What a check works with. */
 export interface CheckContext {
@@ -55,7 +56,7 @@ export type CheckResult =
   /** `before`: problems that already existed before the replacement, as text. */
   | { outcome: 'pass'; found: string; before?: string }
   /** Without `problems`, the check itself failed, and the state of the cluster is not known. */
-  | { outcome: 'fail'; expected: string; found: string; problems?: Symptom[] }
+  | (Mismatch & { outcome: 'fail'; problems?: Symptom[] })
   /** The check does not apply to this cluster. */
   | { outcome: 'skipped'; why: string };
 
@@ -91,11 +92,5 @@ export function verdict(problems: (string | Symptom)[], expected: string, good: 
 
 /** The first problems as text. */
 export function textOf(problems: readonly Symptom[]): string {
-  const more = problems.length > 5 ? `; and ${problems.length - 5} more` : '';
-  return (
-    problems
-      .slice(0, 5)
-      .map(({ text }) => text)
-      .join('; ') + more
-  );
+  return listed(problems.map(({ text }) => text));
 }

@@ -1,5 +1,6 @@
 import type { NodeInProgress, RolloutLease } from '../lease/leaseRecord.js';
 import { LIFECYCLE } from '../runtime/table.js';
+import { type LinstorView, placementTogether } from '../storage/linstor/placement.js';
 
 // What the package exported in format 1, with the names that it had there.
 export type { NodeInProgress as OpenNode, RolloutLease as TurnRecord } from '../lease/leaseRecord.js';
@@ -11,7 +12,7 @@ export { assertComplete as assertWhole, shortcomings } from '../vm/vmGuard.js';
 export { endRestoredRollout as settleRestored } from '../etcd/afterSnapshotRestore.js';
 export type { CheckResult } from '../cluster/check.js';
 export { fluxObjects } from '../checks/flux.js';
-export { placementProblems, readView, type LinstorView } from '../storage/linstor/placement.js';
+export { readView, type LinstorView } from '../storage/linstor/placement.js';
 export { faults, nodeFaults, unsettled } from '../storage/linstor/rules.js';
 export type { KubeObject } from '../clients/kubernetesObjects.js';
 export { httpTransport } from '../clients/linstor/client.js';
@@ -57,3 +58,10 @@ export const DEFAULT_LINSTOR = {
 export function openNodes({ inProgress }: Pick<RolloutLease, 'inProgress'>): NodeInProgress[] {
   return inProgress;
 }
+
+export const placementProblems = (
+  view: LinstorView,
+  node: string,
+  pools: string[],
+  apart?: readonly string[],
+): string[] => placementTogether(view, [node], pools, apart).map((one) => one.join(': '));

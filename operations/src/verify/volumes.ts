@@ -2,6 +2,7 @@ import { fullName, type Claim, type Condition, type KubeObject } from '../client
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { hasData, isDiskful, sameName } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
+import { listed } from '../runtime/errors.js';
 
 export const replicasCheck: Check = {
   id: 'replicas',
@@ -74,7 +75,7 @@ export const volsyncCheck: Check = {
       return wrong.length > 0 ? [`${kind} ${fullName(object)}: ${wrong.join(', ')}`] : [];
     });
     const ages = all.map(({ kind, object }) => `${kind} ${fullName(object)} ${ageText(object, now)}`);
-    return verdict(problems, 'VolSync up to date', ages.slice(0, 5).join('; ') + more(ages.length - 5));
+    return verdict(problems, 'VolSync up to date', listed(ages));
   },
 };
 
@@ -116,10 +117,6 @@ export const volumeSnapshotsCheck: Check = {
     return verdict(problems, 'all VolumeSnapshots ready to use', `${snapshots.length} ready to use`);
   },
 };
-
-function more(count: number): string {
-  return count > 0 ? `; and ${count} more` : '';
-}
 
 /** 3 min, 5 h, 12 d. */
 export function span(ms: number): string {

@@ -23,7 +23,7 @@ export function batchRulesOf(view: LinstorView): BatchRules {
       const shared = sharedResource(names, resources) ?? sharedQuorum(kept, names, resources);
       if (shared !== undefined) return shared;
       const evacuated = names.filter((name) => !kept.includes(name));
-      const problems = placementTogether(view, evacuated, guardedPools(settings), kept);
+      const problems = placementTogether(view, evacuated, guardedPools(settings), kept).map((one) => one.join(': '));
       return problems.length > 0
         ? `not enough space for the replicas of all of them: ${listed(problems, 3)}`
         : undefined;

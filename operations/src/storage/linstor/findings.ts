@@ -4,7 +4,7 @@ import { findingsAbout, type Finding, type Found } from '../../runtime/finding.j
 import { listed } from '../../runtime/errors.js';
 import { DEAD_MACHINE } from '../../runtime/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
-import { gib, placementProblems, type LinstorView } from './placement.js';
+import { gib, placementTogether, type LinstorView } from './placement.js';
 import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from './rules.js';
 import { copiesSnapshots, lastSnapshots } from './snapshots.js';
 
@@ -132,16 +132,15 @@ function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorVi
 }
 
 function placement(view: LinstorView, node: string, settings: Settings, apart: readonly string[]): Finding[] {
-  return placementProblems(view, node, guardedPools(settings), apart).map((problem) => {
-    const [resource = '', ...why] = problem.split(': ');
-    return blocker({
+  return placementTogether(view, [node], guardedPools(settings), apart).map(([resource, found]) =>
+    blocker({
       node,
       object: `LINSTOR resource ${resource}`,
       expected: 'another node with enough space for its replica',
-      found: why.join(': '),
+      found,
       remedy: 'free space in the pool, add a node, or change the resource group',
-    });
-  });
+    }),
+  );
 }
 
 function onlyCopies(view: LinstorView, node: string, settings: Settings): Finding[] {

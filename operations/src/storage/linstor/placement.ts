@@ -42,52 +42,42 @@ interface Room {
   bytes: number;
 }
 
+type Unplaced = [resource: string, why: string];
+
 /**
- * Why not all replicas of a node can move to other nodes, each reason as text; empty if they can. This is an estimate
- * that places the largest replica first, in the emptiest pool. LINSTOR decides itself, and may still refuse.
+ * The replicas of these nodes that cannot move to other nodes. They compete for space. This is an estimate that places
+ * the largest replica first, in the emptiest pool. LINSTOR decides itself, and may still refuse.
  * @param apart nodes that must not receive replicas.
  */
-export function placementProblems(
-  view: LinstorView,
-  node: string,
-  pools: string[],
-  apart: readonly string[] = [],
-): string[] {
-  return placementTogether(view, [node], pools, apart);
-}
-
-/** The same for several nodes that are evacuated at once, so their replicas compete for space. */
 export function placementTogether(
   view: LinstorView,
   nodes: readonly string[],
   pools: string[],
   apart: readonly string[] = [],
-): string[] {
+): Unplaced[] {
   const rooms = openRooms(view, [...nodes, ...apart]);
   const replicas = nodes.flatMap((node) => replicasToMove(view, node, pools));
   replicas.sort((a, b) => sizeOf(b) - sizeOf(a));
-  return replicas.flatMap((replica) => placeOne(view, replica, rooms));
+  return replicas.flatMap((replica) => placeOne(view, replica, rooms).map((why): Unplaced => [replica.name, why]));
 }
 
 function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[]): string[] {
   const group = groupOf(view, replica.name);
-  if (!group) return [`${replica.name}: its resource group is unknown`];
+  if (!group) return ['its resource group is unknown'];
   const copies = view.resources.filter((other) => sameName(other.name, replica.name) && isDiskful(other));
   const others = copies.filter((copy) => copy !== replica);
   // LINSTOR deletes a surplus replica instead of moving it.
   if (others.filter(isUpToDate).length >= (group.select_filter?.place_count ?? 1)) return [];
-  if (!isDrbd(replica)) return [`${replica.name}: not replicated by DRBD, so LINSTOR cannot move it`];
+  if (!isDrbd(replica)) return ['not replicated by DRBD, so LINSTOR cannot move it'];
   const wanted = group.select_filter?.storage_pool_list ?? [];
   const fits = rooms
     .filter((room) => wanted.length === 0 || wanted.some((name) => sameName(name, room.pool)))
     .filter((room) => !others.some((copy) => sameName(copy.node_name, room.node)))
     .sort((a, b) => b.bytes - a.bytes)[0];
   const size = sizeOf(replica);
-  if (!fits) return [`${replica.name}: no other node may take a replica`];
+  if (!fits) return ['no other node may take a replica'];
   if (fits.bytes < size)
-    return [
-      `${replica.name}: needs ${gib(size)}, the emptiest pool (${fits.pool} on ${fits.node}) has ${gib(fits.bytes)}`,
-    ];
+    return [`needs ${gib(size)}, the emptiest pool (${fits.pool} on ${fits.node}) has ${gib(fits.bytes)}`];
   fits.bytes -= size;
   return [];
 }

@@ -17,7 +17,7 @@ import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automat
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { pinnedTool } from '../../tools/pins';
-import { CommandError, messageOf } from '../run/exit';
+import { CommandError, messageOf, ExitCode, failAs } from '../run/exit';
 import { runPulumi } from './pulumiCli';
 
 /** Pulumi's own way to find and install its CLI. */
@@ -71,11 +71,8 @@ export async function provideTalosctl(report: ToolReporter = printProgress()): P
     const isNews = event.kind !== 'finished' && !(event.kind === 'ready' && ['path', 'cache'].includes(event.source));
     if (isNews) report(event);
   };
-  try {
-    process.env.PROX_OPS_TALOSCTL = (await ensureTools(['talosctl'], { progress })).talosctl;
-  } catch (error) {
-    throw error instanceof ToolsError ? new CommandError(error.message) : error;
-  }
+  const tools = await ensureTools(['talosctl'], { progress }).catch(failAs([ToolsError], ExitCode.error));
+  process.env.PROX_OPS_TALOSCTL = tools.talosctl;
 }
 
 /** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */

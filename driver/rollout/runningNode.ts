@@ -1,6 +1,6 @@
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
-import type { LifecycleInputs, ClusterAccess, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { LifecycleInputs, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -8,7 +8,7 @@ import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
 import { HEALTH_GATE_TYPE, readState, type StackState } from '../engine/state';
-import { Blocked, CommandError } from '../run/exit';
+import { CommandError, ExitCode, failAs } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { clusterPorts } from '../engine/ports';
 
@@ -28,7 +28,10 @@ export interface RunningNode extends KnownNode {
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
   const { inputs, ...known } = await nodeInputs(stack, name);
-  return { ...known, inputs: { ...inputs, release: await releaseOf(stack, inputs.access, inputs.node), vm: '' } };
+  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack)).catch(
+    failAs([PreconditionFailed, TalosError], ExitCode.blocked, (why) => `${name}: cannot be changed in place. ${why}`),
+  );
+  return { ...known, inputs: { ...inputs, release, vm: '' } };
 }
 
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
@@ -46,13 +49,4 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
   const joined = state.ofNode(name).find(({ type }) => type === HEALTH_GATE_TYPE)?.inputs
     .release as KnownNode['joined'];
   return { config, planned, joined, inputs: { node, access, settings } };
-}
-
-async function releaseOf(stack: Stack, access: ClusterAccess, node: NodeTarget): Promise<ReleaseTarget> {
-  try {
-    return await runningRelease(access, node, clusterPorts(stack));
-  } catch (error) {
-    if (!(error instanceof PreconditionFailed || error instanceof TalosError)) throw error;
-    throw new Blocked(`${node.name}: cannot be changed in place. ${error.message}`);
-  }
 }

@@ -1,3 +1,7 @@
+import { messageOf, onError, type ErrorClass } from '@prox-ops/operations/runtime/errors';
+
+export { messageOf };
+
 /** Scripts depend on these numbers. */
 export const ExitCode = {
   ok: 0,
@@ -42,6 +46,13 @@ export class Blocked extends CommandError {
   }
 }
 
+/** For `catch`: an error of these kinds ends the command with this text, and without a stack trace. */
+export function failAs(kinds: ErrorClass[], exitCode: ExitCode, text = (why: string) => why) {
+  return onError(kinds, ({ message }): never => {
+    throw exitCode === ExitCode.blocked ? new Blocked(text(message)) : new CommandError(text(message), exitCode);
+  });
+}
+
 /** What to do if a file cannot be written or read. */
 const FILE_PROBLEMS: Record<string, string> = {
   ENOSPC: 'free some space on this disk',
@@ -58,9 +69,4 @@ export function shownText(error: unknown): string {
   const next = path === undefined ? undefined : FILE_PROBLEMS[code];
   if (next !== undefined) return `${error.message}. Next: ${next}, then run the same command again`;
   return error instanceof CommandError ? error.message : (error.stack ?? error.message);
-}
-
-/** The text of anything thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -7,7 +7,7 @@ import { proxmoxToken } from '../../engine/access';
 import { openToChange } from '../../engine/project';
 import { restoreState, withMachines } from '../../engine/repairs/restored';
 import { StackState } from '../../engine/state';
-import { Blocked, ExitCode } from '../../run/exit';
+import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { inSession } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
@@ -44,6 +44,4 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
   });
 }
 
-function refuse(error: unknown): never {
-  throw error instanceof ProxmoxError ? new Blocked(`${error.message}. Nothing was changed.`) : error;
-}
+const refuse = failAs([ProxmoxError], ExitCode.blocked, (why) => `${why}. Nothing was changed.`);

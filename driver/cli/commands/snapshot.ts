@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access';
-import { Blocked, ExitCode } from '../../run/exit';
+import { ExitCode, failAs } from '../../run/exit';
 import { keepMatchesOutOfGit, keepOutOfGit, keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { openStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
@@ -32,18 +32,10 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
     keepOutOfGit(path);
     keepMatchesOutOfGit(dirname(path), `${basename(path)}.partial*`);
   }
-  const saved = await withExitCode(saveSnapshot(await clusterAccess(stack, config), controlPlanes, path));
+  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot: ${why}`);
+  const saved = await saveSnapshot(await clusterAccess(stack, config), controlPlanes, path).catch(refuse);
   printText(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
   return ExitCode.ok;
-}
-
-async function withExitCode(saving: Promise<SavedSnapshot>): Promise<SavedSnapshot> {
-  try {
-    return await saving;
-  } catch (error) {
-    if (error instanceof PreconditionFailed) throw new Blocked(`No snapshot: ${error.message}`);
-    throw error;
-  }
 }
 
 function snapshotText({ path, bytes, sha256, from, members }: SavedSnapshot): string {

@@ -1,7 +1,7 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { ForeignVmError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { Blocked, CommandError, messageOf } from '../../run/exit';
+import { Blocked, CommandError, messageOf, ExitCode, failAs } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
 import { StackState, VM_TYPE, type StateResource } from '../state';
@@ -64,12 +64,8 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
 }
 
 async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMadeVm, report: Report): Promise<void> {
-  try {
-    report(await removeHalfMadeVm(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm).writer));
-  } catch (error) {
-    if (error instanceof ForeignVmError) throw new Blocked(error.message);
-    throw error;
-  }
+  const removal = removeHalfMadeVm(vm, clusterPorts(stack).clock, proxmoxOf(stack, vm).writer);
+  report(await removal.catch(failAs([ForeignVmError], ExitCode.blocked)));
   state.markDeleted(urn);
 }
 

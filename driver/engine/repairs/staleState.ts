@@ -2,6 +2,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
@@ -40,9 +41,7 @@ export async function staleFindings(
     const entry = state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
     if (!entry || entry.pendingReplacement || entry.initErrors?.length) return [];
     const known = plain(entry.inputs) as KnownVm;
-    const vm = await proxmox.vm(Number(known.vmId)).catch((error: unknown) => {
-      if (!(error instanceof ProxmoxError)) throw error;
-    });
+    const vm = await proxmox.vm(Number(known.vmId)).catch(onError([ProxmoxError], () => undefined));
     if (!vm?.config || vm.name !== known.name) return [];
     const { description } = vm.config;
     const options = liveOptions(vm.config, vm.vmid);

@@ -5,7 +5,7 @@ import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../../plan/privileges';
-import { Blocked } from '../../run/exit';
+import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { findingLines } from '../../show/plan';
 
 /** @throws CommandError with every privilege that the API token lacks to delete these VMs. */
@@ -24,12 +24,8 @@ type Wait = Parameters<typeof waitUntilReleased>[3];
 
 /** A backup that runs would stop the teardown half way. @throws CommandError if a lock stays. */
 export async function waitForLocks(proxmox: Pick<ProxmoxClient, 'vm'>, vmIds: number[], wait: Wait): Promise<void> {
-  try {
-    for (const vmId of vmIds) await outwaitVmLock(proxmox, vmId, wait);
-  } catch (error) {
-    if (!(error instanceof ProxmoxError || error instanceof PreconditionFailed)) throw error;
-    throw new Blocked(`No VM was deleted. ${error.message}`);
-  }
+  const refuse = failAs([ProxmoxError, PreconditionFailed], ExitCode.blocked, (why) => `No VM was deleted. ${why}`);
+  for (const vmId of vmIds) await outwaitVmLock(proxmox, vmId, wait).catch(refuse);
 }
 
 /**

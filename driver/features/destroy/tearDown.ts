@@ -1,6 +1,5 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
@@ -12,7 +11,7 @@ import { recordDeleted } from '../../engine/repairs/repairs';
 import { SECRETS_TYPE } from '../../engine/stateEntries';
 import { ClusterProgress } from '../../rollout/clusterProgress';
 import { reconcile } from '../../engine/repairs/reconcile';
-import { Blocked } from '../../run/exit';
+import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
 import type { Session } from '../../run/session';
 import { stateEntries } from '../secrets/held';
@@ -33,22 +32,14 @@ export interface TeardownPlan {
 export async function planTeardown(stack: Stack, config: StackConfig): Promise<TeardownPlan> {
   const resources = await stateEntries(stack);
   const proxmox = new ProxmoxClient(config.proxmox.endpoint, await proxmoxToken(stack));
-  const site = await siteOf(proxmox);
+  const noAnswer = 'Proxmox does not answer, so no VM can be deleted. Nothing was changed.';
+  const site = await proxmox.site().catch(failAs([ProxmoxError], ExitCode.blocked, (why) => `${noAnswer}\n${why}`));
   const machines = await machinesOf(resources, proxmox, site);
   refuseForeign(machines);
   const silent = config.proxmox.hosts
     .map(({ name }) => name)
     .filter((name) => !site.hosts.some((host) => host.name === name && host.online));
   return { machines, silent, scope: selectResources(resources, (resource) => keepReason(resource, machines, silent)) };
-}
-
-async function siteOf(proxmox: ProxmoxClient): Promise<ProxmoxSite> {
-  try {
-    return await proxmox.site();
-  } catch (error) {
-    if (!(error instanceof ProxmoxError)) throw error;
-    throw new Blocked(`Proxmox does not answer, so no VM can be deleted. Nothing was changed.\n${error.message}`);
-  }
 }
 
 function refuseForeign(machines: Machine[]): void {

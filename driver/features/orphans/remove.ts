@@ -5,7 +5,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import { StepError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
-import { CommandError, ExitCode } from '../../run/exit';
+import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { tryReadLease } from '../../rollout/lease';
 import type { Session } from '../../run/session';
 import { bytesText } from '../../run/format';
@@ -67,9 +67,7 @@ async function forget(
   target: NodeTarget,
   session: Session,
 ): Promise<void> {
-  await withCommandError(async () => {
-    await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session));
-  });
+  await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
 }
 
 /** The machine whose removal was interrupted; undefined if there is none, or if the cluster does not answer. */
@@ -80,20 +78,11 @@ export async function interruptedRemoval(stack: Stack): Promise<Machine | undefi
 
 /** Releases the lease of an interrupted removal. All records of the machine must be removed. @throws CommandError. */
 export async function finishRemoval(surveyed: Surveyed, machine: Machine, session: Session): Promise<void> {
-  await withCommandError(async () => {
-    await releaseOrphanLease(await inputsOf(surveyed, machine), contextOf(session));
-  });
+  await releaseOrphanLease(await inputsOf(surveyed, machine), contextOf(session)).catch(unfinished);
   session.log.reconciled(`released the lease that an interrupted run held for ${machine.name}`);
 }
 
-async function withCommandError(act: () => Promise<void>): Promise<void> {
-  try {
-    await act();
-  } catch (error) {
-    if (error instanceof StepError) throw new CommandError(error.message, ExitCode.outOfService);
-    throw error;
-  }
-}
+const unfinished = failAs([StepError], ExitCode.outOfService);
 
 /** Inputs for a machine that no host has, so it has no VM id. */
 async function inputsOf({ stack, config }: Pick<Surveyed, 'stack' | 'config'>, { name, uuid, address }: Machine) {

@@ -6,7 +6,7 @@ import semver from 'semver';
 import { etcdOf } from '../../../config/etcd';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { Blocked } from '../../run/exit';
+import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import type { SecretsBundle } from '../secrets/bundle';
 import { minorOf } from '../../../config/versions';
@@ -24,20 +24,12 @@ export async function chooseSnapshot(
   cluster: { name: string; bundle: SecretsBundle; config: StackConfig },
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
-  const contents = await readWholeSnapshot(file);
+  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${why}. Nothing was changed.`);
+  const contents = await readSnapshot(file).catch(refuse);
   keepOutOfGit(file);
   const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
   if (problems.length === 0) return { file, contents };
   throw new Blocked(problems.map((problem) => `${file}: ${problem}. Nothing was changed.`).join('\n'));
-}
-
-async function readWholeSnapshot(file: string): Promise<SnapshotContents> {
-  try {
-    return await readSnapshot(file);
-  } catch (error) {
-    if (!(error instanceof PreconditionFailed)) throw error;
-    throw new Blocked(`${file}: ${error.message}. Nothing was changed.`);
-  }
 }
 
 /** Compares the Kubernetes CA: with the secrets of another cluster, the data could not be decrypted. */

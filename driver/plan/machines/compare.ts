@@ -5,6 +5,7 @@ import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -79,10 +80,7 @@ export async function hasOtherSettings({ state, talos }: Sources, node: string):
   const applied = appliedConfiguration(state, node);
   if (applied === undefined) return false;
   const address = String(inputsOf(state, node, CONFIGURATION_TYPE)?.['node']);
-  const live = await talos.machineConfiguration(address).catch((error: unknown) => {
-    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    return applied;
-  });
+  const live = await talos.machineConfiguration(address).catch(onError([TalosError, UnexpectedOutput], () => applied));
   return riskyChanges(applied, live).length > 0;
 }
 

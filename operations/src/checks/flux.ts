@@ -4,6 +4,7 @@ import type { Clock } from '../runtime/contract.js';
 import { until, type Look, type Watcher } from '../runtime/waiting.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
+import { onError } from '../runtime/errors.js';
 
 const KUSTOMIZE = 'kustomize.toolkit.fluxcd.io/v1';
 const HELM = 'helm.toolkit.fluxcd.io/v2';
@@ -89,10 +90,7 @@ export async function followFlux(
     reported = text;
     return { waiting: '' };
   };
-  const retryLater = (error: unknown): Look<never> => {
-    if (error instanceof KubernetesError || error instanceof KubernetesUnreachable) return { waiting: '' };
-    throw error;
-  };
+  const retryLater = onError([KubernetesError, KubernetesUnreachable], () => ({ waiting: '' }));
   await until<void>({
     ...{ clock, signal, timeout: Infinity, every: LOOK_EVERY },
     look: () => look().catch(retryLater),

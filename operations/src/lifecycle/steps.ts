@@ -45,7 +45,7 @@ import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/con
 import { runContext } from '../runtime/runContext.js';
 import { stepError } from '../step/stepError.js';
 import { entryOf, STEP, stepsFor, stepsOf } from '../runtime/table.js';
-import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
 import {
   afterCtrlC,
   openStep,
@@ -61,6 +61,7 @@ import {
 import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import { FIX, type NextAction } from '../runtime/remedy.js';
+import type { Look } from '../runtime/waiting.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -329,17 +330,9 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
  * waits for it: an API that does not answer must not count as "never left".
  */
 async function isPendingRestore(step: Step): Promise<boolean> {
-  return waitFor<boolean>(step, {
-    timeout: step.settings.nodeReadyTimeout,
-    look: async () => {
-      try {
-        return { done: (await ownRecord(step)) !== undefined };
-      } catch (error) {
-        if (error instanceof KubernetesUnreachable) return { waiting: 'the Kubernetes API to answer' };
-        throw error;
-      }
-    },
-  });
+  const isPending = async (): Promise<Look<boolean>> => ({ done: (await ownRecord(step)) !== undefined });
+  const wait = onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API to answer' }));
+  return waitFor(step, { timeout: step.settings.nodeReadyTimeout, look: () => isPending().catch(wait) });
 }
 
 /** The lease's record of the step's node; undefined when the node is in service. */

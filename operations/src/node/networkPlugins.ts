@@ -5,7 +5,7 @@ import { isServing } from '../clients/podLife.js';
 import { readNode } from './cordon.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../step/step.js';
-import { listed } from '../runtime/errors.js';
+import { listed, onError } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { isAccepted, subjectOf } from '../workloads/accepted.js';
@@ -44,12 +44,8 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
   };
   await expectWithin<void>(step, {
     timeout: settings.healthTimeout,
-    look: () =>
-      look().catch((error: unknown) => {
-        // The address of the API moves while a control plane joins.
-        if (error instanceof KubernetesUnreachable) return { waiting: 'the Kubernetes API to answer' };
-        throw error;
-      }),
+    // The address of the API moves while a control plane joins.
+    look: () => look().catch(onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API to answer' }))),
     expected: `the network plugins of ${node.name} to run`,
     setting: 'rollout.healthTimeout',
     why: 'before it gets pods',

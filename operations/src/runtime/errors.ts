@@ -79,6 +79,16 @@ export function messageOf(error: unknown): string {
   return cause instanceof Error ? `${error.message}: ${cause.message || cause.name}` : error.message;
 }
 
+export type ErrorClass = new (...args: never[]) => Error;
+
+/** For `catch`: handles errors of these kinds, and throws all others again. */
+export function onError<T>(kinds: ErrorClass[], handle: (error: Error) => T): (error: unknown) => T {
+  return (error) => {
+    if (!kinds.some((kind) => error instanceof kind)) throw error;
+    return handle(error as Error);
+  };
+}
+
 /** Joins items for a message. Long lists are cut. */
 export function listed(items: string[], most = 5): string {
   const more = items.length > most ? `; and ${items.length - most} more` : '';

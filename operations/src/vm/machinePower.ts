@@ -2,7 +2,7 @@ import { ProxmoxError, type Proxmox } from '../clients/proxmox/client.js';
 import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import type { Talos } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
-import { LeaseLost, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
 
 /** Milliseconds between two checks. */
 const LOOK_EVERY = 2_000;
@@ -79,10 +79,7 @@ export async function powerOff(power: Power, deadline: number): Promise<void> {
 async function waitedForLock(power: Power): Promise<boolean> {
   const { proxmox, node, isUrgent } = power;
   if (!proxmox || isUrgent) return false;
-  return outwaitVmLock(proxmox, node.vmId, power).catch((error: unknown) => {
-    if (error instanceof ProxmoxError) return false;
-    throw error;
-  });
+  return outwaitVmLock(proxmox, node.vmId, power).catch(onError([ProxmoxError], () => false));
 }
 
 class StoppingMachine {

@@ -1,7 +1,7 @@
 import { awaitsNewerApi, componentOf } from '../../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
-import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { messageOf, PreconditionFailed, onError } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import { expectWithin, watching, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
@@ -57,13 +57,6 @@ async function run(
     setting: 'rollout.nodeReadyTimeout',
     timeout: step.settings.nodeReadyTimeout,
     watch: [watching(step, path, query)],
-    look: async () => {
-      try {
-        return await look();
-      } catch (error) {
-        if (error instanceof KubernetesUnreachable) return { waiting: messageOf(error) };
-        throw error;
-      }
-    },
+    look: () => look().catch(onError([KubernetesUnreachable], (error) => ({ waiting: messageOf(error) }))),
   });
 }

@@ -3,7 +3,7 @@ import type { Pod } from '../../clients/kubernetesObjects.js';
 import { TalosError } from '../../clients/talos.js';
 import { UnexpectedOutput } from '../../clients/talosOutput.js';
 import { waitFor, type Step } from '../../step/step.js';
-import { listed } from '../../runtime/errors.js';
+import { listed, onError } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import type { NewFailures } from './talosLogs.js';
 
@@ -122,10 +122,5 @@ function registryOf(repository: string): string {
 }
 
 async function asking(what: string, ask: () => Promise<string | undefined>): Promise<string | undefined> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    return `${what} (${error.message})`;
-  }
+  return ask().catch(onError([TalosError, UnexpectedOutput], ({ message }) => `${what} (${message})`));
 }

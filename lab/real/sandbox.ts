@@ -30,12 +30,16 @@ export async function openSandbox(directory: LabDirectory, { hosts }: Inventory,
     if (readlinkSync(`/proc/self/ns/${kind}`) === readlinkSync(`/proc/${process.ppid}/ns/${kind}`))
       throw new LabError(`expected a separate ${kind} namespace. Start the lab with: prox-ops lab up --machines real`);
   await command('mount', ['--no-mtab', '-t', 'tmpfs', '-o', 'mode=711,size=75%', 'prox-ops-lab', MEMORY]);
+  await createBridge([GATEWAY, ...hosts.map((host) => host.address)]);
+  return createCgroup(directory, closers);
+}
+
+/** Call only in a network namespace of the lab. @param addresses the lab's own. */
+export async function createBridge(addresses: string[]): Promise<void> {
   await command('ip', ['link', 'set', 'lo', 'up']);
   // Without a fixed MAC address, a bridge takes that of a port, and changes it when this machine stops.
   await command('ip', ['link', 'add', BRIDGE, 'address', '02:00:00:00:77:01', 'up', 'type', 'bridge']);
-  for (const address of [GATEWAY, ...hosts.map((host) => host.address)])
-    await command('ip', ['address', 'add', `${address}/${PREFIX}`, 'dev', BRIDGE]);
-  return createCgroup(directory, closers);
+  for (const address of addresses) await command('ip', ['address', 'add', `${address}/${PREFIX}`, 'dev', BRIDGE]);
 }
 
 /** A control group outlives its creator. So a separate process deletes it when this one ends, in whatever way. */

@@ -18,6 +18,17 @@ export function goModule(name: string): string {
   return join(labRoot(), 'real', 'go', name);
 }
 
+export const TALOS = 'github.com/siderolabs/talos';
+
+export function talosModule(version: string): string {
+  return goModule(`talos-${/\d+\.\d+/.exec(version)?.[0]}`);
+}
+
+/** The folder with Talos' sources, once a program was built from them. */
+export async function talosSources(version: string): Promise<string> {
+  return (await command('go', ['list', '-m', '-f', '{{.Dir}}', TALOS], { cwd: talosModule(version) })).trim();
+}
+
 /** @param packages Go packages by the names of their programs. @throws LabError when Go is missing or too old. */
 export async function goPrograms(
   name: string,
@@ -50,15 +61,15 @@ export async function goPrograms(
 
 /** machined, which is also apid and trustd, with `TALOS_FILES`. */
 export async function talosPart(version: string): Promise<Part> {
-  const talos = 'github.com/siderolabs/talos';
-  const cwd = goModule(`talos-${/\d+\.\d+/.exec(version)?.[0]}`);
-  const programs = await goPrograms(`talos-${version}`, cwd, { machined: `${talos}/internal/app/machined` });
+  const programs = await goPrograms(`talos-${version}`, talosModule(version), {
+    machined: `${TALOS}/internal/app/machined`,
+  });
   return {
     name: programs.name,
     inputs: [...programs.inputs, ...Object.keys(TALOS_FILES)],
     async make(output: string, scratch: string): Promise<void> {
       await programs.make(output, scratch);
-      const sources = (await command('go', ['list', '-m', '-f', '{{.Dir}}', talos], { cwd })).trim();
+      const sources = await talosSources(version);
       for (const file of Object.keys(TALOS_FILES)) copyFileSync(join(sources, 'hack', file), join(output, file));
     },
   };

@@ -1,0 +1,36 @@
+import { ensurePart, type Report } from '../real/parts/cache.js';
+import { goPrograms, TALOS, talosModule } from '../real/parts/go-programs.js';
+import { ensureParts, type Parts } from '../real/parts/index.js';
+import { RELEASES } from '../real/site.js';
+import { debianPart } from './debian.js';
+import { diskImagePart, installerPart } from './imager.js';
+import { initramfsPart } from './initramfs.js';
+
+export const RELEASE = RELEASES[1];
+/** The installer has the same Talos as the disk image. Its schematic shows which of the two has booted. */
+export const SCHEMATICS = { disk: 'd'.repeat(64), installer: 'e'.repeat(64) } as const;
+
+/** Folders in the cache. */
+export interface VmParts {
+  real: Parts;
+  debian: string;
+  disk: string;
+  installer: string;
+}
+
+const BOOT = { init: `${TALOS}/internal/app/init`, installer: `${TALOS}/cmd/installer` };
+
+/** Builds or downloads what the cache lacks. */
+export async function ensureVmParts(report: Report): Promise<VmParts> {
+  const debian = await ensurePart(debianPart(), report);
+  const real = await ensureParts(report);
+  const boot = await ensurePart(await goPrograms('talos-boot', talosModule(RELEASE.talos), BOOT), report);
+  const sources = { parts: real, version: RELEASE.talos, debian, boot };
+  const initramfs = await ensurePart(initramfsPart(sources), report);
+  return {
+    real,
+    debian,
+    disk: await ensurePart(diskImagePart(sources, initramfs, SCHEMATICS.disk), report),
+    installer: await ensurePart(installerPart(sources, initramfs, SCHEMATICS.installer), report),
+  };
+}

@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { patchLayers } from '../../config/machinePatches';
+import { installerImage, type NodePlan, planCluster, targetOf } from '../../config/plan';
+import type { StackConfig } from '../../config/schema';
+import { firstAddress, vmHardware } from '../../config/vmHardware';
+import { newSecrets, renderMachine } from '../../driver/stack/renderMachine';
+import { Closers } from '../../lab/daemon/closers';
+import { command } from '../../lab/real/command';
+import { writeCloudInit } from '../../lab/vm/cloud-init';
+import { ensureVmParts, SCHEMATICS, type VmParts } from '../../lab/vm/parts';
+import { Qemu } from '../../lab/vm/qemu';
+import { openSite, runInVm } from '../../lab/vm/site';
+import { TalosCli } from '../../operations/src/clients/talos';
+import { openStep, type Step } from '../../operations/src/step/step';
+import { acquireLease } from '../../operations/src/lease/rolloutLease';
+import { realClock } from '../../operations/src/runtime/clock';
+import { defaultCacheDirectory, ensureTools } from '../../tools/index';
+import { World } from '../operations/support/world';
+import { eventually, MINUTE } from '../real/harness';
+
+export const GIB = 2 ** 30;
+/** Milliseconds for one boot, or one installation. It is enough with a quarter of a core. */
+export const STAGE = 20 * MINUTE;
+
+/** The first node of a stack file as a real VM. Its console and the reports of its steps stay in the cache. */
+export class VmNode {
+  private readonly closers = new Closers();
+  private running: Qemu | undefined;
+
+  private constructor(
+    readonly config: StackConfig,
+    readonly plan: NodePlan,
+    readonly talos: TalosCli,
+    private readonly parts: VmParts,
+    private readonly folder: string,
+  ) {}
+
+  /** With empty data disks, and switched off. */
+  static async create(config: StackConfig): Promise<VmNode> {
+    process.env['PROX_OPS_TALOSCTL'] = (await ensureTools(['talosctl'])).talosctl;
+    const parts = await ensureVmParts(console.log);
+    const folder = join(defaultCacheDirectory(), 'vm');
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(join(folder, 'files'), { recursive: true, mode: 0o700 });
+    const [plan, secrets] = [planCluster(config).first, await newSecrets()];
+    const talosconfig = await new TalosCli('').clientOf(secrets);
+    const node = new VmNode(config, plan, new TalosCli(talosconfig), parts, folder);
+    node.closers.add(() => rmSync(node.file('.'), { recursive: true }));
+    node.closers.add(() => node.running?.cutPower());
+    const patches = patchLayers(config, plan, installerImage(config, SCHEMATICS.disk, plan.release.talos));
+    writeFileSync(node.file('machine.yaml'), await renderMachine(config, plan, secrets, patches, { validate: true }));
+    writeFileSync(node.file('talosconfig'), talosconfig);
+    await openSite(parts, node.file('.'), node.closers);
+    return node;
+  }
+
+  get qemu(): Qemu {
+    assert.ok(this.running, 'the VM was never started');
+    return this.running;
+  }
+
+  /** Cuts the power of the old VM, and starts one with a new system disk. Returns in maintenance mode. */
+  async newVm(): Promise<void> {
+    await this.running?.cutPower();
+    const { config, plan, parts } = this;
+    const volumes = plan.dataDisks.map(({ slot }) => `local:data${slot}`);
+    const { disks = [], networkDevices = [], memory, smbios } = vmHardware(config, plan, volumes);
+    await command('cp', ['--sparse=always', join(parts.disk, 'disk.raw'), this.file(disks[0]!.interface)]);
+    for (const disk of disks) {
+      writeFileSync(this.file(disk.interface), '', { flag: 'a' });
+      truncateSync(this.file(disk.interface), disk.size! * GIB);
+    }
+    const macs = networkDevices.map(({ macAddress }) => macAddress!);
+    const ip = firstAddress(config, plan).ipv4 as { address: string; gateway: string };
+    this.running = await Qemu.start(parts.debian, {
+      uuid: smbios!.uuid!,
+      memory: memory!.dedicated!,
+      disks: disks.map(({ interface: slot, serial }) => ({ slot, serial, file: this.file(slot) })),
+      macs,
+      cloudInit: await writeCloudInit(parts.debian, this.file('.'), { hostname: plan.name, mac: macs[0]!, ...ip }),
+      console: join(this.folder, 'console.log'),
+    });
+    await soon(async () => assert.equal((await this.talos.maintenanceStatus(plan.address)).stage, 'maintenance'));
+  }
+
+  /** Does what the Talos provider does for a new cluster. */
+  async configure(): Promise<void> {
+    const { address } = this.plan;
+    const talosctl = (...args: string[]) =>
+      command(process.env['PROX_OPS_TALOSCTL']!, [...args, '--nodes', address], { killAfterMs: 3 * MINUTE });
+    await talosctl('apply-config', '--insecure', '--file', this.file('machine.yaml'));
+    await soon(async () => assert.match(await this.talos.serviceState(address, 'etcd'), /^Preparing/));
+    await soon(() => talosctl('bootstrap', '--talosconfig', this.file('talosconfig'), '--endpoints', address));
+    await this.runs();
+  }
+
+  /** After a bootstrap, Talos reaches the stage `running` before etcd has started. A reboot then would undo it. */
+  async runs(): Promise<void> {
+    const { address, name } = this.plan;
+    await soon(async () => assert.equal((await this.talos.machineStatus(address)).stage, 'running'));
+    await soon(async () => assert.equal((await this.talos.etcdMembers(address))[0]?.hostname, name));
+  }
+
+  shell(script: string): Promise<string> {
+    return runInVm(this.plan.address, script);
+  }
+
+  /** A step that holds the lease, with the real Talos client and clock. Kubernetes and Proxmox are the unit tests' fakes. */
+  async step(name: string): Promise<Step> {
+    const world = new World();
+    world.set({ nodeReadyTimeout: STAGE / 1000 });
+    world.proxmox.isOff = () => Promise.resolve(this.qemu.isOff);
+    const { ctx, deps } = world.run(name);
+    const report = (line: string) =>
+      writeFileSync(join(this.folder, 'steps.log'), `${new Date().toISOString()} ${line}\n`, { flag: 'a' });
+    const inputs = { ...world.inputs('c1'), node: targetOf(this.plan) };
+    const faked = await openStep(name, inputs, { ...ctx, clock: realClock, report }, deps);
+    const step = { ...faked, session: { ...faked.session, talos: this.talos } };
+    await acquireLease(step);
+    return step;
+  }
+
+  close(): Promise<void> {
+    return this.closers.close();
+  }
+
+  private file(name: string): string {
+    return join(this.folder, 'files', name);
+  }
+}
+
+/** Repeats an assertion until it holds, for as long as a boot may take. */
+export function soon(assertion: () => unknown): Promise<void> {
+  return eventually(assertion, STAGE / 2_000);
+}

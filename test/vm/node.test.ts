@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { installerImage } from '../../config/plan';
+import { RELEASE, SCHEMATICS } from '../../lab/vm/parts';
+import { waitForData } from '../../operations/src/storageSteps/dataDisks';
+import { rebootMachine, upgradeMachine } from '../../operations/src/node/reboots';
+import { requireLease } from '../../operations/src/lease/rolloutLease';
+import type { Step } from '../../operations/src/step/step';
+import { schematicOf } from '../../operations/src/node/runningRelease';
+import { powerOff } from '../../operations/src/vm/machinePower';
+import { missingVolumes, readKeptPlaces } from '../../operations/src/storage/dataDisk';
+import { keptPlacesOf } from '../../operations/src/storageSteps/keptStorage';
+import { GIB, soon, STAGE, VmNode } from './harness';
+import { ADDRESS, DATA, vmStack } from './stack';
+
+const PHOTO = 'a photo';
+
+// Each test continues with the VM of the one before it.
+describe('a real Talos VM', function () {
+  this.timeout(2 * STAGE);
+  let node: VmNode;
+
+  before(async () => {
+    node = await VmNode.create(vmStack());
+  });
+  after(() => node?.close());
+
+  const schematic = async () => schematicOf(await node.talos.extensions(ADDRESS));
+  const swapUuid = async () =>
+    (await node.talos.specs(ADDRESS, 'discoveredvolumes')).find(({ name }) => name === 'swap')?.['uuid'];
+
+  /** Of the file system, in GiB, rounded up: its own records take some space. */
+  async function sizeOf(path: string): Promise<number> {
+    const [blocks = 0, size = 0] = (await node.shell(`stat -f -c '%b %S' ${path}`)).split(' ').map(Number);
+    return Math.ceil((blocks * size) / GIB);
+  }
+
+  /** A step that has recorded the contents of the data disks, as before a node leaves. */
+  async function leaving(name: string): Promise<Step> {
+    const step = await node.step(name);
+    await soon(async () => assert.deepEqual((await keptPlacesOf(step)).paths, [DATA]));
+    return step;
+  }
+
+  async function hasItsData(step: Step): Promise<void> {
+    await waitForData(step, true);
+    await node.runs();
+    assert.equal(await node.shell(`cat ${DATA}/photo`), PHOTO);
+  }
+
+  describe('at its first boot', () => {
+    it('waits in maintenance mode at its planned address, with a certificate of no cluster', async () => {
+      await node.newVm();
+      await soon(() => assert.rejects(node.talos.version(ADDRESS), { trouble: 'foreign' }));
+    });
+
+    it('runs with the rendered configuration, without a reboot', async () => {
+      await node.configure();
+      assert.equal(await node.talos.version(ADDRESS), RELEASE.talos);
+      assert.equal(await schematic(), SCHEMATICS.disk);
+      assert.equal(await node.shell('cat /sys/class/dmi/id/product_uuid'), node.plan.uuid);
+      assert.deepEqual(node.qemu.powerEvents, []);
+    });
+
+    it('has each planned NIC with its address', async () => {
+      const [links, addresses] = [await node.talos.links(ADDRESS), await node.talos.linkAddresses(ADDRESS)];
+      for (const nic of node.plan.nics) {
+        const found = links.find(({ mac }) => mac === nic.mac.toLowerCase());
+        assert.ok(found?.up, `${nic.mac} is not up: ${JSON.stringify(links)}`);
+        assert.equal(addresses.find(({ address }) => address === nic.address)?.link, found.name);
+      }
+    });
+
+    it('mounts the user volume from the data disk, which counts as kept', async () => {
+      await soon(async () => assert.deepEqual(missingVolumes(await node.talos.volumes(ADDRESS)), []));
+      assert.deepEqual(await readKeptPlaces(node.talos, ADDRESS), { paths: [DATA], deletedDevices: [] });
+      assert.equal(await sizeOf(DATA), 20);
+    });
+  });
+
+  describe('with a new system disk, after a power cut', () => {
+    let step: Step;
+    let oldSwap: unknown;
+
+    before(async () => {
+      await node.shell(`echo ${PHOTO} >${DATA}/photo; echo old >/var/lost; sync`);
+      await soon(async () => assert.ok((oldSwap = await swapUuid())));
+      step = await leaving('replace');
+      await node.newVm();
+      await node.configure();
+    });
+
+    it('finds the data on the kept disk, and nothing of the old system disk', async () => {
+      await hasItsData(step);
+      await assert.rejects(node.shell('cat /var/lost'), /No such file/);
+    });
+
+    it('has the same contents on its data disks, although the swap there has a new UUID', async () => {
+      await soon(async () => assert.match(await node.shell('cat /proc/swaps'), /^\/dev\/sd.1 /m));
+      await soon(async () => assert.notEqual((await swapUuid()) ?? oldSwap, oldSwap));
+      const before = (await requireLease(step)).progress.dataDisk?.contents ?? [];
+      // Two partition tables and one file system.
+      assert.equal(before.length, 3);
+      assert.deepEqual((await node.talos.dataDiskContents(ADDRESS, step.node.dataSlots)).sort(), before.sort());
+    });
+  });
+
+  describe('with a grown data disk', () => {
+    it('sees the larger disk, but does not use the space while it runs', async () => {
+      await node.qemu.growDisk('scsi1', 30 * GIB);
+      await soon(async () =>
+        assert.ok((await node.talos.specs(ADDRESS, 'disks')).some(({ size }) => size === 30 * GIB)),
+      );
+      assert.equal(await sizeOf(DATA), 20);
+    });
+
+    it('reboots as with `prox-ops reboot`, and finds its configuration and data', async () => {
+      const step = await leaving('reboot');
+      await rebootMachine(step, 'default');
+      await hasItsData(step);
+    });
+
+    it('has the space after that reboot', async () => {
+      assert.equal(await sizeOf(DATA), 30);
+    });
+  });
+
+  describe('upgraded in place', () => {
+    it('boots the new installation, and keeps the data of all disks', async function () {
+      this.timeout(3 * STAGE);
+      await node.shell('echo kept >/var/kept');
+      const step = await leaving('upgrade');
+      const image = installerImage(node.config, SCHEMATICS.installer, RELEASE.talos);
+      await node.talos.pullImage(ADDRESS, image);
+      await upgradeMachine(step, image);
+      await hasItsData(step);
+      assert.equal(await schematic(), SCHEMATICS.installer);
+      assert.equal(await node.shell('cat /var/kept'), 'kept');
+    });
+
+    it('starts that installation from its boot loader, too, after a power cycle', async () => {
+      const step = await leaving('powercycle');
+      const before = node.qemu.powerEvents.length;
+      await rebootMachine(step, 'powercycle');
+      assert.equal(node.qemu.powerEvents[before], 'guest-reset');
+      await hasItsData(step);
+      assert.equal(await schematic(), SCHEMATICS.installer);
+    });
+  });
+
+  describe('asked to shut down', () => {
+    it('switches its own power off', async () => {
+      const { node: target, session, ctx, report } = await node.step('shutdown');
+      const { talos, proxmox } = session;
+      const power = { node: target, talos, proxmox, clock: ctx.clock, report };
+      await powerOff({ ...power, write: (act) => act() }, ctx.clock.elapsed() + STAGE);
+      assert.equal(node.qemu.powerEvents.at(-1), 'guest-shutdown');
+    });
+  });
+});

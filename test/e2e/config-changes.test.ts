@@ -5,10 +5,10 @@ import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { parseDocument } from 'yaml';
 import { applyChange, configChanges, compatibleGroups, type ConfigChange, WORKER } from '../support/config-changes';
 import { effectsOf, type Effects } from '../support/change-effects';
-import { changeTables, effectOnPage, type Row, rowOnPage } from '../support/change-table';
+import { changeTables, effectOnPage, type Row } from '../support/change-table';
 import { generations } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
-import { withGeneratedPart } from '../support/generated-part';
+import { generatedPart, withGeneratedPart } from '../support/generated-part';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
@@ -117,20 +117,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     }
   }
 
-  // A plan for every row takes a quarter of an hour, so only the script that writes the page makes them all.
-  if (process.env.PROX_OPS_WRITE_DOCS === '1') it('is written from the plans of a cluster', writePage).timeout(0);
-
-  it('matches the plans of a cluster in the first row of each effect', async () => {
-    const page = readFileSync(PAGE, 'utf8');
-    const verbOf = (one: ConfigChange) => effectOnPage(page, one).split(' ')[0];
-    const all = configChanges(address).flatMap(([, changes]) => changes);
-    for (const one of all.filter((row) => all.find((other) => verbOf(other) === verbOf(row)) === row)) {
-      const table = changeTables([['', [{ change: one, effects: await planOf(one) }]]], GROUPS);
-      assert.deepEqual(rowOnPage(page, one), rowOnPage(table, one));
-    }
-  });
-
-  async function writePage(): Promise<void> {
+  it('matches the plans of a cluster', async () => {
     const topics: [title: string, rows: Row[]][] = [];
     const failures: string[] = [];
     for (const [title, changes] of configChanges(address)) {
@@ -142,13 +129,26 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
         );
       topics.push([title, ofTopic]);
     }
+    const tables = changeTables(topics, GROUPS);
+    if (process.env.PROX_OPS_WRITE_DOCS === '1')
+      writeFileSync(PAGE, withGeneratedPart(readFileSync(PAGE, 'utf8'), SCRIPT, tables));
     assert.deepEqual(failures, []);
-    writeFileSync(PAGE, withGeneratedPart(readFileSync(PAGE, 'utf8'), SCRIPT, changeTables(topics, GROUPS)));
-  }
+    assert.equal(generatedPart(readFileSync(PAGE, 'utf8'), SCRIPT), tables);
+  });
 
-  it('applies the settings of one node while all machines run', async () => {
-    const groups = groupsWith(/^(applied to|at once on) the node$/);
-    assert.ok(groups.flat().length >= 10, `expected at least 10 changes, found ${groups.flat().length}`);
+  it('refuses a smaller disk in the preview', async () => {
+    change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'hardware'], { disk: 80 }]] });
+    await undisturbed(async () => {
+      const up = await engine.proxOps('up');
+      assert.notEqual(up.code, 0);
+      assert.match(up.output, /k8s-work-1: expected disk scsi0 of at least 100 GiB.*found 80/);
+    });
+    change();
+  });
+
+  it('applies settings one node at a time while all machines run', async () => {
+    const groups = groupsWith(/^(applied to|at once on|no node changes)/);
+    assert.ok(groups.flat().length >= 23, `expected at least 23 changes, found ${groups.flat().length}`);
     for (const group of groups) {
       change(...group);
       await undisturbed(async () => {
@@ -159,9 +159,9 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     }
   });
 
-  it('reboots and restarts one node, and keeps all VMs', async () => {
+  it('reboots and restarts one node at a time, and keeps all VMs', async () => {
     const before = generations(engine);
-    for (const group of groupsWith(/^(reboots|restarts) the node$/)) {
+    for (const group of groupsWith(/^(reboots|restarts) /)) {
       change(...group);
       const up = await engine.proxOps('up');
       assert.match(up.output, /This update would (restart|reboot) /);
@@ -171,5 +171,14 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
       await assertInvariants(engine);
       await assertApplied(group);
     }
+  });
+
+  it('applies a changed configuration in a roll without replacing a node', async () => {
+    change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'labels'], { rack: 'three' }]] });
+    await undisturbed(async () => {
+      const roll = await engine.proxOps('roll', '--yes');
+      assert.equal(roll.code, 0, roll.output);
+    });
+    assert.equal((await labelsOf(WORKER)).rack, 'three');
   });
 });

@@ -19,20 +19,10 @@ const VERBS: Record<string, string> = {
   remove: 'removes',
 };
 
-/** The cells of the change on the page: its key, what it is, its effect and what else it affects. */
-export function rowOnPage(page: string, { key, what }: ConfigChange): string[] {
-  const rows = page.split('\n').map((line) =>
-    line
-      .split('|')
-      .slice(1, -1)
-      .map((cell) => cell.trim()),
-  );
-  return rows.find((row) => row[0] === `\`${key}\`` && row[1] === what) ?? [];
-}
-
 /** The effect that the page lists for the change. */
-export function effectOnPage(page: string, change: ConfigChange): string {
-  return rowOnPage(page, change)[2] ?? '';
+export function effectOnPage(page: string, { key, what }: ConfigChange): string {
+  const cells = page.split('\n').map((line) => line.split('|').map((cell) => cell.trim()));
+  return cells.find(([, ...row]) => row[0] === `\`${key}\`` && row[1] === what)?.[3] ?? '';
 }
 
 /** One Markdown table per topic. @param groups names for sets of nodes, like `every worker` */

@@ -2,7 +2,7 @@ import { formBatches, nextBatch, type Batch } from '@prox-ops/operations/preflig
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stackConfig } from '../stack/stackFile';
 import type { PlannedNode } from './plan';
-import { readSnapshot, type RolloutContext } from './rolloutContext';
+import { readClusterSnapshot, type RolloutContext } from './rolloutContext';
 import { preflightRequest } from './preflightRequest';
 
 /** Nodes that are replaced at the same time. */
@@ -39,7 +39,7 @@ export async function planNextBatch(options: NextBatchOptions, left: PlannedNode
   const { stack, parallel = 1, ownNode } = options;
   if (parallel < 2) return { nodes: left.slice(0, 1) };
   const config = await stackConfig(stack);
-  const snapshot = await readSnapshot(stack, config);
+  const snapshot = await readClusterSnapshot(stack, config);
   if ('unbuilt' in snapshot) return { nodes: left.slice(0, 1), alone: snapshot.unbuilt };
   const request = preflightRequest({ nodes: left, prepare: [] }, config);
   return planned(nextBatch(snapshot, request, parallel, alwaysAlone(ownNode)), left);

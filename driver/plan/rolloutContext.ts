@@ -8,11 +8,11 @@ import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
 import { halfMadeVms, type HalfMade } from '../engine/halfMade';
 import { describeLock } from '../engine/locks/owner';
-import { type StackLock } from '../engine/locks/store';
+import type { StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state';
 import { CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { type TokenAccess } from './privileges';
+import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 
@@ -36,7 +36,7 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
   const [snapshot, locks, token, halfMade] = await Promise.all([
-    readSnapshot(stack, config, controlPlanes),
+    readClusterSnapshot(stack, config, controlPlanes),
     stackLocks(stack),
     readToken(stack, config),
     halfMadeVms(stack, state),
@@ -64,7 +64,7 @@ function plannedControlPlanes(config: StackConfig): string[] {
 }
 
 /** The cluster as it is now. */
-export async function readSnapshot(
+export async function readClusterSnapshot(
   stack: Stack,
   config: StackConfig,
   controlPlanes = plannedControlPlanes(config),

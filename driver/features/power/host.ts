@@ -9,7 +9,7 @@ import type { StackConfig } from '../../../config/schema';
 import { connectCluster } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { preflightRequest } from '../../plan/preflightRequest';
-import { readSnapshot } from '../../plan/rolloutContext';
+import { readClusterSnapshot } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/rolloutStatus';
 import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/lease';
 import { stepOptions } from '../../rollout/procedureRun';
@@ -24,7 +24,7 @@ import { changeAsUnit, type Unit } from './unit';
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
   const config = await stackConfig(stack);
   refuseUnknownHost(config, host);
-  const snapshot = await readSnapshot(stack, config);
+  const snapshot = await readClusterSnapshot(stack, config);
   if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
   const { deps } = clusterPorts(stack);
   return planHostDrain(snapshot, {

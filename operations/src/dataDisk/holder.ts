@@ -279,7 +279,7 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
   throw new PreconditionFailed(
     `a data disk in VM ${holder.vmid}`,
     `${volume}, a volume of Proxmox CSI. Do not delete this VM: Proxmox would delete all such volumes with it`,
-    `on ${holder.node}: qm set ${holder.vmid} --delete tags; then run the same command again`,
+    { fix: `on ${holder.node}: qm set ${holder.vmid} --delete tags`, next: 'retry' },
   );
 }
 

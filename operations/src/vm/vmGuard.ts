@@ -10,8 +10,9 @@ import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { realClock } from '../runtime/clock.js';
-import { messageOf } from '../runtime/errors.js';
+import { messageOf, mismatchText } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/hostDevices.js';
+import { proxOps, remedyText } from '../runtime/remedy.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -62,7 +63,7 @@ export async function assertDisksAreFree({ endpoint, token }: ProxmoxAccess, vm:
     if (!other) continue;
     throw new Error(
       `${vm.name}: expected no other VM to use its data disk (${volume}), because two running VMs destroy its file system, ` +
-        `found VM ${other.row.vmid} on ${other.row.node}. No VM was created. Next: ${other.detach}; then npx prox-ops roll`,
+        `found VM ${other.row.vmid} on ${other.row.node}. No VM was created. Next: ${remedyText({ fix: other.detach })}`,
     );
   }
 }
@@ -103,9 +104,7 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
     ...creationProblems(known, vm),
   ];
   if (missing.length === 0) return;
-  const lines = missing.map(
-    ({ object, expected, found, remedy }) => `${object}: expected ${expected}, found ${found}. Next: ${remedy}`,
-  );
+  const lines = missing.map((one) => `${one.object}: ${mismatchText(one)}. Next: ${one.remedy}`);
   throw new Error(`${name}: its VM was not created.\n${lines.join('\n')}`);
 }
 
@@ -166,8 +165,8 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
         `Next: npx prox-ops up, which removes it and creates it again. If that stops here, too, first run qm destroy ${vm.vmId} on ${vm.host}`,
     );
   const next = vm.template
-    ? 'if you do not need this VM, delete it in Proxmox; then npx prox-ops up'
-    : 'npx prox-ops up, which removes a half-made VM; or npx prox-ops roll --replace NODE, which replaces a VM in use';
+    ? `if you do not need this VM, delete it in Proxmox; then ${proxOps('up')}`
+    : `${proxOps('up')}, which removes a half-made VM; or ${proxOps('roll --replace NODE')}, which replaces a VM in use`;
   throw new Error(
     `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed. ` +
       `Next: ${next}`,
@@ -190,7 +189,7 @@ export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm:
   throw new Error(
     `VM ${vmId} (${name}): expected only the disks of the stack file, because a change of one detaches all others from the ` +
       `running machine, found also ${others.join(', ')}. The VM was not changed. Next: undo the change of its disks in the ` +
-      `stack file; or npx prox-ops roll --replace ${name}, which drains the node first`,
+      `stack file; or ${proxOps(`roll --replace ${name}`)}, which drains the node first`,
   );
 }
 

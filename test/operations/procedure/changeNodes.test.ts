@@ -111,7 +111,7 @@ describe('the procedure for a batch of nodes', () => {
     );
   });
 
-  it('finishes a changed node if none of its own phases has failed, but starts no machine after a failed shutdown', async () => {
+  it('finishes a changed node if none of its phases has failed, but starts no machine after a failed shutdown', async () => {
     assert.equal(await changeNodes([method('a', { machine: 'changed' }, 'change')], run), 'changed');
     assert.equal(await changeNodes([method('host', { machine: 'off' }, 'change')], run), 'unfinished');
     assert.deepEqual(calls.slice(-3), ['leave host', 'change host', 'host unfinished']);

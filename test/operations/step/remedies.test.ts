@@ -14,7 +14,7 @@ const AGAIN = 'run the same command again';
 
 describe('a remedy', () => {
   const ABORT: NextAction = { fix: 'fix it', or: 'abort' };
-  const ROLL_BACK: NextAction = { or: 'roll back', accept: ['go on', ['a/b', 'a/b', 'c']] };
+  const ROLL_BACK: NextAction = { or: 'roll back', accept: ['continue', ['a/b', 'a/b', 'c']] };
   const OR_ABORT = '; or npx prox-ops abort, which returns the node to service unchanged';
   const OR_ROLL_BACK = '; or npx prox-ops rollback w1, which gives it the previous release';
   const SETTING = 'rollout.acceptMissing=a/b,c';
@@ -24,21 +24,21 @@ describe('a remedy', () => {
     for (const command of [{ name: 'roll' }, { name: 'up' }, {}])
       assert.deepEqual(texts(command), [
         `fix it, then npx prox-ops roll${OR_ABORT}`,
-        `npx prox-ops roll${OR_ROLL_BACK}. To go on: npx prox-ops roll --set ${SETTING}`,
+        `npx prox-ops roll${OR_ROLL_BACK}. To continue: npx prox-ops roll --set ${SETTING}`,
       ]);
   });
 
   it('offers no rollback after a reboot, and not --set, which reboot does not have', () =>
     assert.deepEqual(texts({ name: 'reboot' }), [
       `fix it, then ${AGAIN}${OR_ABORT}`,
-      `${AGAIN}. To go on: set ${SETTING} in the stack file`,
+      `${AGAIN}. To continue: set ${SETTING} in the stack file`,
     ]));
 
   it('names no command of a rollout for a host or a shutdown', () => {
     for (const name of ['host drain', 'host resume'])
       assert.deepEqual(texts({ name }), [
         `fix it, then ${AGAIN}`,
-        `${AGAIN}. To go on: the same command with --set ${SETTING}`,
+        `${AGAIN}. To continue: the same command with --set ${SETTING}`,
       ]);
     for (const name of ['shutdown', 'start']) assert.doesNotMatch(texts({ name }).join(), /prox-ops/);
   });

@@ -10,7 +10,7 @@ describe('a roll whose node in progress blocks another node', () => {
     return site;
   }
 
-  it('finishes that node with a plan of its own, and then stops', async () => {
+  it('finishes that node with a separate plan, and then stops', async () => {
     const site = await interrupted();
     await site.expect(2, site.roll());
     assert.match(site.message, /^w1 finished\. Other nodes were blocked/);

@@ -155,11 +155,13 @@ export function testUpdateFrom(release: Release): void {
     });
   });
 
-  it('keeps the VM of a node that gets more memory', async () => {
-    cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 2560 });
-    await replacesAndKeepsData([], () => roll(AFTER_UP, ...FAST));
-    assert.equal(cluster.vm(AFTER_UP).memory, 2560 * 2 ** 20);
-  });
+  // Such a VM still owns its data disk. test:real does the same for a VM that does not.
+  if (format === 1)
+    it('keeps the VM of a node that gets more memory', async () => {
+      cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 2560 });
+      await replacesAndKeepsData([], () => roll(AFTER_UP, ...FAST));
+      assert.equal(cluster.vm(AFTER_UP).memory, 2560 * 2 ** 20);
+    });
 
   it('keeps the data disk in a replacement after an `up`, also if only the memory changes', async () => {
     cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 3072 });

@@ -1,5 +1,5 @@
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { withoutTarget } from '@prox-ops/operations/vm/memberships';
 

@@ -118,7 +118,7 @@ export type { Replicas } from './storage/backend.js';
 export type { NodeStorage } from './preflight/nodeStorage.js';
 export { machines, type ProxmoxRow, type ResourceRow } from './clients/proxmox/guests.js';
 export { idProblem, type IdRules } from './clients/proxmox/ids.js';
-export { canStore, type ProxmoxSite } from './clients/proxmox/site.js';
+export { canStore, type ProxmoxSite } from './clients/proxmox/inventory.js';
 export { exportFlux } from './addOns/fluxExport.js';
 export { resumeKustomizations, suspendKustomizations, type KustomizationName } from './addOns/fluxSuspension.js';
 export { allowDrivers, reportRolloutStatus } from './lease/rolloutStatus.js';

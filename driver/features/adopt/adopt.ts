@@ -4,7 +4,7 @@ import { secretFile } from '@prox-ops/operations/clients/secretFile';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
-import { readInventory } from '@prox-ops/operations/clients/proxmox/site';
+import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { nodeImage, templateImage } from '../../../config/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';

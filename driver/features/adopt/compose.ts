@@ -1,4 +1,4 @@
-import { canStore } from '@prox-ops/operations/clients/proxmox/site';
+import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
 import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/details';

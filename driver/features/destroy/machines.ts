@@ -1,5 +1,5 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/site';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { plain, type StateEntry } from '../../engine/deployment';
 import { VM_TYPE } from '../../engine/state';
 import { messageOf } from '../../run/exit';

@@ -1,4 +1,4 @@
-import { canStore } from '@prox-ops/operations/clients/proxmox/site';
+import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import type { CommandError } from '../../run/exit';
 import { hasRoomForNode } from './placement';

@@ -1,5 +1,5 @@
 import { idProblem } from '../clients/proxmox/ids.js';
-import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { cpuTypeProblem } from '../vmOptions/cpuTypes.js';
 import { holderId } from '../dataDisk/holder.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';

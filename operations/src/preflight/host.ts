@@ -1,5 +1,5 @@
 import { holds, type Pod } from '../clients/kubernetesObjects.js';
-import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';

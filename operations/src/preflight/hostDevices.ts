@@ -1,4 +1,4 @@
-import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { MappingKind } from '../clients/proxmox/reads.js';
 import type { Step } from '../step/step.js';
 import { kindOf } from '../vmOptions/optionTable.js';

@@ -1,7 +1,7 @@
 import { CORDONED_BY, cordonedByUs, isBroken, pressuresOn } from '../cluster/nodes.js';
 import { type EtcdView, isHealthy } from '../cluster/etcdView.js';
 import { type Node, holds } from '../clients/kubernetesObjects.js';
-import type { SiteGuest } from '../clients/proxmox/site.js';
+import type { SiteGuest } from '../clients/proxmox/inventory.js';
 import { isAccepted, nodeSubject } from '../workloads/accepted.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';

@@ -2,7 +2,7 @@ import type { Symptom } from '../cluster/check.js';
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { SiteGuest } from '../clients/proxmox/site.js';
+import type { SiteGuest } from '../clients/proxmox/inventory.js';
 import type { Runner } from './etcdSpare.js';
 import type { Settings } from '../runtime/contract.js';
 import type { StorageSystem } from '../storage/backend.js';

@@ -1,5 +1,5 @@
 import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
-import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/site.js';
+import { canStore, type ProxmoxSite, type SiteGuest } from '../clients/proxmox/inventory.js';
 import { gib } from '../storage/linstor/placement.js';
 import { DEAD_HOST, LOST_STATE } from '../runtime/runbooks.js';
 import { creationProblems, holderProblems, refusedId } from './creatable.js';

@@ -16,7 +16,7 @@ import type {
   VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
 import { holds } from '../clients/kubernetesObjects.js';
-import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract.js';

@@ -3,7 +3,7 @@ import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed } from '../clients/proxmox/ids.js';
 import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import { uuidIn, sizeIn } from '../clients/proxmox/options.js';
-import type { ProxmoxSite } from '../clients/proxmox/site.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
 import { creationProblems } from '../preflight/creatable.js';

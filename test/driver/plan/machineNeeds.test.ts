@@ -4,7 +4,7 @@ import { endpointFindings } from '../../../driver/plan/endpoint';
 import type { PlannedNode } from '../../../driver/plan/plan';
 import { preflightRequest } from '../../../driver/plan/preflightRequest';
 import { neededPrivileges } from '../../../driver/plan/privileges';
-import { readSite } from '../../../operations/src/clients/proxmox/site';
+import { readSite } from '../../../operations/src/clients/proxmox/inventory';
 import { missingDevices } from '../../../operations/src/preflight/hostDevices';
 import { twoHosts } from '../../support/two-hosts';
 

@@ -3,7 +3,7 @@ import { ProxmoxError, requestProxmox } from './request.js';
 import { type ProxmoxRow, readGuests, type ResourceRow, machines } from './guests.js';
 import { ProxmoxMemberships, type VmMemberships } from './memberships.js';
 import { uuidIn } from './options.js';
-import { type ProxmoxSite, readSite } from './site.js';
+import { type ProxmoxSite, readSite } from './inventory.js';
 import { ProxmoxWriter } from './writer.js';
 import { isIdFree } from './ids.js';
 import { readConfig, readStatus } from './reads.js';

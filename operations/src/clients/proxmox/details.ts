@@ -1,6 +1,6 @@
 import { uuidIn } from './options.js';
 import { type GuestConfig, readConfig, type Reader } from './reads.js';
-import type { Inventory, SiteGuest, SiteHost, SiteStorage } from './site.js';
+import type { Inventory, SiteGuest, SiteHost, SiteStorage } from './inventory.js';
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readDetails } from '../../../../operations/src/clients/proxmox/details';
-import { readInventory, readSite } from '../../../../operations/src/clients/proxmox/site';
+import { readInventory, readSite } from '../../../../operations/src/clients/proxmox/inventory';
 
 const GIB = 2 ** 30;
 const HOSTS = [

@@ -75,7 +75,7 @@ const floors = {
       for (const [root, levels] of Object.entries(FLOORS)) {
         const folderOf = (file) => relative(join(import.meta.dirname, root), file).split(sep)[0];
         const [from, to] = [filename, join(dirname(filename), source.value)].map(folderOf);
-        if (from === to || from === '..' || to === '..' || from.endsWith('.ts')) continue;
+        if (from === to || from === '..' || to === '..' || from.endsWith('.ts') || to.endsWith('.json')) continue;
         const [own, other] = [from, to].map((folder) => levels.findIndex((level) => level.includes(folder)));
         if (other < 0 || other >= own)
           report({ node: source, message: `${root}/${from} may import only from lower floors: CONTRIBUTING.md` });

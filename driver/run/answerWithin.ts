@@ -1,4 +1,4 @@
-/** @throws Error if there is no answer after `ms`. The request itself goes on. */
+/** @throws Error if there is no answer after `ms`. The request itself continues. */
 export async function answerWithin<T>(answer: Promise<T>, ms: number): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -160,7 +160,7 @@ describe('adopt: the stack file for an existing cluster', () => {
 
   it('has the VLAN of the first NIC, and the gateway and name servers that DHCP gave', () => {
     const cluster = live();
-    for (const { config } of cluster.proxmox.vms) config['net0'] += ',tag=20';
+    for (const { config } of cluster.proxmox.vms) config['net0'] = `${String(config['net0'])},tag=20`;
     for (const one of cluster.nodes) {
       Object.assign(one, { gateways: ['10.0.0.250'], nameservers: ['10.0.0.53'] });
       Object.assign(one.documents[0] ?? {}, { machine: {} });

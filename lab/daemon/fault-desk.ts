@@ -22,7 +22,9 @@ export class FaultDesk {
   set(name: string, subject = '', count = Infinity): void {
     const fault = knownFault(name);
     const { scope } = FAULTS[fault];
-    if (scope !== 'none' && subject !== '') this.checkSubject(subject, scope);
+    // This fault can also name the workload whose pod it holds: NODE/WORKLOAD.
+    const named = fault === 'pod-never-terminates' ? subject.replace(/\/.*/, '') : subject;
+    if (scope !== 'none' && subject !== '') this.checkSubject(named, scope);
     try {
       this.faults.set(fault, subject, count);
     } catch (error) {

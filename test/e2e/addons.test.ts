@@ -219,13 +219,14 @@ describe('add-ons on the real engine and API server', () => {
       await leave('turn', { ...inputs, settings }, { ...context, clock: fast() });
     });
 
-    it('allow watching all kinds of Flux sources, as a rebuild does', async () => {
+    it('allow watching all kinds of Flux objects, as a rebuild does', async () => {
       for (const [plural, kind] of Object.entries(OTHER_SOURCES))
         await define({ plural, kind, group: 'source.toolkit.fluxcd.io', scope: 'Namespaced' });
       const { kubernetes } = await connect(inputs.access, realClock);
       const ends = new AbortController();
       const following = followFlux(kubernetes, { clock: fast(), signal: ends.signal }, () => undefined);
-      await requested(['gitrepositories', ...Object.keys(OTHER_SOURCES)].map((plural) => `watch ${plural}`));
+      const plurals = ['gitrepositories', 'kustomizations', 'helmreleases', ...Object.keys(OTHER_SOURCES)];
+      await requested(plurals.map((plural) => `watch ${plural}`));
       ends.abort();
       await following;
     });
@@ -253,6 +254,14 @@ describe('add-ons on the real engine and API server', () => {
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.deepEqual((await kubernetes.list('/apis/postgresql.cnpg.io/v1/clusters')) ?? [], []);
       await requested(['list clusters']);
+    });
+
+    it('allow reading the claim of an ephemeral volume, and the tolerations of a LinstorCluster', async () => {
+      await define({ plural: 'linstorclusters', kind: 'LinstorCluster', group: 'piraeus.io', scope: 'Cluster' });
+      const { kubernetes } = await connect(inputs.access, realClock);
+      assert.equal(await kubernetes.get('/api/v1/namespaces/default/persistentvolumeclaims/gone'), undefined);
+      assert.deepEqual((await kubernetes.list('/apis/piraeus.io/v1/linstorclusters')) ?? [], []);
+      await requested(['get persistentvolumeclaims', 'list linstorclusters']);
     });
 
     it('allow looking for the DNS records of a machine that is gone', async () => {

@@ -256,7 +256,7 @@ describe('add-ons on the real engine and API server', () => {
       await requested(['list clusters']);
     });
 
-    it('allow reading the claim of an ephemeral volume, and the tolerations of a LinstorCluster', async () => {
+    it('allow reading the tolerations of a LinstorCluster, and one claim as a driver of 0.3.0 does', async () => {
       await define({ plural: 'linstorclusters', kind: 'LinstorCluster', group: 'piraeus.io', scope: 'Cluster' });
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.equal(await kubernetes.get('/api/v1/namespaces/default/persistentvolumeclaims/gone'), undefined);

@@ -301,6 +301,16 @@ export const ANSWERS: Record<string, Wait> = {
     { ...W1, method: 'upgrade' },
     { takes: 4.8, minutes: [5, 6], cause: /the machine to reboot within 300 s.*its Talos API/s },
   ),
+  'the reboot of an installation whose answer was lost': {
+    request: { ...W1, method: 'upgrade' },
+    arrange: (world, work) => {
+      world.trouble = ({ request }) => (request === 'talosctl upgrade w1' ? { answer: 'lost' } : {});
+      delaying(world, work, world.machines, 'reboot');
+    },
+    takes: 0.9,
+    minutes: [3, 4],
+    cause: /stopped.*talosctl upgrade w1: connection reset/s,
+  },
   'the reboot with new settings': slowBoot(
     { ...W1, method: 'staged' },
     {

@@ -149,4 +149,16 @@ describe('new settings in an update of all nodes', () => {
     assert.deepEqual(changed, ['w1']);
     assert.match(errors[0] ?? '', /w1 is not Ready[^]*To take them back: npx prox-ops abort/);
   });
+
+  it('wait two minutes for the engine to change a VM, and then reach no other one', async () => {
+    const changeAfter = async (name: string, seconds: number) => {
+      await guard.beforeVm(guarded(name), { networkDevices: [] });
+      await world.clock.delay(seconds * 1000);
+      await guard.afterVm(name);
+    };
+    assert.deepEqual(await errorsOf([changeAfter('w1', 110)]), []);
+    const [late = '', next = ''] = await errorsOf([changeAfter('w2', 600), changeAfter('w3', 0)]);
+    assert.match(late, /Pulumi did not update its VM/);
+    assert.match(next, /keeps its settings, because the change has failed on w2/);
+  });
 });

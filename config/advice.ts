@@ -41,7 +41,7 @@ function tooFewDriverHosts(config: StackConfig): Problem[] {
   const found =
     names.length === 0
       ? 'no node for its pods: they stay Pending'
-      : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run prox-ops roll outside the cluster`;
+      : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run npx prox-ops roll outside the cluster`;
   const features = (['runners', 'trigger'] as const).filter((name) => config.automation[name] !== undefined);
   return features.map((name) => new Problem(['automation', name], expected, found));
 }

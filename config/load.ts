@@ -71,7 +71,7 @@ function configFrom(raw: Record<string, unknown>, directory?: string): StackConf
 function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Output<string> | undefined {
   const key = source.getSecret('gitopsKey');
   if (key || gitops?.repository.startsWith('ssh:') !== true) return key;
-  const expected = 'the private deploy key of the repository, set with `prox-ops secrets set gitopsKey FILE`';
+  const expected = 'the private deploy key of the repository, set with `npx prox-ops secrets set gitopsKey FILE`';
   throw new ConfigError([new Problem(['gitopsKey'], expected, 'none')]);
 }
 

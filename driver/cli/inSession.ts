@@ -158,14 +158,14 @@ export function stoppedText(events: readonly Recorded[]): string {
   const steps = currentSteps(events);
   if (steps.size > 1) return interruptedText([...steps]);
   const last = events.findLast((event) => event.type === 'phase.started' || event.type === 'node.finished');
-  if (last?.type !== 'phase.started') return 'Stopped. No node is half replaced. Next: prox-ops roll';
+  if (last?.type !== 'phase.started') return 'Stopped. No node is half replaced. Next: npx prox-ops roll';
   return interruptedText([[last.node, last.phase]]);
 }
 
 function interruptedText(steps: [node: string, phase: string][]): string {
   const where = steps.map(([node, phase]) => `${node} is at the step '${phase}', which the engine may still finish. `);
-  const aborts = steps.map(([node]) => `prox-ops abort ${node}`).join(', ');
-  return `Stopped at once. ${where.join('')}Next: prox-ops roll, or, while the VM still exists: ${aborts}`;
+  const aborts = steps.map(([node]) => `npx prox-ops abort ${node}`).join(', ');
+  return `Stopped at once. ${where.join('')}Next: npx prox-ops roll, or, while the VM still exists: ${aborts}`;
 }
 
 /** The last step of each node whose replacement has started and not finished. */

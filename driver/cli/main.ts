@@ -1,7 +1,6 @@
 import { formatProblem } from '@prox-ops/operations/migrations/events';
 import { version } from '../package.json';
 import { CommandError } from '../run/exit';
-import { suggestAsStarted } from '../run/hints';
 import { fail, buildProgram } from './program';
 import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
@@ -14,7 +13,6 @@ async function main(): Promise<void> {
   const program = buildProgram(version);
   const [name = '', ...rest] = process.argv.slice(2);
   acceptSpellings(program);
-  if (!rest.includes('--json')) suggestAsStarted(program.commands.map((command) => command.name()));
   const known = program.commands.some((command) => command.name() === name || command.aliases().includes(name));
   const external = known || name.startsWith('-') || name === '' || name === 'help' ? undefined : findExternal(name);
   if (external === undefined) await program.parseAsync();

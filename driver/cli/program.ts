@@ -3,7 +3,6 @@ import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
 import { CommandError, EXIT_CODES, ExitCode, shownText } from '../run/exit';
-import { runnable } from '../run/hints';
 import { showExamples } from './examples';
 import {
   audited,
@@ -50,7 +49,7 @@ function announce(command: Command): void {
 /** Prints the message of an expected error, and the stack trace of any other. */
 export async function fail(error: unknown): Promise<void> {
   const { secrets } = await import('../run/secretFilter.js');
-  process.stderr.write(`prox-ops: ${runnable(secrets.clean(shownText(error)))}\n`);
+  process.stderr.write(`prox-ops: ${secrets.clean(shownText(error))}\n`);
   process.exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
 }
 

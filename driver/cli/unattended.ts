@@ -8,7 +8,6 @@ import { type Pause, pauseText, readPause } from '../rollout/pause';
 import { newRunId } from '../run/actor';
 import { EVENT_VERSION, type Recorded } from '../run/events';
 import { ExitCode, messageOf } from '../run/exit';
-import { printText } from '../run/hints';
 import type { Session } from '../run/session';
 import { isUndelivered } from '../show/notify/notifier';
 import { writeAtomically } from '../show/report/files';
@@ -116,7 +115,7 @@ function endingOf({ outcome, exitCode }: Finished): string {
 export function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
   const envelope = { v: EVENT_VERSION, run: newRunId(), at: new Date().toISOString() } as const;
   const event: Recorded = { ...envelope, type: 'run.finished', outcome: 'paused', ms: 0, exitCode: 0, message };
-  printText(`${json === true ? JSON.stringify(event) : message}\n`);
+  process.stdout.write(`${json === true ? JSON.stringify(event) : message}\n`);
   try {
     if (summaryFile !== undefined) writeAtomically(summaryFile, `${message}\n`, 0o644);
   } catch (error) {

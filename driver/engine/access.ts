@@ -76,7 +76,7 @@ async function readAccess(stack: ReadableStack, config: StackConfig): Promise<Cl
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
     throw new CommandError(
-      'The stack has no kubeconfig and talosconfig yet. Build the cluster first: prox-ops up\nIf it is built, check that index.ts exports both.',
+      'The stack has no kubeconfig and talosconfig yet. Build the cluster first: npx prox-ops up\nIf it is built, check that index.ts exports both.',
     );
   warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);

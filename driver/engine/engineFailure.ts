@@ -29,7 +29,7 @@ function withAdvice(message: string): string {
   if (!CILIUM_CHART.test(message)) return message;
   return (
     `${message}\nOnce Cilium is installed, every preview loads the chart of that installation, even if cilium.chart has changed. ` +
-    'If you have moved a local chart, prox-ops up or roll records its new path. Otherwise set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
+    'If you have moved a local chart, npx prox-ops up or roll records its new path. Otherwise set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
   );
 }
 

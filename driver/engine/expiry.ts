@@ -30,5 +30,5 @@ export function warnOfExpiry(outputs: Record<string, unknown>): void {
   if (!end) return;
   warned = true;
   const when = `${end < new Date() ? 'expired' : 'expire'} on ${end.toISOString().slice(0, 10)}`;
-  process.stderr.write(`The client certificates of this stack ${when}. To renew them: prox-ops secrets rotate\n`);
+  process.stderr.write(`The client certificates of this stack ${when}. To renew them: npx prox-ops secrets rotate\n`);
 }

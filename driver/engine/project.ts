@@ -21,7 +21,7 @@ export function findProject(from: string, stackName: string | undefined): Projec
   if (!existsSync(project.stackFile))
     throw new CommandError(
       `No stack file: stack '${project.stackName}' needs ${project.stackFile}, which does not exist. ` +
-        'To create one: prox-ops init',
+        'To create one: npx prox-ops init',
     );
   trustStackCertificate(project);
   return project;
@@ -40,7 +40,7 @@ export function projectIn(directory: string, stackName: string | undefined): Pro
     throw new CommandError(
       saved.length > 1
         ? `Several stacks: ${saved.join(', ')}. Choose one with --stack.`
-        : 'No stack name. Pass --stack NAME or set PULUMI_STACK. For a new cluster: prox-ops init',
+        : 'No stack name. Pass --stack NAME or set PULUMI_STACK. For a new cluster: npx prox-ops init',
     );
   useSavedAccess(directory, name);
   const stackFile = join(directory, `Pulumi.${name}.yaml`);
@@ -53,7 +53,7 @@ export function findDirectory(start: string): string {
   const directory = enclosingProject(from);
   if (directory !== undefined) return directory;
   throw new CommandError(
-    `No project: there is no Pulumi.yaml in ${from} or above it. Set the directory with --cwd. To make one: prox-ops init`,
+    `No project: there is no Pulumi.yaml in ${from} or above it. Set the directory with --cwd. To make one: npx prox-ops init`,
   );
 }
 

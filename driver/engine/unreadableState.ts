@@ -8,7 +8,7 @@ export function unreadableState(stackName: string, error: unknown, exitCode: Exi
   if (!(error instanceof Error) || error instanceof CommandError) return error;
   if (error instanceof StackNotFoundError)
     return new CommandError(
-      `Stack '${stackName}' has no state. To build a new cluster: prox-ops up. If the cluster exists, its state was lost: ` +
+      `Stack '${stackName}' has no state. To build a new cluster: npx prox-ops up. If the cluster exists, its state was lost: ` +
         LOST_STATE,
     );
   const reason = /(?:^|\n) ?stderr: ?([\s\S]*?)(?:\n err\?:|$)/.exec(error.message)?.[1] ?? error.message;

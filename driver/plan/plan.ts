@@ -135,7 +135,7 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
     .filter(({ level }) => level === 'mandatory')
     .map(({ policy, message }) => `  ${policy}: ${message}`);
   const text = `${lines.length} policy violation(s). Nothing was changed.\n${lines.join('\n')}`;
-  return new Blocked(`${text}\nMore: prox-ops check --stack ${stack}`);
+  return new Blocked(`${text}\nMore: npx prox-ops check --stack ${stack}`);
 }
 
 export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {

@@ -98,7 +98,7 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
       found: `held by ${describeLock(lock)}${ends ? `, ${state}` : ''}`,
       remedy: ends
         ? 'none: a roll waits for it to end, and clears the lock'
-        : 'wait until that run has ended. When you are sure that it is gone: prox-ops unlock',
+        : 'wait until that run has ended. When you are sure that it is gone: npx prox-ops unlock',
     };
   });
 }

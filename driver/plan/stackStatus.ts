@@ -54,7 +54,7 @@ export async function stoppedVms(
     return [`VMs of nodes that are not Ready: unknown, because Proxmox does not answer: ${vms}`];
   return silent.flatMap(({ name, vmId }) => {
     const vm = vms.find(({ vmid }) => vmid === vmId);
-    if (!vm) return [`${name}: VM ${vmId} does not exist. Next: prox-ops roll --replace ${name}`];
+    if (!vm) return [`${name}: VM ${vmId} does not exist. Next: npx prox-ops roll --replace ${name}`];
     if (vm.status === undefined) return [`${name}: its host ${vm.node} is offline. Next: start it`];
     return vm.status === 'running' ? [] : [`${name}: VM ${vmId} is ${vm.status}. Next: start it in Proxmox`];
   });

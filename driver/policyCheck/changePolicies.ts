@@ -55,7 +55,7 @@ export const oneNodeAtATime: ChangePolicy = {
       .map(({ node }) => node)
       .sort()
       .join(', ');
-    const message = `expected one node VM at most to be replaced or deleted in one update, found ${replaced.length}: ${names}. Replace them one by one: prox-ops roll`;
+    const message = `expected one node VM at most to be replaced or deleted in one update, found ${replaced.length}: ${names}. Replace them one by one: npx prox-ops roll`;
     return [{ message }];
   },
 };
@@ -73,8 +73,8 @@ export const noControlPlaneWhileOnePends: ChangePolicy = {
     // A rollout finishes or restores an open node before it starts with another one.
     if (oneByOne || !pending) return [];
     const [state, remedy] = halfReplaced
-      ? ['half replaced', `Finish it first: prox-ops roll --nodes ${pending.node}`]
-      : ['not joined yet', 'Change them one by one: prox-ops roll'];
+      ? ['half replaced', `Finish it first: npx prox-ops roll --nodes ${pending.node}`]
+      : ['not joined yet', 'Change them one by one: npx prox-ops roll'];
     return controlPlanes
       .filter((change) => isDeleted(change) && !open.includes(change.node ?? ''))
       .map((change) => ({

@@ -31,7 +31,7 @@ export async function findBlockers(
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
   if (blocking.length === 0) return { expected, replicas };
   const lines = blocking.flatMap(findingLines).join('\n');
-  const blocked = `${blocking.length} blocker(s), nothing was changed:\n${lines}\nShow the whole plan: prox-ops plan`;
+  const blocked = `${blocking.length} blocker(s), nothing was changed:\n${lines}\nShow the whole plan: npx prox-ops plan`;
   return { blocked, expected, replicas };
 }
 
@@ -55,7 +55,7 @@ export async function refuseLostSettings(stack: ReplacementOptions['stack'], pla
   if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
   const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  refuse(blockers, '\nTo let a setting go, run prox-ops roll with that flag: prox-ops up has no --set.');
+  refuse(blockers, '\nTo let a setting go, run npx prox-ops roll with that flag: npx prox-ops up has no --set.');
 }
 
 /** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */

@@ -80,7 +80,7 @@ export class Deadline {
     if (needs && !hasProgressed) {
       const final = (found: string, remedy: string): OutOfTime => ({
         isFinal: true,
-        message: `${needs}, but ${found}. No node was changed. Next: ${remedy}, or run it yourself: prox-ops roll`,
+        message: `${needs}, but ${found}. No node was changed. Next: ${remedy}, or run it yourself: npx prox-ops roll`,
       });
       if (isLimit || needed > timeLimit * 1000)
         return final(
@@ -99,7 +99,9 @@ export class Deadline {
     const names = [...new Set(left.map(({ name }) => name))].join(', ') || 'changes that replace no node';
     const later = next ?? openings[0];
     const when =
-      isLimit || !later ? 'The next run continues: prox-ops roll' : `Continues in the window of ${openingText(later)}.`;
+      isLimit || !later
+        ? 'The next run continues: npx prox-ops roll'
+        : `Continues in the window of ${openingText(later)}.`;
     return { isFinal: false, message: `${why}. Left: ${names}. ${when}` };
   }
 

@@ -26,7 +26,7 @@ export class FluxSuspension {
         this.run.log.progress(`Kustomization ${name} was suspended already, and stays suspended`);
     } catch (error) {
       const why = messageOf(error);
-      throw new Blocked(`Flux: ${why}\nIt may be suspended. No node was changed. Next: prox-ops roll`);
+      throw new Blocked(`Flux: ${why}\nIt may be suspended. No node was changed. Next: npx prox-ops roll`);
     }
   }
 
@@ -49,6 +49,6 @@ export class FluxSuspension {
       for (const name of await resumeKustomizations(this.kubernetes))
         this.run.log.progress(`resumed Kustomization ${name}`);
     };
-    return bestEffort(this.run.log, 'Flux', resume, 'It may still be suspended. To resume it: prox-ops roll');
+    return bestEffort(this.run.log, 'Flux', resume, 'It may still be suspended. To resume it: npx prox-ops roll');
   }
 }

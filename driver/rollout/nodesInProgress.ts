@@ -122,7 +122,7 @@ export async function takeBackInterrupted(options: ReplacementOptions, names: st
   if (ending === 'unfinished') throw await unfinished(options, [...problems, NO_OTHER]);
 }
 
-const NO_OTHER = 'No other node was changed. Fix this, then: prox-ops roll';
+const NO_OTHER = 'No other node was changed. Fix this, then: npx prox-ops roll';
 
 /** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
 async function resumeBatch(

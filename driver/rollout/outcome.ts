@@ -43,8 +43,8 @@ export function exitCodeOf(ending: Ending, signal?: AbortSignal): ExitCode {
 export function afterSettings(exitCode: ExitCode, name: string, done: number, command: string): string {
   const others = done === 0 ? 'no other node was changed' : 'no further node was changed';
   if (exitCode === ExitCode.outOfService)
-    return `The change of ${name} is not finished, and ${others}. Fix the cause, then: prox-ops roll`;
+    return `The change of ${name} is not finished, and ${others}. Fix the cause, then: npx prox-ops roll`;
   if (exitCode === ExitCode.restored)
-    return `${name} has its previous settings again, and ${others}. Correct the stack file, then: prox-ops ${command}`;
-  return `${name} keeps its settings, and ${others}. To continue: prox-ops ${command}`;
+    return `${name} has its previous settings again, and ${others}. Correct the stack file, then: npx prox-ops ${command}`;
+  return `${name} keeps its settings, and ${others}. To continue: npx prox-ops ${command}`;
 }

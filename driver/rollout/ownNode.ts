@@ -13,7 +13,7 @@ export function refuseOwnNode(node: string, command: string): void {
   if (node !== ownNode()) return;
   throw new Blocked(
     `${node}: this command runs on that node itself (${OWN_NODE}). Nothing was changed. ` +
-      `Run it on another node: prox-ops ${command} ${node}`,
+      `Run it on another node: npx prox-ops ${command} ${node}`,
   );
 }
 

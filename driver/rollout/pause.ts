@@ -19,7 +19,7 @@ export async function readPause(project: Project): Promise<Pause | undefined> {
 
 export function pauseText({ by, at, reason }: Pause): string {
   const why = reason === undefined ? '' : ` (${reason})`;
-  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: prox-ops pause --clear`;
+  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: npx prox-ops pause --clear`;
 }
 
 /**

@@ -29,7 +29,7 @@ export async function rollBackOnRequest(
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
     throw new Blocked(
-      `${name}: its rollback to slot ${kept} is not finished. Nothing was changed. Next: prox-ops roll --nodes ${name}`,
+      `${name}: its rollback to slot ${kept} is not finished. Nothing was changed. Next: npx prox-ops roll --nodes ${name}`,
     );
   const slot = otherSlot(config, name);
   const release = config.releases[slot];
@@ -49,7 +49,7 @@ export async function rollBackOnRequest(
     );
   const question = `${replaces ? 'Replace' : 'Reinstall'} ${name} with slot ${slot} (Talos ${to}, Kubernetes ${kubernetes}) and keep it there?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
-  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'requested with prox-ops rollback' }));
+  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'requested with npx prox-ops rollback' }));
 }
 
 async function methodFor(

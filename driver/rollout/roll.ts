@@ -201,12 +201,15 @@ async function finishOnly({ options, context, nodes }: Planning, blocked: string
     if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
     if (others === '' || lease?.host !== undefined) return [stopped(ExitCode.blocked, blocked)];
-    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: prox-ops abort, then prox-ops roll`;
+    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: npx prox-ops abort, then npx prox-ops roll`;
     return [stopped(ExitCode.blocked, `${blocked}\n${advice}`)];
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const end = stopped(ExitCode.blocked, `${names} finished. Other nodes were blocked before that. Next: prox-ops roll`);
+  const end = stopped(
+    ExitCode.blocked,
+    `${names} finished. Other nodes were blocked before that. Next: npx prox-ops roll`,
+  );
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
   return [{ ...options, nodes: unfinished }, options.unattended === true ? options : end];
 }

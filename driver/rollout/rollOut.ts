@@ -71,7 +71,7 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const what = error instanceof UpdateError ? 'templates and images: ' : '';
-    return stopped(ExitCode.blocked, `${what}${error.message}\nNo node was changed. Fix this, then: prox-ops roll`);
+    return stopped(ExitCode.blocked, `${what}${error.message}\nNo node was changed. Fix this, then: npx prox-ops roll`);
   }
 }
 
@@ -93,7 +93,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
     const [first] = batch as [PlannedNode];
     if (options.signal.aborted)
-      return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: prox-ops roll`);
+      return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: npx prox-ops roll`);
     if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
     if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
     const names = batch.map(({ name }) => name).join(', ');
@@ -107,9 +107,9 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (exitCode !== ExitCode.ok && batch.some(changesSettings))
       return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
     if (exitCode === ExitCode.interrupted)
-      return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: prox-ops roll`);
+      return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: npx prox-ops roll`);
     if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `${names}: not finished. Next: fix the cause, then: prox-ops roll`);
+      return stopped(exitCode, `${names}: not finished. Next: fix the cause, then: npx prox-ops roll`);
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
   }
@@ -149,11 +149,11 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
   if (await status.keepDriversOff(name))
     return stopped(
       ExitCode.handedOver,
-      `stopped before ${name}, on which this run itself runs. To continue, run on another node: prox-ops roll`,
+      `stopped before ${name}, on which this run itself runs. To continue, run on another node: npx prox-ops roll`,
     );
   return stopped(
     ExitCode.blocked,
     `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in ${packagePath('docs/in-cluster.md')}, or run elsewhere: prox-ops roll`,
+      `the affinity in ${packagePath('docs/in-cluster.md')}, or run elsewhere: npx prox-ops roll`,
   );
 }

@@ -95,7 +95,7 @@ export async function rollBack(
     const next = needsEntry ? 'finishes the rollback' : `tries ${from} again`;
     log.progress(
       `the rollback to ${to} failed as well. No other node was changed, and the rollout lease is still held for ${name}. ` +
-        `Find the cause with: prox-ops status. Fix it, then: prox-ops roll --nodes ${name}, which ${next}`,
+        `Find the cause with: npx prox-ops status. Fix it, then: npx prox-ops roll --nodes ${name}, which ${next}`,
       name,
     );
   } else if (needsEntry) await setSlot(before);

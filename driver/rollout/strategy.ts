@@ -149,11 +149,11 @@ function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean
   if (needsReplacement.length > 0)
     return [
       `${name}: it cannot keep its VM for this change: ${needsReplacement.join(', ')}. ` +
-        `Replace the node: prox-ops roll --strategy replace --nodes ${name}`,
+        `Replace the node: npx prox-ops roll --strategy replace --nodes ${name}`,
     ];
   if (difference === 'major')
     return [
-      `${name}: a new major release cannot be installed in place. Replace the node: prox-ops roll --strategy replace`,
+      `${name}: a new major release cannot be installed in place. Replace the node: npx prox-ops roll --strategy replace`,
     ];
   return [];
 }

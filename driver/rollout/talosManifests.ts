@@ -45,7 +45,7 @@ export async function plannedComponents(
 export async function updateComponents(options: Options): Promise<string | undefined> {
   const { stack, log, signal } = options;
   const outdated: Component[] = [];
-  const left = 'kube-proxy, flannel and CoreDNS may be outdated. Next: prox-ops roll';
+  const left = 'kube-proxy, flannel and CoreDNS may be outdated. Next: npx prox-ops roll';
   await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
   for (const component of outdated) {
     const config = await stackConfig(stack);
@@ -59,7 +59,7 @@ export async function updateComponents(options: Options): Promise<string | undef
       report(`updating ${changeOf(component)}`);
       await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
     } catch (error) {
-      const next = (error instanceof PreconditionFailed && error.next) || 'prox-ops roll';
+      const next = (error instanceof PreconditionFailed && error.next) || 'npx prox-ops roll';
       return `All nodes are up to date, but ${component.name} is not: ${messageOf(error)}. Next: ${next}`;
     }
   }

@@ -68,7 +68,7 @@ export async function configureFirst(options: RollOptions, urgent: Change[]): Pr
 export async function configureBlocked(options: RollOptions, urgent: Change[], blocked: string): Promise<string> {
   if (urgent.length === 0 || !(await options.confirm({ nodes: [], prepare: [], inPlace: urgent }))) return blocked;
   if (!(await configureFirst(options, urgent))) return blocked;
-  return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: prox-ops roll`;
+  return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: npx prox-ops roll`;
 }
 
 function namesOf(changes: Change[]): string {

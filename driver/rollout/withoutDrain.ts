@@ -43,7 +43,7 @@ export async function planUp(
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(
-      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: prox-ops roll`,
+      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: npx prox-ops roll`,
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
@@ -67,7 +67,7 @@ function refuseRollout(nodes: PlannedNode[]): void {
     return `${verb} ${names.length} node(s): ${names.join(', ')}`;
   });
   if (what.length > 0)
-    throw new Blocked(`This update would ${what.join('; ')}. Nothing was changed. Next: prox-ops roll`);
+    throw new Blocked(`This update would ${what.join('; ')}. Nothing was changed. Next: npx prox-ops roll`);
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
@@ -95,7 +95,7 @@ export async function applyWithoutDrain(
   if (targets.length > 0) await applyUpdate(options, early);
   for (const [index, node] of withWatchTimes(ordered, config).entries()) {
     if (options.signal.aborted)
-      throw new CommandError(`Stopped before ${node.name}. To continue: prox-ops up`, ExitCode.interrupted);
+      throw new CommandError(`Stopped before ${node.name}. To continue: npx prox-ops up`, ExitCode.interrupted);
     const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
     if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
   }

@@ -28,7 +28,7 @@ export async function runEvents(project: string, id?: string): Promise<Recorded[
   if (run === undefined) throw new CommandError(`No runs yet: ${runsDirectory(project)} has no event log.`);
   if (!ids.includes(run)) {
     const known = ids.slice(-5).join(', ');
-    throw new CommandError(`No run ${run}. Latest runs: ${known || 'none'}. To list all: prox-ops report --list`);
+    throw new CommandError(`No run ${run}. Latest runs: ${known || 'none'}. To list all: npx prox-ops report --list`);
   }
   return parseEvents(await readFile(join(runsDirectory(project), `${run}${ENDING}`), 'utf8'), `run ${run}`);
 }

@@ -2,7 +2,6 @@ import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import { printable } from '../run/format';
-import { runnable } from '../run/hints';
 import type { RunLog } from '../run/runLog';
 import { PACE, Picture } from './picture';
 import { findingLines } from './plan';
@@ -25,7 +24,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
     // They stay above the picture, and above the question whether to begin.
     screen.clear();
     const lines = [`${event.warnings.length} warning(s):`, ...event.warnings.flatMap(findingLines)];
-    out.write(`${lines.map((line) => runnable(printable(line))).join('\n')}\n\n`);
+    out.write(`${lines.map(printable).join('\n')}\n\n`);
   });
   const draw = () => {
     screen.draw(picture.text({ columns: out.columns, rows: out.rows }));
@@ -128,7 +127,7 @@ export function jsonView(log: RunLog, out: NodeJS.WritableStream): View {
 export function plainView(log: RunLog, out: NodeJS.WritableStream): View {
   log.listen((event) => {
     const lines = eventText(event)?.split('\n') ?? [];
-    for (const line of lines) out.write(`${event.at.slice(11, 19)} ${runnable(printable(line))}\n`);
+    for (const line of lines) out.write(`${event.at.slice(11, 19)} ${printable(line)}\n`);
   });
   return LINES;
 }

@@ -3,7 +3,6 @@ import pc from 'picocolors';
 import type { Recorded } from '../run/events';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
-import { runnable } from '../run/hints';
 import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
 import { endText } from './text';
 import { wrapped } from './table';
@@ -156,7 +155,7 @@ export class Picture {
   }
 
   private note(text: string): void {
-    this.notes.push(...runnable(text).split('\n').map(printable));
+    this.notes.push(...text.split('\n').map(printable));
   }
 
   private change(name: string, change: Partial<Row>): void {

@@ -33,7 +33,11 @@ export function unreadableText(text: string, document: Document): TextProblem | 
     return { offset, expected: 'one YAML document', found: 'a second one, which Pulumi would ignore' };
   if (broken) return text[offset] === '@' ? { offset, expected: 'quotes around "@FILE"', found: 'none' } : undefined;
   if (document.contents === null)
-    return { offset, expected: 'a stack file', found: 'an empty one. To create one, delete it and run prox-ops init' };
+    return {
+      offset,
+      expected: 'a stack file',
+      found: 'an empty one. To create one, delete it and run npx prox-ops init',
+    };
   let problem: TextProblem | undefined;
   visit(document, {
     Scalar: (_, { type, value, source = '', range }, parents) => {

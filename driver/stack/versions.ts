@@ -132,7 +132,7 @@ function stackDifferences(rows: VersionRow[]): string[] {
   const differing = rows.filter(({ pinned, stack }) => stack !== undefined && stack !== pinned);
   if (differing.length === 0) return [];
   const what = differing.map((row) => `${labelOf(row)} ${row.stack}, pinned ${row.pinned}`).join('; ');
-  return [`The stack file's active slot has ${what}. To set the pinned release: prox-ops release`];
+  return [`The stack file's active slot has ${what}. To set the pinned release: npx prox-ops release`];
 }
 
 /** Running versions that differ from the pinned ones, and why an upgrade is not supported. */

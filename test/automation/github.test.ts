@@ -236,7 +236,7 @@ describe('GitHub', () => {
       assert.match(decided.text, /git show a{40}:\.\/Pulumi\.prod\.yaml: /);
       assert.match(
         (await proxOps(['ci', 'decide', '0'.repeat(40), '--stack', 'prod', '-C', REPOSITORY])).text,
-        /Expected a commit to compare with, found '0{40}'\. Next: prox-ops roll/,
+        /Expected a commit to compare with, found '0{40}'\. Next: npx prox-ops roll/,
       );
       const { stdout } = await promisify(execFile)('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY });
       const same = await proxOps(['ci', 'decide', stdout.trim(), '--stack', 'prod', '-C', REPOSITORY], {

@@ -180,7 +180,7 @@ export const REFUSALS: Record<string, string> = {
   'token-elsewhere':
     'line 20, prox-ops:rollout.snapshotDirectory: expected no secret in plain text, found what looks like a Proxmox API token',
   'token-in-plain-text':
-    'line 20, prox-ops:proxmoxToken: expected a secret, as `prox-ops secrets set proxmoxToken` writes it, found plain text',
+    'line 20, prox-ops:proxmoxToken: expected a secret, as `npx prox-ops secrets set proxmoxToken` writes it, found plain text',
   'trunk-without-trunk-bridge':
     'line 5, prox-ops:proxmox.trunkBridge: expected a bridge for further NICs, because work-1 has one, found none',
   'two-pod-subnets': 'line 5, prox-ops:cluster.podSubnets: expected one network, found ["10.42.0.0/16","10.44.0.0/16"]',
@@ -224,7 +224,7 @@ export const REFUSALS: Record<string, string> = {
     'line 22, prox-ops:nodes.work-1.vmId: expected a whole number from 100 to 999999999, found "102a"',
   'wrong-word': 'line 22, prox-ops:nodes.work-1.role: expected one of controlplane, worker, found "master"',
   'webhook-in-plain-text':
-    'line 20, prox-ops:webhook: expected a secret, as `prox-ops secrets set webhook` writes it, found plain text',
+    'line 20, prox-ops:webhook: expected a secret, as `npx prox-ops secrets set webhook` writes it, found plain text',
   'runner-image-unpinned':
     'line 26, prox-ops:automation.runners.image: expected an image pinned by digest, like registry.example.net/prox-ops:v1.2.3@sha256:..., found "registry.example.org/runner:v1"',
   'runner-alone': 'line 27, prox-ops:automation.runners.minimum: expected a whole number from 2 to 5, found 1',

@@ -130,7 +130,7 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
     await waitForOutput(driver, /create VM done/);
     powerCut(driver);
     assert.equal(statSync(record()).mode & 0o777, 0o600);
-    await assertRefused(engine.proxOps('up'), /Next: prox-ops rebuild --snapshot/);
+    await assertRefused(engine.proxOps('up'), /Next: npx prox-ops rebuild --snapshot/);
     const other = join(engine.project, 'other.db');
     const { bundle } = await copyOfSecrets();
     const authority = Buffer.from(bundle.certs.k8s.crt, 'base64').toString();

@@ -15,7 +15,7 @@ export async function git(directory: string, ...args: string[]): Promise<string>
 /** @throws CommandError for other text than the id of a commit. */
 export function requireCommit(revision: string): string {
   if (/^[0-9a-f]{7,40}$/.test(revision) && !/^0+$/.test(revision)) return revision;
-  throw new CommandError(`Expected a commit to compare with, found '${revision}'. Next: prox-ops roll`);
+  throw new CommandError(`Expected a commit to compare with, found '${revision}'. Next: npx prox-ops roll`);
 }
 
 /** Reads the stack file of a commit. @throws CommandError if git does not have it. */

@@ -7,7 +7,6 @@ import { CommandError, ExitCode } from '../../run/exit';
 import { readStackFile } from '../../stack/stackFile';
 import { answerTo, secretFrom } from '../ask';
 import { type CommonOptions, projectFrom } from './options';
-import { printText } from '../../run/hints';
 
 export interface BackupOptions extends CommonOptions {
   recipient?: string[];
@@ -33,7 +32,7 @@ export async function backupCommand(file: string | undefined, options: BackupOpt
     `It has the state, the access, the Talos secrets, etcd, and ${saved.files.join(', ')}.`,
     'It does not have the data of volumes. Keep it and its key away from this machine.',
   ];
-  printText(`${options.json === true ? JSON.stringify(saved, null, 2) : text.join('\n')}\n`);
+  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : text.join('\n')}\n`);
   return ExitCode.ok;
 }
 

@@ -14,7 +14,7 @@ import { projectFrom, type RunOptions } from './options';
 
 const NEXT =
   'This folder now knows the VMs as they are. No machine was changed. Stop using the other folder, and repeat its edits ' +
-  'of the stack file here. Next: prox-ops plan';
+  'of the stack file here. Next: npx prox-ops plan';
 
 /** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
 export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
@@ -26,11 +26,13 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
     let open: string[] = [];
     await restoreState(stack, { report: log.reconciled, signal }, async (state) => {
       if (!state)
-        throw new Blocked('The state of this folder has no VMs. Next: prox-ops restore ARCHIVE, or prox-ops adopt');
+        throw new Blocked(
+          'The state of this folder has no VMs. Next: npx prox-ops restore ARCHIVE, or npx prox-ops adopt',
+        );
       // A write would drop them, and the next run needs them to find half-made VMs.
       if (new StackState(state).pendingOperations().length > 0)
         throw new Blocked(
-          'A run of this folder was killed. Nothing was changed. Next: prox-ops roll, which cleans up after it',
+          'A run of this folder was killed. Nothing was changed. Next: npx prox-ops roll, which cleans up after it',
         );
       const survey = await surveyProxmox(proxmox, config.cluster.name, state.deployment.resources ?? []).catch(refuse);
       for (const change of survey.changed) log.progress(changeText(change, 'since this folder last changed it'));

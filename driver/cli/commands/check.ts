@@ -10,7 +10,6 @@ import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project';
 import { addSummary } from '../ci/job';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
-import { printText } from '../../run/hints';
 
 export interface CheckCommandOptions extends CommonOptions, PolicyOptions {
   /** Check the changes as a rollout makes them, one node at a time. */
@@ -35,6 +34,6 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
   const lines = linesOf(project.stackFile, await readFile(project.stackFile, 'utf8'));
   for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');
   addSummary(markdownReport(report, lines));
-  printText(FORMATS[options.json === true ? '.json' : '.txt']?.(report, lines) ?? '');
+  process.stdout.write(FORMATS[options.json === true ? '.json' : '.txt']?.(report, lines) ?? '');
   return isBlocked(report) ? ExitCode.blocked : ExitCode.ok;
 }

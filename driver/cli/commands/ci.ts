@@ -21,7 +21,6 @@ import { takePatchFiles } from '../ci/proposedPatches';
 import { moveProposedRelease } from '../ci/proposedRelease';
 import { rollInputs } from '../ci/rollInputs';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { printText } from '../../run/hints';
 import { jobAddress } from '../../run/actor';
 import { tryReadLease } from '../../rollout/lease';
 import { openStack } from '../../engine/project';
@@ -45,7 +44,7 @@ export async function ciInitCommand(options: CommonOptions & { overwrite?: boole
     '\nNext:',
     ...next.map((step, index) => `${index + 1}. ${step.replaceAll(/\n(?=.)/g, '\n   ')}`),
   ];
-  printText(
+  process.stdout.write(
     `${options.json === true ? JSON.stringify({ root: facts.root, files, next }, null, 2) : text.join('\n')}\n`,
   );
   return ExitCode.ok;
@@ -134,7 +133,7 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
   if (problems.length > 0)
     throw new Blocked(
       `${proposed} was not planned, because its changes could send credentials elsewhere:\n` +
-        `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: prox-ops plan`,
+        `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: npx prox-ops plan`,
     );
   await writeFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory));
   const hasPins = hasOwnPins(project.directory);
@@ -176,7 +175,7 @@ export async function ciStoppedCommand(options: RunOptions): Promise<ExitCode> {
     exitCode === ExitCode.ok && out.length === 0
       ? 'Stopped cleanly: no node is out of service.'
       : `Stopped${nodes === '' ? '' : ` with ${nodes}`}: the next run finishes it first.`;
-  const text = `${state} Next: run this workflow again, or prox-ops roll`;
+  const text = `${state} Next: run this workflow again, or npx prox-ops roll`;
   addSummary(`### ${markdownText(text)}`);
   process.stdout.write(`${text}\n`);
   return exitCode;

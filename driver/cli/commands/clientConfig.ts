@@ -24,7 +24,7 @@ function commandFor(kind: ClientConfig) {
   return async (file: string | undefined, options: ClientConfigOptions): Promise<ExitCode> => {
     const text = (await decryptedOutputs(await openStack(projectFrom(options))))[kind.output];
     if (typeof text !== 'string')
-      throw new CommandError(`The stack has no ${kind.output} yet. Build the cluster first: prox-ops up`);
+      throw new CommandError(`The stack has no ${kind.output} yet. Build the cluster first: npx prox-ops up`);
     const { merge = false, name } = options;
     const printed: Document = parseDocument(text);
     const own = name === undefined ? printed : kind.rename(printed, name);

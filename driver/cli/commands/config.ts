@@ -16,7 +16,6 @@ import { checkStackFile, problemLine, problemText } from '../../stack/stackFile'
 import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
 import { hostLoads, stackText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
-import { printText } from '../../run/hints';
 
 /** `prox-ops config check`: lists all problems of the stack file, or summarizes the planned cluster. */
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
@@ -27,7 +26,7 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
   const text = options.json === true ? checkJson(stackFile, checked) : checkText(stackFile, checked);
-  printText(`${text}\n`);
+  process.stdout.write(`${text}\n`);
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
 }
 
@@ -42,7 +41,7 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
     await (await import('../../engine/programs.js')).provideTalosctl();
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
-    const skipped = encrypted.map(([, at]) => unchecked(at, 'the patch has a secret. prox-ops plan checks it'));
+    const skipped = encrypted.map(([, at]) => unchecked(at, 'the patch has a secret. npx prox-ops plan checks it'));
     return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped] };
   } catch (error) {
     return { ...checked, warnings: [...warnings, unchecked(['talos', 'patches'], messageOf(error))] };

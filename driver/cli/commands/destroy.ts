@@ -23,7 +23,6 @@ import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { projectFrom, type RunOptions } from './options';
-import { printText } from '../../run/hints';
 
 export interface DestroyCommandOptions extends RunOptions {
   yes?: boolean;
@@ -58,7 +57,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   (options.json === true ? process.stderr : process.stdout).write(`${planText({ ...plan, disks })}\n`);
   if (scope.deleted.length === 0 && scope.kept.every(({ why }) => why === 'the Talos secrets') && !deletesSecrets) {
     new RecordFile(project.directory, stack.name).reset();
-    printText(options.json === true ? '' : 'Nothing to destroy.\n');
+    process.stdout.write(options.json === true ? '' : 'Nothing to destroy.\n');
     return ExitCode.ok;
   }
   if (disks?.ceph?.length && options.loseCeph !== true)
@@ -112,7 +111,7 @@ function failWithLeftovers(count: number, silent: string[]): never {
   const hosts = silent.length > 0 ? ` Hosts that do not answer: ${silent.join(', ')}.` : '';
   throw new CommandError(
     `${count} resource(s) could not be destroyed and are still in the state.${hosts} Their VMs would join ` +
-      'a rebuilt cluster when they start again. Fix this first. Next: prox-ops destroy',
+      'a rebuilt cluster when they start again. Fix this first. Next: npx prox-ops destroy',
     ExitCode.outOfService,
   );
 }
@@ -121,7 +120,7 @@ async function checkSecretsKept(stack: Stack, held: HeldSecrets): Promise<void> 
   const after = await heldSecrets(stack);
   if (!after)
     throw new CommandError(
-      'The Talos secrets are no longer in the state after the teardown. Next: prox-ops secrets import FILE',
+      'The Talos secrets are no longer in the state after the teardown. Next: npx prox-ops secrets import FILE',
     );
   mustBeSame("the stack's state", after.bundle, held.bundle);
 }

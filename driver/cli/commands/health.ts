@@ -12,7 +12,6 @@ import { readableStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
-import { printText } from '../../run/hints';
 
 /**
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
@@ -23,7 +22,7 @@ export async function healthCommand(options: CommonOptions & { wait?: boolean })
   return interruptible(async (signal) => {
     const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal });
     if (signal.aborted) return ExitCode.interrupted;
-    printText(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report)}\n`);
+    process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report)}\n`);
     return report.ok ? ExitCode.ok : ExitCode.blocked;
   });
 }

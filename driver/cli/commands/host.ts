@@ -3,7 +3,6 @@ import { openStack, type Project } from '../../engine/project';
 import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
 import { ownNode } from '../../rollout/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
-import { printText } from '../../run/hints';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
@@ -25,12 +24,12 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   const isBlocked = findings.blockers.length > 0;
   if (options.dryRun === true) {
     const json = JSON.stringify({ host, nodes: names, ...findings }, null, 2);
-    printText(options.json === true ? `${json}\n` : hostPlanText(host, plan));
+    process.stdout.write(options.json === true ? `${json}\n` : hostPlanText(host, plan));
     return isBlocked ? ExitCode.blocked : ExitCode.ok;
   }
   if (names.includes(ownNode() ?? ''))
     throw new Blocked(`This command runs on ${ownNode()}, a node of ${host}. Nothing was changed. Run it elsewhere.`);
-  if (!isBlocked && options.json !== true) printText(hostPlanText(host, plan));
+  if (!isBlocked && options.json !== true) process.stdout.write(hostPlanText(host, plan));
   if (!isBlocked && names.length > 0 && !(await confirmed(`Drain ${host}?`, 'yes', options.yes === true)))
     return ExitCode.interrupted;
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {

@@ -10,7 +10,6 @@ import { Blocked, ExitCode } from '../../run/exit';
 import { setSecret } from '../../engine/stackSecrets';
 import { stackText } from '../../show/stackCheck';
 import { answerTo, secretFrom } from '../ask';
-import { printText } from '../../run/hints';
 
 export interface InitCommandOptions extends Omit<Answers, 'token'> {
   cwd?: string;
@@ -30,8 +29,8 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   const { stackName, stackFile } = project;
   if (existsSync(stackFile))
     throw new Blocked(
-      `${stackFile} already exists. Nothing was changed. To build its cluster: prox-ops up --stack ${stackName}. ` +
-        'To describe another one: prox-ops init --stack NAME. To add a missing Pulumi.yaml: prox-ops init --project-only',
+      `${stackFile} already exists. Nothing was changed. To build its cluster: npx prox-ops up --stack ${stackName}. ` +
+        'To describe another one: npx prox-ops init --stack NAME. To add a missing Pulumi.yaml: npx prox-ops init --project-only',
     );
   // Only this variable wins over the state that is saved here.
   if (process.env.PULUMI_BACKEND_URL) requireLockableBackend(directory);
@@ -64,7 +63,7 @@ function onlyProject(directory: string): ExitCode {
 }
 
 function report(text: string): void {
-  printText(`${text}\n`);
+  process.stdout.write(`${text}\n`);
 }
 
 /** With --yes, every question has the answer that is proposed, as without a terminal. */

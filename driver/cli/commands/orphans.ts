@@ -8,7 +8,6 @@ import { openStack } from '../../engine/project';
 import { inSession } from '../inSession';
 import { stackConfig } from '../../stack/stackFile';
 import { projectFrom, type RunOptions } from './options';
-import { runnable } from '../../run/hints';
 
 export interface OrphansCommandOptions extends RunOptions {
   delete?: boolean;
@@ -32,7 +31,7 @@ export async function orphansCommand(options: OrphansCommandOptions): Promise<Ex
   const json = options.json === true;
   const text = json && options.delete !== true ? JSON.stringify(found, null, 2) : surveyText(found, new Date());
   // With --delete and --json, standard output has only the events of the run.
-  (json && options.delete === true ? process.stderr : process.stdout).write(`${runnable(text)}\n`);
+  (json && options.delete === true ? process.stderr : process.stdout).write(`${text}\n`);
   if (options.delete !== true) return ExitCode.ok;
   if (found.leftovers.some(({ verdict }) => verdict === 'unknown'))
     throw new Blocked(

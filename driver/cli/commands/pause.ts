@@ -4,7 +4,6 @@ import { readState } from '../../engine/state';
 import { pauseNote } from '../../rollout/pause';
 import { actor } from '../../run/actor';
 import { ExitCode } from '../../run/exit';
-import { printText } from '../../run/hints';
 import { projectFrom, type CommonOptions } from './options';
 
 export interface PauseOptions extends CommonOptions {
@@ -22,9 +21,9 @@ export async function pauseCommand(options: PauseOptions): Promise<ExitCode> {
   const pause = clear ? undefined : { by: actor().name, at: new Date().toISOString(), reason };
   await pauseNote(project).write({ pause });
   const text = clear
-    ? 'Rollouts are not paused. The next unattended run continues. To continue now: prox-ops roll'
+    ? 'Rollouts are not paused. The next unattended run continues. To continue now: npx prox-ops roll'
     : 'Rollouts are paused. A running one finishes its current nodes and stops, and no unattended one starts.\n' +
-      'To see whether it has stopped: prox-ops status. To end the pause: prox-ops pause --clear';
-  printText(`${json ? JSON.stringify({ paused: !clear, ...pause }, null, 2) : text}\n`);
+      'To see whether it has stopped: npx prox-ops status. To end the pause: npx prox-ops pause --clear';
+  process.stdout.write(`${json ? JSON.stringify({ paused: !clear, ...pause }, null, 2) : text}\n`);
   return ExitCode.ok;
 }

@@ -16,7 +16,6 @@ import { completePlan, inOrder } from '../../rollout/nodeOrder';
 import type { StrategyOptions } from '../../rollout/strategy';
 import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
-import { printText } from '../../run/hints';
 
 export interface PlanCommandOptions extends CommonOptions, StrategyOptions {
   nodes?: string[];
@@ -50,7 +49,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   const as = (ending: string) => FORMATS[ending]?.(stack.name, plan, report) ?? '';
   for (const file of files) await writeFile(file, as(extname(file)));
   addSummary(planMarkdown(stack.name, plan, report));
-  printText(as(options.json === true ? '.json' : '.txt'));
+  process.stdout.write(as(options.json === true ? '.json' : '.txt'));
   return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 

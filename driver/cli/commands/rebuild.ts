@@ -17,7 +17,6 @@ import { mustBeSame, readCopy, readIdentities } from '../../features/secrets/cop
 import { type HeldSecrets } from '../../features/secrets/held';
 import { projectFrom, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
-import { printText } from '../../run/hints';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   yes?: boolean;
@@ -44,7 +43,9 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished });
   const missing = missingNodes(state, planCluster(config));
   if (missing.length === 0 && unfinished === undefined) {
-    printText(options.json === true ? '' : 'Nothing to rebuild: every node exists. Next: prox-ops health\n');
+    process.stdout.write(
+      options.json === true ? '' : 'Nothing to rebuild: every node exists. Next: npx prox-ops health\n',
+    );
     return ExitCode.ok;
   }
   const { name } = config.cluster;
@@ -69,7 +70,7 @@ function unknownVolumes(nodes: string[], snapshots: string): string {
   if (nodes.length === 0) return '';
   return (
     `The data disks of ${listed(nodes)} still exist, but a cluster with an empty etcd does not know the volumes on them. ` +
-    `To get these back: prox-ops rebuild --snapshot FILE. prox-ops destroy saved one in ${snapshots}\n`
+    `To get these back: npx prox-ops rebuild --snapshot FILE. npx prox-ops destroy saved one in ${snapshots}\n`
   );
 }
 
@@ -103,12 +104,12 @@ async function snapshotFor(
     throw refused(
       `--snapshot: expected the snapshot of the unfinished rebuild, ${previous.file} (SHA-256 ${previous.sha256}), ` +
         `found SHA-256 ${chosen.contents.sha256}`,
-      'To start over: prox-ops destroy',
+      'To start over: npx prox-ops destroy',
     );
   if (previous === undefined && state.isBootstrapped())
     throw refused(
       '--snapshot: the cluster already has an etcd',
-      'To keep it: prox-ops rebuild. To restore the snapshot: prox-ops destroy first',
+      'To keep it: npx prox-ops rebuild. To restore the snapshot: npx prox-ops destroy first',
     );
   return chosen;
 }

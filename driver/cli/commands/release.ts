@@ -3,7 +3,6 @@ import { ExitCode } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
 import { setRelease } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
-import { printText } from '../../run/hints';
 
 export interface ReleaseCommandOptions extends CommonOptions {
   kubernetes?: string;
@@ -21,7 +20,7 @@ export async function releaseCommand(talos: string | undefined, options: Release
     ...release,
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
   });
-  printText(`${project.stackFile}: slot ${slot} is now active, with Talos ${release.talos}.\n`);
-  printText('To see what changes: prox-ops plan. To replace the nodes: prox-ops roll\n');
+  process.stdout.write(`${project.stackFile}: slot ${slot} is now active, with Talos ${release.talos}.\n`);
+  process.stdout.write('To see what changes: npx prox-ops plan. To replace the nodes: npx prox-ops roll\n');
   return ExitCode.ok;
 }

@@ -8,11 +8,9 @@ import { findArchive, placeAt } from '../../features/backup/store';
 import { projectDirectory } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
-import { runnable } from '../../run/hints';
 import { readIdentities } from '../../features/secrets/copy';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
-import { printText } from '../../run/hints';
 
 export interface RestoreOptions extends CommonOptions {
   identity?: string;
@@ -25,7 +23,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const json = options.json === true;
   const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
   const finish = (result: object, text: string): void =>
-    printText(`${json ? JSON.stringify(result, null, 2) : runnable(text)}\n`);
+    process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
   const { address, start, read } = await findArchive(placeAt(file, process.cwd()));
   const key = await keyFor(address, needsPassphrase(start, address), options);
   const archive = await unpackArchive(() => decrypt(read(), key, address), address);
@@ -72,9 +70,11 @@ function nextText({ machines, open, snapshot }: Restored): string {
   if (machines === 'gone')
     return (
       `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/runbooks/lost-disk.md')}\n` +
-      'Next: prox-ops rebuild, which starts etcd from the archive'
+      'Next: npx prox-ops rebuild, which starts etcd from the archive'
     );
   if (open.length === 0)
-    return 'Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Next: prox-ops plan';
-  return [...open, `Only if etcd is lost: prox-ops destroy, then prox-ops rebuild --snapshot ${snapshot}`].join('\n');
+    return 'Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Next: npx prox-ops plan';
+  return [...open, `Only if etcd is lost: npx prox-ops destroy, then npx prox-ops rebuild --snapshot ${snapshot}`].join(
+    '\n',
+  );
 }

@@ -40,8 +40,8 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
     await waitForStackLock(stack, log.reconciled, signal);
     for (const disk of disks)
       log.progress(`${keyOf(disk)} of ${node} is the restored disk: ${await giveDiskBack(api, disk).catch(refuse)}`);
-    const replace = `prox-ops roll --replace ${node}`;
-    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : 'prox-ops rebuild';
+    const replace = `npx prox-ops roll --replace ${node}`;
+    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : 'npx prox-ops rebuild';
     const rest = from === first?.vm?.vmid ? `the unused disks of VM ${from}` : `VM ${from}, and never start it`;
     const next = first?.vm ? `start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}` : withoutVm;
     const message = `an earlier disk, if any, is an unused disk of VM ${from}. When you have checked the data, remove ${rest}. Next: ${next}`;

@@ -9,7 +9,6 @@ import { inSession, reconcileFirst } from '../inSession';
 import { rollBackOnRequest } from '../../rollout/requestedRollback';
 import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { projectFrom, type RunOptions } from './options';
-import { printText } from '../../run/hints';
 
 /** `prox-ops rollback NODE`: gives a node the release of the other slot and keeps it there. */
 export async function rollbackCommand(
@@ -24,7 +23,7 @@ export async function rollbackCommand(
   if (options.clear === true) {
     await forgetFailures(project, node);
     await setNodeSlot(stackFileOf(stack), node, undefined);
-    printText(`${node} follows the active slot again. Next: prox-ops plan\n`);
+    process.stdout.write(`${node} follows the active slot again. Next: npx prox-ops plan\n`);
     return ExitCode.ok;
   }
   refuseOwnNode(node, 'rollback');

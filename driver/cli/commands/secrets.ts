@@ -11,7 +11,6 @@ import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { importSecrets } from '../../features/secrets/importing';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
 import { textTable } from '../../show/table';
-import { printText } from '../../run/hints';
 
 export interface ExportOptions extends RunOptions {
   recipient?: string[];
@@ -28,7 +27,7 @@ export async function secretsCommand(options: CommonOptions): Promise<ExitCode> 
   const ages = agesOf(held, new Date());
   const json = () =>
     JSON.stringify({ authority: fingerprint(held.bundle), rotationDays: ROTATION_DAYS, ages }, null, 2);
-  printText(`${options.json === true ? json() : agesText(held, ages)}\n`);
+  process.stdout.write(`${options.json === true ? json() : agesText(held, ages)}\n`);
   return ExitCode.ok;
 }
 
@@ -53,7 +52,9 @@ export async function secretsCheckCommand(file: string, options: ImportOptions):
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   mustBeSame(file, await copyFrom(file, options), held.bundle);
-  printText(`${file}: complete, with the secrets of this stack (OS authority ${fingerprint(held.bundle)}).\n`);
+  process.stdout.write(
+    `${file}: complete, with the secrets of this stack (OS authority ${fingerprint(held.bundle)}).\n`,
+  );
   return ExitCode.ok;
 }
 
@@ -72,7 +73,7 @@ export async function secretsImportCommand(file: string, options: ImportOptions)
     }
     await importSecrets(stack, copy, log.reconciled);
     mustBeSame(file, copy, (await requireSecrets(stack)).bundle);
-    const next = 'Next: prox-ops rebuild. If the machines still run: prox-ops adopt --overwrite';
+    const next = 'Next: npx prox-ops rebuild. If the machines still run: npx prox-ops adopt --overwrite';
     log.progress(`imported: OS authority ${fingerprint(copy)}. ${next}`);
     return ExitCode.ok;
   });
@@ -83,8 +84,8 @@ export async function requireSecrets(stack: Stack): Promise<HeldSecrets> {
   const held = await heldSecrets(stack);
   if (held) return held;
   throw new Blocked(
-    `The state of stack '${stack.name}' has no Talos secrets. To restore them from a copy: prox-ops secrets import FILE. ` +
-      'To build a new cluster with new secrets: prox-ops up',
+    `The state of stack '${stack.name}' has no Talos secrets. To restore them from a copy: npx prox-ops secrets import FILE. ` +
+      'To build a new cluster with new secrets: npx prox-ops up',
   );
 }
 

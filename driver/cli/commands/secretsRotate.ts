@@ -10,7 +10,6 @@ import { refusePendingChanges, rotate, type Rotation, wasInterrupted } from '../
 import { rotationText } from '../../features/secrets/rotationView';
 import { projectFrom, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
-import { printText } from '../../run/hints';
 
 export interface RotateOptions extends RunOptions {
   yes?: boolean;
@@ -25,7 +24,7 @@ export async function secretsRotateCommand(options: RotateOptions): Promise<Exit
   const config = await stackConfig(stack);
   const held = await requireSecrets(stack);
   if (held.kubeconfigCertificate === undefined)
-    throw new Blocked('The stack has no kubeconfig yet. Build the cluster first: prox-ops up');
+    throw new Blocked('The stack has no kubeconfig yet. Build the cluster first: npx prox-ops up');
   const file = options.proxmoxToken;
   const token =
     file === undefined
@@ -56,6 +55,6 @@ async function rotateAndReport(rotation: Rotation, session: Session, { json, yes
   const now = new Date();
   const { table, facts } = rotationText(agesOf(held, now), agesOf(after, now), former);
   for (const fact of facts) session.log.progress(fact);
-  if (json !== true) await session.aside(() => Promise.resolve(printText(`${table}\n`)));
+  if (json !== true) await session.aside(() => Promise.resolve(process.stdout.write(`${table}\n`)));
   return ExitCode.ok;
 }

@@ -11,7 +11,6 @@ import { stackConfig } from '../../stack/stackFile';
 import { bytesText } from '../../run/format';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
-import { printText } from '../../run/hints';
 
 /** `prox-ops snapshot [FILE]`: saves an etcd snapshot and verifies it. Changes nothing in the cluster. */
 export async function snapshotCommand(file: string | undefined, options: CommonOptions): Promise<ExitCode> {
@@ -34,7 +33,7 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
   }
   const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot: ${why}`);
   const saved = await saveSnapshot(await clusterAccess(stack, config), controlPlanes, path).catch(refuse);
-  printText(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
+  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
   return ExitCode.ok;
 }
 

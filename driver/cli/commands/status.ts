@@ -13,7 +13,6 @@ import { pauseText, readPause } from '../../rollout/pause';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { groupedBy } from '../../run/format';
-import { printText } from '../../run/hints';
 
 /** `prox-ops status`: shows each node's current and wanted release, and who holds the rollout lease. */
 export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
@@ -25,7 +24,7 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const notes = [...(pause ? [pauseText(pause)] : []), lastBackupText(backup)];
   const text = () => [statusText(nodes, state, stale, stopped), ...notes].join('\n');
   const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup, pause }, null, 2);
-  printText(`${options.json === true ? json() : text()}\n`);
+  process.stdout.write(`${options.json === true ? json() : text()}\n`);
   return ExitCode.ok;
 }
 
@@ -86,9 +85,9 @@ export function leaseText({ lease }: Pick<ClusterState, 'lease'>): string {
 }
 
 function hostText(host: string, { inProgress }: RolloutLease): string {
-  const next = `No rollout starts. Next: prox-ops host resume ${host}`;
+  const next = `No rollout starts. Next: npx prox-ops host resume ${host}`;
   if (inProgress.every(({ step }) => step === 'shutdown'))
     return `Host ${host} is drained: ${inProgress.map(({ node }) => node).join(', ')}. ${next}`;
   const nodes = inProgress.map(({ node, step }) => `${node} (last step: ${step})`).join(', ');
-  return `Host ${host} is partly drained: ${nodes}. ${next}, or prox-ops host drain ${host}`;
+  return `Host ${host} is partly drained: ${nodes}. ${next}, or npx prox-ops host drain ${host}`;
 }

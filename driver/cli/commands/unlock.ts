@@ -9,7 +9,6 @@ import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 import { leaseText } from './status';
-import { printText } from '../../run/hints';
 
 export interface UnlockCommandOptions extends CommonOptions {
   owner?: string;
@@ -40,7 +39,7 @@ export async function unlockCommand(options: UnlockCommandOptions): Promise<Exit
     if (verdict.cleared) await store.remove(lock);
     verdicts.push(verdict);
   }
-  printText(options.json === true ? json(verdicts, rollout) : text(verdicts, rollout));
+  process.stdout.write(options.json === true ? json(verdicts, rollout) : text(verdicts, rollout));
   return verdicts.every(({ cleared }) => cleared) ? ExitCode.ok : ExitCode.held;
 }
 
@@ -60,7 +59,7 @@ async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): 
     return refused(`taken on another machine; expected --owner ${wanted}, found ${options.owner}: kept`);
   const unasked = options.yes !== true && (options.json === true || !process.stdin.isTTY);
   if (unasked)
-    return refused(`taken on another machine. If that run has ended: prox-ops unlock --yes --owner ${wanted}`);
+    return refused(`taken on another machine. If that run has ended: npx prox-ops unlock --yes --owner ${wanted}`);
   const question = `Locked by ${describeLock(lock)}. This machine cannot check whether that run has ended. Has it?`;
   if (!(await confirmed(question, wanted, options.yes === true))) return refused('not confirmed: kept');
   return { lock, owner: 'elsewhere', cleared: true, why: 'confirmed that its run has ended: removed' };
@@ -80,7 +79,7 @@ async function rolloutText(stack: Stack): Promise<string> {
 function text(verdicts: Verdict[], rollout: string): string {
   const locks = verdicts.map(({ lock, why }) => `Stack lock: ${describeLock(lock)}; ${why}.`);
   const lines = [...(locks.length > 0 ? locks : ['Stack lock: none.']), rollout];
-  if (verdicts.some(({ cleared }) => cleared)) lines.push('Next: prox-ops roll');
+  if (verdicts.some(({ cleared }) => cleared)) lines.push('Next: npx prox-ops roll');
   return `${lines.join('\n')}\n`;
 }
 

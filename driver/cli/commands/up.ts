@@ -69,16 +69,16 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   });
 }
 
-const NEXT_REBOOT = 'its disk is larger now, but Talos uses the new space only after a boot: prox-ops reboot';
+const NEXT_REBOOT = 'its disk is larger now, but Talos uses the new space only after a boot: npx prox-ops reboot';
 const NEXT_USE =
-  'the cluster is ready. To use it: prox-ops kubeconfig --merge, then kubectl get nodes. ' +
-  'Save a backup on another machine: prox-ops backup FILE';
+  'the cluster is ready. To use it: npx prox-ops kubeconfig --merge, then kubectl get nodes. ' +
+  'Save a backup on another machine: npx prox-ops backup FILE';
 /** How to see that the applications of a GitOps tool arrive. */
 const NEXT_APPLICATIONS = {
   flux: 'Flux now installs them: kubectl get kustomizations --all-namespaces',
   argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
 };
-const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: prox-ops health`;
+const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: npx prox-ops health`;
 
 /** Whether a node has joined without a network, which `cluster.cni: none` allows in a first build. */
 function awaitsCni({ resOutputsEvent }: EngineEvent): boolean {
@@ -96,7 +96,7 @@ function refuseEmptyEtcd(snapshot: string | undefined): void {
   if (snapshot === undefined) return;
   throw new Blocked(
     `An unfinished rebuild restores etcd from ${snapshot}. Nothing was changed. Next: ` +
-      `prox-ops rebuild --snapshot ${snapshot}`,
+      `npx prox-ops rebuild --snapshot ${snapshot}`,
   );
 }
 

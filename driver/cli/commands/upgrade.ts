@@ -9,7 +9,7 @@ export interface UpgradeCommandOptions extends Omit<RollCommandOptions, 'nodes' 
 export async function upgradeCommand(names: string[], { all, ...options }: UpgradeCommandOptions): Promise<ExitCode> {
   if (names.length > 0 === (all === true))
     throw new CommandError(
-      `Expected either nodes or --all, found ${names.length > 0 ? 'both' : 'neither'}. To list the nodes: prox-ops plan`,
+      `Expected either nodes or --all, found ${names.length > 0 ? 'both' : 'neither'}. To list the nodes: npx prox-ops plan`,
     );
   return rollCommand({ ...options, strategy: 'in-place', ...(names.length > 0 && { nodes: names }) }, 'upgrade');
 }

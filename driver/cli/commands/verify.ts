@@ -17,14 +17,13 @@ import { wantedSchematics } from '../../plan/staleness';
 import { expectedCluster } from '../../features/verify/expected';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
-import { printText } from '../../run/hints';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each answer. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openStack(project);
   const report = await runVerification(project, stack, await stackConfig(stack));
-  printText(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report, true)}\n`);
+  process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report, true)}\n`);
   return report.ok ? ExitCode.ok : ExitCode.blocked;
 }
 

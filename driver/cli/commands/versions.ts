@@ -11,7 +11,6 @@ import { readStackFile, stackConfig } from '../../stack/stackFile';
 import { compareVersions, labelOf, type Installed, type VersionRow, type Versions } from '../../stack/versions';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
-import { printText } from '../../run/hints';
 
 /** `prox-ops versions`: shows pinned, configured and running versions, and possible upgrades. Changes nothing. */
 export async function versionsCommand(
@@ -22,7 +21,7 @@ export async function versionsCommand(
   const config = await readStackFile(project.stackFile);
   const installed = options.offline === true ? undefined : await installedVersions(await openStack(project));
   const versions = compareVersions(pins, config, planCluster(config).nodes, installed);
-  printText(`${options.json === true ? JSON.stringify(versions, null, 2) : versionsText(versions)}\n`);
+  process.stdout.write(`${options.json === true ? JSON.stringify(versions, null, 2) : versionsText(versions)}\n`);
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 

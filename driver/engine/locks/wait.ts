@@ -51,7 +51,7 @@ export async function waitForFreeLock(wait: LockWait): Promise<void> {
 }
 
 function held(found: string): CommandError {
-  const next = 'When you are sure that this run is gone: prox-ops unlock';
+  const next = 'When you are sure that this run is gone: npx prox-ops unlock';
   return new CommandError(`The stack is locked: ${found}. Nothing was changed. ${next}`, ExitCode.held);
 }
 

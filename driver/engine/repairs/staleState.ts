@@ -29,7 +29,7 @@ interface KnownVm {
   memory?: { dedicated?: number };
 }
 
-const CATCH_UP = 'use the folder that changed it. If this one takes its place: prox-ops catch-up';
+const CATCH_UP = 'use the folder that changed it. If this one takes its place: npx prox-ops catch-up';
 
 /** How the VMs differ from both the state and the stack file. Leaves out VMs that do not answer. */
 export async function staleFindings(

@@ -118,7 +118,7 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
     new Blocked(`${where}: expected an archive of prox-ops backup, found ${found}. Nothing was written.`);
   const { entries, etcd } = await contentsOf(packed()).catch((error: unknown) => {
     if (error instanceof Blocked) throw error;
-    throw refused('another encrypted file. For a copy of the Talos secrets: prox-ops secrets import');
+    throw refused('another encrypted file. For a copy of the Talos secrets: npx prox-ops secrets import');
   });
   const part = (path: string): Buffer => {
     const found = entries.find((entry) => entry.path === path);

@@ -42,7 +42,7 @@ export class RunBackups {
 
   /** Call after the last change, so that the newest archive has the new machines. Never throws. */
   async after(): Promise<void> {
-    await this.save().catch((error: unknown) => this.notice(`${messageOf(error)}. Next: prox-ops backup`));
+    await this.save().catch((error: unknown) => this.notice(`${messageOf(error)}. Next: npx prox-ops backup`));
   }
 
   private async save(): Promise<void> {

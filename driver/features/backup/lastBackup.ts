@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { duration } from '../../run/format';
-import { runnable } from '../../run/hints';
 
 const shape = z.object({ created: z.iso.datetime(), address: z.string() });
 type LastBackup = z.infer<typeof shape>;
@@ -21,5 +20,5 @@ export function ageText(created: string, now = Date.now()): string {
 export function lastBackupText(last: LastBackup | undefined, now = Date.now()): string {
   return last
     ? `Backup: ${ageText(last.created, now)}, ${last.address}`
-    : runnable('Backup: none. Next: prox-ops backup FILE');
+    : 'Backup: none. Next: npx prox-ops backup FILE';
 }

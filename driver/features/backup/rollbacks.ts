@@ -34,7 +34,7 @@ export async function withRollbacks<T>(
   for (const [node, slot] of Object.entries(slots).filter(([name]) => isFree(name))) {
     await setNodeSlot(stackFile, node, slot);
     report(
-      `${node} stays on slot ${slot}: an earlier run rolled it back. To try again: prox-ops rollback ${node} --clear`,
+      `${node} stays on slot ${slot}: an earlier run rolled it back. To try again: npx prox-ops rollback ${node} --clear`,
     );
   }
   let isSaved = false;

@@ -53,7 +53,7 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
   if (!network)
     throw refused(
       `Expected a bridge with an address and a gateway on ${facts.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
-        `run prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
+        `run npx prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
     );
   const connected = facts.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
   const storages = chooseStorages(connected, answers.storage);

@@ -141,7 +141,7 @@ function judgeOne(
     return {
       verdict: 'stale',
       evidence: `${missing}; the state still has it`,
-      remedy: 'prox-ops up, which removes it',
+      remedy: 'npx prox-ops up, which removes it',
     };
   if (proxmox.unknown.length > 0) return { verdict: 'unknown', evidence: proxmox.unknown.join('; ') };
   const gone = `${missing}, no guest with this name${uuid === '' ? '' : ` or UUID ${uuid}`} on any host`;

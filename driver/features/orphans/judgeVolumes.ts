@@ -114,7 +114,7 @@ function judged(
       ...common,
       verdict: 'stale',
       evidence: `${proof}; but ${storage} is shared storage, and another Proxmox cluster may use it`,
-      remedy: `make sure that no other Proxmox cluster uses ${storage}, then: prox-ops orphans --delete --exclusive ${storage}`,
+      remedy: `make sure that no other Proxmox cluster uses ${storage}, then: npx prox-ops orphans --delete --exclusive ${storage}`,
     };
   return { ...common, verdict: 'orphan', evidence: proof, target: { kind: 'file', host, storage, volid } };
 }

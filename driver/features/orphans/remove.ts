@@ -37,7 +37,7 @@ async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Le
   if (now?.target !== undefined) return { ...now, target: now.target };
   const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
   throw new CommandError(
-    `${leftover.kind} ${leftover.name}: not deleted: ${why}. To list them again: prox-ops orphans`,
+    `${leftover.kind} ${leftover.name}: not deleted: ${why}. To list them again: npx prox-ops orphans`,
     ExitCode.outOfService,
   );
 }

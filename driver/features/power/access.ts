@@ -66,7 +66,7 @@ function ownTalosconfig(cluster: string, stateError: unknown, report: (message: 
 /** Selects the context of the cluster. @param required otherwise the current one will do. */
 function readTalosconfig(file: string, cluster: string, required: boolean): string {
   const wrong = (expected: string, found: string): CommandError =>
-    new CommandError(`${file}: expected ${expected}, found ${found}. To save one: prox-ops talosconfig FILE`);
+    new CommandError(`${file}: expected ${expected}, found ${found}. To save one: npx prox-ops talosconfig FILE`);
   let text: string;
   try {
     text = readFileSync(file, 'utf8');

@@ -73,7 +73,7 @@ export async function drainHost(run: ReplacementOptions, host: string, plan: Hos
   } finally {
     await cleanUpAfterCrash(run, await stackConfig(run.stack));
   }
-  const message = `drained. You can reboot or shut it down now. Afterwards: prox-ops host resume ${host}`;
+  const message = `drained. You can reboot or shut it down now. Afterwards: npx prox-ops host resume ${host}`;
   run.log.emit({ type: 'notice', subject: host, message });
   return ExitCode.ok;
 }
@@ -83,7 +83,7 @@ export async function resumeHost(run: ReplacementOptions, host: string, givesUp 
   const config = await stackConfig(run.stack);
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
-    throw new Blocked(`${messageOf(error)}\nNothing was changed. If control planes are off: prox-ops start`);
+    throw new Blocked(`${messageOf(error)}\nNothing was changed. If control planes are off: npx prox-ops start`);
   });
   if (lease?.host !== host) {
     refuseUnknownHost(config, host);
@@ -111,7 +111,7 @@ async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<E
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
-  const message = 'not drained any more. To replace a node that does not return: prox-ops roll --replace NODE';
+  const message = 'not drained any more. To replace a node that does not return: npx prox-ops roll --replace NODE';
   log.emit({ type: 'notice', subject: method.name, message });
   return ExitCode.ok;
 }

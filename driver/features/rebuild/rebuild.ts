@@ -75,7 +75,7 @@ export async function refuseOldMembers(state: StackState, plan: ClusterPlan, old
   if (running.length === 0) return;
   throw new Blocked(
     `etcd of this cluster still runs on ${running.join(', ')}. Nothing was changed. If the cluster is in use and only its ` +
-      `state was lost: ${LOST_STATE}. If a destroy was interrupted: prox-ops destroy`,
+      `state was lost: ${LOST_STATE}. If a destroy was interrupted: npx prox-ops destroy`,
   );
 }
 
@@ -98,7 +98,10 @@ export async function rebuild(options: RebuildOptions, session: Session): Promis
     return ok ? ExitCode.ok : ExitCode.outOfService;
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new CommandError('Stopped. To continue, run the same command again: prox-ops rebuild', ExitCode.interrupted);
+    throw new CommandError(
+      'Stopped. To continue, run the same command again: npx prox-ops rebuild',
+      ExitCode.interrupted,
+    );
   }
 }
 

@@ -27,7 +27,7 @@ export interface RecoveryOptions {
   onEvent: (event: EngineEvent) => void;
 }
 
-const RETRY = 'To continue, run the same command again: prox-ops rebuild';
+const RETRY = 'To continue, run the same command again: npx prox-ops rebuild';
 
 /**
  * Builds the machines, restores etcd from a snapshot on the first control plane, adds the bootstrap to the state, and
@@ -55,7 +55,7 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
   // This update would delete existing nodes, because it leaves them out.
   if (state.resources().some(({ type }) => type === NODE_READY_TYPE))
     throw new Blocked(
-      'The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: prox-ops destroy',
+      'The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: npx prox-ops destroy',
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
   await preview(stack, { run: { ...contextOf(session), planOnly: true }, policyPacks, signal });

@@ -70,7 +70,7 @@ function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig
       : [
           `expected a snapshot of Kubernetes v${minorOf(planned)} or the minor version before, ` +
             `found ${written ?? 'no node with a version'}; ` +
-            'set a matching release first: prox-ops release',
+            'set a matching release first: npx prox-ops release',
         ]),
     ...(etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`)
       ? [

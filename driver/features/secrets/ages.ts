@@ -24,8 +24,8 @@ export const KUBECONFIG = "client certificate of the administrator's kubeconfig"
 export const PROXMOX_TOKEN = 'Proxmox API token';
 
 const REBUILD = 'part of the cluster identity: only with a new cluster';
-const CLIENT = 'prox-ops secrets rotate';
-const PROXMOX = 'create a new one in Proxmox, then prox-ops secrets rotate --proxmox-token FILE';
+const CLIENT = 'npx prox-ops secrets rotate';
+const PROXMOX = 'create a new one in Proxmox, then npx prox-ops secrets rotate --proxmox-token FILE';
 const TOKEN = 'nodes need it to join: only with a new cluster';
 
 /**

@@ -27,7 +27,7 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   if (from === undefined)
     throw refused(
       `--proxmox-token: expected the current token in the stack's secrets (${TOKEN_KEY}), found it only in ` +
-        'PROXMOX_VE_API_TOKEN, or where prox-ops init saved it (.prox-ops/stacks). Set the new one there, then: prox-ops up',
+        'PROXMOX_VE_API_TOKEN, or where npx prox-ops init saved it (.prox-ops/stacks). Set the new one there, then: npx prox-ops up',
     );
   secrets.addToken(from);
   // The command runs again after an interrupt.

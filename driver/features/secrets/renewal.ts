@@ -26,7 +26,7 @@ export async function renewIfDue(stack: Stack, { log, signal }: Session): Promis
     const old = { talosconfig: String(outputs.talosconfig), kubeconfig: String(outputs.kubeconfig) };
     await renewCertificates(stack, old, renewed, { report: log.progress, signal });
     forgetOutputs(stack);
-    notice('renewed. Update your copies: prox-ops kubeconfig --merge, prox-ops talosconfig --merge');
+    notice('renewed. Update your copies: npx prox-ops kubeconfig --merge, npx prox-ops talosconfig --merge');
   } catch (error) {
     notice(`not renewed: ${messageOf(error)}`);
   }

@@ -49,7 +49,7 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
   if (pending.length === 0) return;
   throw new Blocked(
     `Expected a stack without pending changes, found ${listed(pending)}. Nothing was changed. ` +
-      'First: prox-ops plan, then prox-ops roll or prox-ops up',
+      'First: npx prox-ops plan, then npx prox-ops roll or npx prox-ops up',
   );
 }
 
@@ -83,7 +83,7 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
   mustBeSame("the stack's state", after.bundle, held.bundle);
   if (await wasInterrupted(stack))
     throw new CommandError(
-      'Expected the new credentials in the stack outputs, found the old ones. Run again: prox-ops secrets rotate',
+      'Expected the new credentials in the stack outputs, found the old ones. Run again: npx prox-ops secrets rotate',
     );
   report(`rotated for cluster ${config.cluster.name}: the outputs kubeconfig and talosconfig have the new credentials`);
 }
@@ -95,7 +95,7 @@ async function updateUsers(stack: Stack, session: Session): Promise<void> {
     await update(stack, options, session.log.reconciled);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const next = 'The old credentials are still valid. To continue: prox-ops secrets rotate';
+    const next = 'The old credentials are still valid. To continue: npx prox-ops secrets rotate';
     throw new CommandError(`${error.message}\n${next}`, error.exitCode);
   }
 }

@@ -37,7 +37,7 @@ function others(formerToken: string | undefined): string[] {
   return [
     ...token,
     'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
-    'To get the new ones: prox-ops talosconfig and prox-ops kubeconfig.',
+    'To get the new ones: npx prox-ops talosconfig and npx prox-ops kubeconfig.',
   ];
 }
 

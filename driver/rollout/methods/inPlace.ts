@@ -32,7 +32,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
   method.record = async () => {
     await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,
-      again: `prox-ops upgrade ${name}`,
+      again: `npx prox-ops upgrade ${name}`,
       run: keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
     });
     await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
@@ -47,7 +47,7 @@ export async function kubernetesUpdate(options: ReplacementOptions, node: Planne
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
   const what = `Kubernetes ${running.planned.release.kubernetes}`;
-  const recorded = { what, again: `prox-ops roll --nodes ${name}`, run: { upgradedInPlace: [name] } };
+  const recorded = { what, again: `npx prox-ops roll --nodes ${name}`, run: { upgradedInPlace: [name] } };
   if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
   return withRollback(method, options, node, (run, back) =>
     (back.withoutApi && part === 'control plane') || isPatchRelease(kubernetes?.from, kubernetes?.to)

@@ -33,7 +33,7 @@ export class Leftover implements Method {
   }
 
   join(): Promise<void> {
-    return Promise.reject(new Blocked('its replacement is not in the plan. Check it with: prox-ops plan'));
+    return Promise.reject(new Blocked('its replacement is not in the plan. Check it with: npx prox-ops plan'));
   }
 
   /** The engine recreates the steps that it has deleted. The driver undoes the others. */
@@ -119,7 +119,7 @@ export async function refuseRemoved(stack: Stack, node: string): Promise<void> {
     throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${node}.`);
   throw new CommandError(
     `${node}: cannot be restored, it was removed from the stack file. To keep the node, add it there again, then: ` +
-      `prox-ops abort ${node}. To remove it from the cluster: prox-ops roll`,
+      `npx prox-ops abort ${node}. To remove it from the cluster: npx prox-ops roll`,
     ExitCode.outOfService,
   );
 }
@@ -140,7 +140,7 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
   const running = runningOf(progress);
   if (running === undefined)
     throw new CommandError(
-      `${node}: nothing to abort, the stack's state has no VM for it. Next: prox-ops roll`,
+      `${node}: nothing to abort, the stack's state has no VM for it. Next: npx prox-ops roll`,
       ExitCode.outOfService,
     );
   const { talos, kubernetes } = running;
@@ -152,7 +152,7 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
   if (slot !== undefined) return slot;
   throw new CommandError(
     `${node}: cannot be restored. It runs Talos ${talos}, which is in neither slot a nor b of the stack file. ` +
-      `Add that release to a slot again, then: prox-ops abort ${node}`,
+      `Add that release to a slot again, then: npx prox-ops abort ${node}`,
     ExitCode.outOfService,
   );
 }

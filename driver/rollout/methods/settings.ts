@@ -29,7 +29,7 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   const record = (): Promise<void> =>
     recordInState(options, planned, node, {
       what: 'its new settings',
-      again: `prox-ops roll --nodes ${name}`,
+      again: `npx prox-ops roll --nodes ${name}`,
       run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
     });
   if (!settings) return recording(name, record);

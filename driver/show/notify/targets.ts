@@ -36,7 +36,7 @@ export function targetsFrom(
     filter.addUrl(url);
     const problem =
       given === '' && configured?.secret !== true
-        ? `${key}: expected a secret, found plain text in the stack file; set it with: prox-ops secrets set ${key.replace('prox-ops:', '')}`
+        ? `${key}: expected a secret, found plain text in the stack file; set it with: npx prox-ops secrets set ${key.replace('prox-ops:', '')}`
         : urlProblem(url, kind, given === '' ? key : variable);
     if (problem === undefined) targets.push({ kind, url });
     else problems.push(problem);

@@ -12,7 +12,8 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
   return outsideSystemDisk(volumes)
     .filter(({ id }) => /^[ur]-/.test(id))
     .flatMap(({ id, encryption }) => {
-      const trouble = encryption && troubleWith(encryption, `prox-ops up and prox-ops reboot ${node}`, hasNewUuid);
+      const trouble =
+        encryption && troubleWith(encryption, `npx prox-ops up and npx prox-ops reboot ${node}`, hasNewUuid);
       const about = { node, object: `volume ${id.slice(2)}`, expected: 'a key that the next machine has, too' };
       return trouble ? [blocker({ ...about, ...trouble })] : [];
     });

@@ -88,6 +88,6 @@ async function recovering({ talos, address, name, clock, signal }: Recovery): Pr
   throw new PreconditionFailed(
     `etcd to start from the snapshot on ${name}`,
     state,
-    'prox-ops destroy, then prox-ops rebuild with another snapshot',
+    'npx prox-ops destroy, then npx prox-ops rebuild with another snapshot',
   );
 }

@@ -67,7 +67,7 @@ export function majorityFindings(view: EtcdView, host: string, nodes: readonly s
       remedy:
         staying.length >= needed
           ? 'fix the other control planes first'
-          : 'stop the whole cluster instead: prox-ops shutdown, and afterwards prox-ops start',
+          : 'stop the whole cluster instead: npx prox-ops shutdown, and afterwards npx prox-ops start',
     }),
   ];
 }

@@ -192,8 +192,8 @@ export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): F
             expected: 'an answer. Without one, the rollout is not safe',
             found: read.trouble,
             remedy: read.trouble.includes(': 401 ')
-              ? 'correct its credentials, then run prox-ops plan again'
-              : 'make it reachable from this machine, then run prox-ops plan again',
+              ? 'correct its credentials, then run npx prox-ops plan again'
+              : 'make it reachable from this machine, then run npx prox-ops plan again',
           }),
         ]
       : [],

@@ -7,7 +7,7 @@ const { blocker, warning } = findingsAbout('health');
 /** Health checks that already fail. They run again before each replacement. @param first the node that leaves first. */
 export function healthFindings(health: HealthReport, first?: string): Finding[] {
   const ignored = 'ignored by the health checks after each replacement; fix it first if they should include it';
-  const usual = 'fix it first. Details: prox-ops health';
+  const usual = 'fix it first. Details: npx prox-ops health';
   return [
     ...blockingFailures(health, first).map((failure) => blocker({ ...failure, remedy: failure.remedy || usual })),
     ...ignoredFailures(health).map((failure) => warning({ ...failure, remedy: ignored })),

@@ -173,7 +173,7 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...drains.slice(0, 1).flatMap(({ emptied }) => crowding(host, drains.flatMap(movingPods), emptied)),
   ].filter(({ object, severity }) => !each.some((one) => one.object === object && one.severity === severity));
   const ceph = cephConflict(drains, scene);
-  const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: prox-ops shutdown';
+  const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: npx prox-ops shutdown';
   const expected = 'its daemons on only one node of the host';
   return [
     ...each,

@@ -39,7 +39,7 @@ function holderFindings(record: RolloutLease, now: number, gone: Processes['gone
   if (isHeld(record, now, gone)) return blocker({ ...about, remedy: 'wait until that run ends, or stop it' });
   return warning({
     ...about,
-    remedy: 'that run has probably ended. prox-ops roll takes over the lease when this is certain',
+    remedy: 'that run has probably ended. npx prox-ops roll takes over the lease when this is certain',
   });
 }
 

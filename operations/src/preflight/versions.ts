@@ -115,7 +115,7 @@ function hiddenDowngrade({ name, from, release, part }: NodeChange, fleet: Fleet
     object: 'Talos',
     expected: `${from}, as in the state`,
     found: `${name} runs ${now}, and will be downgraded to ${release.talos}`,
-    remedy: `to keep that release: prox-ops release ${now}`,
+    remedy: `to keep that release: npx prox-ops release ${now}`,
   });
 }
 

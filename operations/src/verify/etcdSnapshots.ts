@@ -15,7 +15,7 @@ export function etcdSnapshotsCheck({ snapshotDirectory }: ExpectedCluster): Chec
     how: `checksum at the end of the latest file in ${snapshotDirectory}`,
     run: async ({ clock, access }) => {
       const latest = await latestIn(snapshotDirectory, `etcd-${access.clusterName}-`);
-      if (!latest) return fail(EXPECTED, `none in ${snapshotDirectory}; to create one: prox-ops snapshot`);
+      if (!latest) return fail(EXPECTED, `none in ${snapshotDirectory}; to create one: npx prox-ops snapshot`);
       try {
         await verifySnapshot(latest.path);
         return pass(`${latest.path}, ${span(clock.now() - latest.at)} old, with a valid checksum`);

@@ -76,7 +76,7 @@ describe('the lease of a drained host', () => {
   });
 
   it('blocks other commands', () => {
-    assert.throws(() => refuseDrainedHost(leaseAt('shutdown')), /Next: prox-ops host resume pve2/);
+    assert.throws(() => refuseDrainedHost(leaseAt('shutdown')), /Next: npx prox-ops host resume pve2/);
   });
 });
 

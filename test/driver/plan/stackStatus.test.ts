@@ -11,7 +11,7 @@ describe('driver/plan/stackStatus', () => {
     const list = () => Promise.resolve([vm(101, 'running'), vm(102, 'stopped'), vm(104)]);
     assert.deepEqual(await stoppedVms(planned, { nodes }, { list }), [
       'off: VM 102 is stopped. Next: start it in Proxmox',
-      'deleted: VM 103 does not exist. Next: prox-ops roll --replace deleted',
+      'deleted: VM 103 does not exist. Next: npx prox-ops roll --replace deleted',
       'lost: its host odin is offline. Next: start it',
     ]);
   });

@@ -76,7 +76,7 @@ describe('driver/policyCheck/changePolicies', () => {
     assert.deepEqual(violationsOf([one, vm('w2', 'worker')]), []);
     assertOne(
       violationsOf(two),
-      /^mandatory one-node-at-a-time: expected one node VM .* found 2: w1, w2\. Replace them one by one: prox-ops roll/,
+      /^mandatory one-node-at-a-time: expected one node VM .* found 2: w1, w2\. Replace them one by one: npx prox-ops roll/,
     );
     assert.deepEqual(violationsOf(two, { oneByOne: true }), []);
   });
@@ -92,7 +92,7 @@ describe('driver/policyCheck/changePolicies', () => {
     const changes = [vm('c1', 'controlplane', { ops: ['create'] }), vm('c2', 'controlplane', { ops: replace })];
     assertOne(
       violationsOf(changes, { open: ['c1'] }),
-      /no-control-plane-while-one-pends: c2: expected every other control plane to be a member of etcd, found c1 half replaced\. Finish it first: prox-ops roll --nodes c1/,
+      /no-control-plane-while-one-pends: c2: expected every other control plane to be a member of etcd, found c1 half replaced\. Finish it first: npx prox-ops roll --nodes c1/,
     );
     assert.deepEqual(violationsOf(changes), []);
     assert.deepEqual(violationsOf(changes, { open: ['c1'], oneByOne: true }), []);
@@ -157,7 +157,7 @@ describe('driver/policyCheck/changePolicies', () => {
     const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
     assertOne(
       violationsOf([fresh('c4'), vm('c2', 'controlplane', { ops: replace })]),
-      /c2: expected every other control plane to be a member of etcd, found c4 not joined yet\. .*: prox-ops roll$/,
+      /c2: expected every other control plane to be a member of etcd, found c4 not joined yet\. .*: npx prox-ops roll$/,
     );
     assert.deepEqual(violationsOf([fresh('c4'), vm('w1', 'worker', { ops: replace })]), []);
     assert.deepEqual(violationsOf([fresh('c1'), fresh('c2'), fresh('c3')]), []);

@@ -120,7 +120,7 @@ describe('a rollout with a deadline', () => {
     assert.match(site.message, /^w1 needs about 25m00s, but --time-limit leaves \w+\. No node was changed\./);
     await site.expect(0, start({ timeLimit: 25 * 60 + 10 }, 20));
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
-    assert.match(site.message, /the time limit ends in .* The next run continues: prox-ops roll$/);
+    assert.match(site.message, /the time limit ends in .* The next run continues: npx prox-ops roll$/);
     site.assertHealthy();
   });
 
@@ -147,7 +147,7 @@ describe('a rollout with a deadline', () => {
     site.file.setSlot('w1', 'a');
     await waitUntil('22T02:00:00');
     await site.expect(2, start({ ...unattended, failedReleases: [failed] }));
-    assert.match(site.message, /^w1 was rolled back from Talos v1.13.0 .*\n.*again: prox-ops rollback w1 --clear$/);
+    assert.match(site.message, /^w1 was rolled back from Talos v1.13.0 .*\n.*again: npx prox-ops rollback w1 --clear$/);
     assert.deepEqual(changed(), []);
     await site.expect(0, start({ ...unattended, nodes: ['w2'], failedReleases: [{ ...failed, talos: 'v1.12.9' }] }));
     await site.expect(0, start({ failedReleases: [failed] }));

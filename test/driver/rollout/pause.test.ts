@@ -15,7 +15,7 @@ describe('a pause', () => {
   const project = emptyProject();
   beforeEach(() => describeCluster(project));
   const pause = (at: string) => pauseNote(project).write({ pause: { by: 'ada', at, reason: 'holiday' } });
-  const TEXT = 'ada paused rollouts on 2026-11-22 02:30 UTC (holiday). To end the pause: prox-ops pause --clear';
+  const TEXT = 'ada paused rollouts on 2026-11-22 02:30 UTC (holiday). To end the pause: npx prox-ops pause --clear';
 
   it('binds an unattended run, and a run that a person had started before it', async () => {
     const before = await watchPause(project, false);

@@ -4,7 +4,6 @@ import { acceptSpellings, seconds } from '../../../driver/cli/typedOptions';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import type { PlannedNode } from '../../../driver/plan/plan';
 import { withStrategy } from '../../../driver/rollout/strategy';
-import { runnable, suggestAsStarted } from '../../../driver/run/hints';
 import { planText } from '../../../driver/show/plan';
 import { resourcesText, stepText } from '../../../driver/show/resourceWords';
 import { textTable } from '../../../driver/show/table';
@@ -15,8 +14,6 @@ const urn = (types: string, name: string): string =>
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 
 describe('the terminal', () => {
-  afterEach(() => suggestAsStarted([], {}));
-
   it('gets tables that fit, with every word in one piece', () => {
     for (const columns of [2, 3, 9]) {
       const row = Array.from(
@@ -80,14 +77,6 @@ describe('the terminal', () => {
       resourcesText(types.map((type) => ({ urn: urn(`prox-ops:template:NodeTemplates$${type}`, 'a') }))),
       '2 VM templates, 1 Talos image',
     );
-  });
-
-  it('suggests commands with npx only if it was started with npx', () => {
-    const text = 'prox-ops overwrites it. Next: prox-ops plan, then npx prox-ops roll';
-    suggestAsStarted(['plan', 'roll'], {});
-    assert.equal(runnable(text), text);
-    suggestAsStarted(['plan', 'roll'], { npm_command: 'exec', npm_lifecycle_script: 'prox-ops' });
-    assert.equal(runnable(text), text.replace('Next:', 'Next: npx'));
   });
 
   it('takes choices and durations in options as the stack file does', () => {

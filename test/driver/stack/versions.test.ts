@@ -94,7 +94,7 @@ describe('prox-ops versions', () => {
       releases: { active: 'a', a: { talos: 'v1.11.3', kubernetes: 'v1.33.5' } },
     } as StackConfig;
     assert.deepEqual(differences(undefined, stack), [
-      "The stack file's active slot has Talos v1.11.3, pinned v1.12.4; Kubernetes v1.33.5, pinned v1.34.1. To set the pinned release: prox-ops release",
+      "The stack file's active slot has Talos v1.11.3, pinned v1.12.4; Kubernetes v1.33.5, pinned v1.34.1. To set the pinned release: npx prox-ops release",
     ]);
   });
 

@@ -330,7 +330,7 @@ describe('verification', () => {
   });
 
   it('etcd snapshots: fails if the latest one is missing or incomplete', async () => {
-    assert.match(await look('etcd snapshots'), /^fail: none in .*; to create one: prox-ops snapshot/);
+    assert.match(await look('etcd snapshots'), /^fail: none in .*; to create one: npx prox-ops snapshot/);
     mkdirSync(world.snapshots, { recursive: true });
     const [older, latest] = ['1', '2'].map((name) => join(world.snapshots, `etcd-test-c1-${name}.db`)) as [
       string,

@@ -212,7 +212,7 @@ function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: 
       found: `OSD ${osds.map(idOf).join(', ')} loses its disk, and never starts again`,
       consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
       remedy: returns
-        ? `${purge}; then restart Rook's operator, which creates a new OSD, and run prox-ops roll again`
+        ? `${purge}; then restart Rook's operator, which creates a new OSD, and run npx prox-ops roll again`
         : purge,
     },
   ];

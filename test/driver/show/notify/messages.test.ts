@@ -54,7 +54,13 @@ describe('the text of notifications', () => {
   it('has the reason for a rollback in the last message, and counts its node once', async () => {
     const sent = await texts(
       started(NODES),
-      { type: 'node.finished', node: 'w1', outcome: 'unfinished', ms: 1, message: 'not Ready. Next: prox-ops roll' },
+      {
+        type: 'node.finished',
+        node: 'w1',
+        outcome: 'unfinished',
+        ms: 1,
+        message: 'not Ready. Next: npx prox-ops roll',
+      },
       { type: 'rollback.started', node: 'w1', from: 'v1.13.0', to: 'v1.12.4', why: 'not Ready' },
       { type: 'node.finished', node: 'w1', outcome: 'rolled back', ms: MINUTE },
       { type: 'run.finished', outcome: 'stopped', ms: 20 * MINUTE, exitCode: 3 },

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type * as StaleImage from '@prox-ops/operations/vm/staleImage';
+import { assertImageExists, removeStaleImage } from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
@@ -62,7 +62,6 @@ export function vmGuards(
     { onDryRun: true },
   );
   const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
-    const { assertImageExists, removeStaleImage } = operations();
     const url = String(field(newInputs, 'url'));
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases?.[one]?.talos}/`));
     await assertImageExists(url, slot);
@@ -79,13 +78,9 @@ export function vmGuards(
 }
 
 /** Loaded only when a hook runs. */
-function operations(): typeof VmGuard & typeof StaleImage {
-  /* eslint-disable @typescript-eslint/no-require-imports -- loaded late, on purpose */
-  return {
-    ...(require('@prox-ops/operations/vm/vmGuard') as typeof VmGuard),
-    ...(require('@prox-ops/operations/vm/staleImage') as typeof StaleImage),
-  };
-  /* eslint-enable @typescript-eslint/no-require-imports */
+function operations(): typeof VmGuard {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
+  return require('@prox-ops/operations/vm/vmGuard') as typeof VmGuard;
 }
 
 interface DiskInput {

@@ -8,8 +8,8 @@ import { ALL_PHASES } from './phases';
  */
 export const EVENT_VERSION = 1;
 
-/** How the change of a node can end. */
-export const OUTCOMES = [
+/** How the change of a node can succeed. */
+const GOOD = [
   'replaced',
   // Talos was upgraded in place.
   'upgraded',
@@ -24,6 +24,11 @@ export const OUTCOMES = [
   'removed',
   // An interrupted replacement was completed.
   'finished',
+] as const;
+
+/** How the change of a node can end. */
+export const OUTCOMES = [
+  ...GOOD,
   // Nothing was changed.
   'refused',
   // Nothing was changed, because another run has the rollout lease.
@@ -181,18 +186,6 @@ export type Actor = z.infer<typeof actor>;
 export type Recorded = RunEvent & z.infer<typeof envelope>;
 
 export type Outcome = (typeof OUTCOMES)[number];
-
-const GOOD: Outcome[] = [
-  'replaced',
-  'upgraded',
-  'updated',
-  'configured',
-  'rebooted',
-  'restarted',
-  'added',
-  'removed',
-  'finished',
-];
 
 /** Whether the change of a node succeeded. */
 export function isGood(outcome: string | undefined): boolean {

@@ -206,10 +206,8 @@ async function finishOnly({ options, context, nodes }: Planning, blocked: string
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const end = stopped(
-    ExitCode.blocked,
-    `${names} finished. Other nodes were blocked before that. Next: npx prox-ops roll`,
-  );
+  const message = `${names} finished. Other nodes were blocked before that. Next: npx prox-ops roll`;
+  const end = stopped(ExitCode.blocked, message);
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
   return [{ ...options, nodes: unfinished }, options.unattended === true ? options : end];
 }

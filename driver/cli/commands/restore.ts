@@ -23,7 +23,7 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const json = options.json === true;
   const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
   const finish = (result: object, text: string): void =>
-    process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
+    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
   const { address, start, read } = await findArchive(placeAt(file, process.cwd()));
   const key = await keyFor(address, needsPassphrase(start, address), options);
   const archive = await unpackArchive(() => decrypt(read(), key, address), address);

@@ -88,7 +88,7 @@ async function saveCollected(
   const { store, name = archiveName(archive.manifest) } = place;
   const bytes = await writeArchive(archive, { store, name }, key);
   const last = { address: store.address(name), created: archive.manifest.created };
-  await lastBackup(project).write(last).catch(warn('npx prox-ops status will not show it'));
+  await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
   const pruned = keep === undefined ? [] : await prune(store, name, keep).catch(warn('Old archives were not removed'));
   return { ...last, bytes, files: archive.files.map(({ path }) => path), pruned: pruned ?? [], warnings };
 }

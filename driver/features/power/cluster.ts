@@ -21,11 +21,8 @@ export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
 export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
   const { method, unit } = await unitOf(run, 'shutdown', seconds);
   await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
-  run.log.emit({
-    type: 'notice',
-    subject: run.access.clusterName,
-    message: 'all nodes are off. Next: npx prox-ops start',
-  });
+  const message = 'all nodes are off. Next: npx prox-ops start';
+  run.log.emit({ type: 'notice', subject: run.access.clusterName, message });
   return ExitCode.ok;
 }
 

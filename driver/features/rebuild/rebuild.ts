@@ -98,10 +98,7 @@ export async function rebuild(options: RebuildOptions, session: Session): Promis
     return ok ? ExitCode.ok : ExitCode.outOfService;
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new CommandError(
-      'Stopped. To continue, run the same command again: npx prox-ops rebuild',
-      ExitCode.interrupted,
-    );
+    throw new CommandError('Stopped. To continue, run this again: npx prox-ops rebuild', ExitCode.interrupted);
   }
 }
 

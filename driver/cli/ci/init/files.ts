@@ -11,7 +11,7 @@ import type { CiFacts } from './facts';
 /** What happened to each file, by its path in the repository. */
 export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced'>;
 
-const FIRST_LINE = /^(?:#|\/\/) Written by `npx prox-ops ci init` for the stack (\S+)\. Checksum: (\w+)\n/;
+const FIRST_LINE = /^(?:#|\/\/) Written by `prox-ops ci init` for the stack (\S+)\. Checksum: (\w+)\n/;
 
 /** Where Renovate looks for the configuration of a repository. */
 const RENOVATE_FILES = ['renovate', '.github/renovate', '.gitlab/renovate', '.renovaterc']

@@ -2,23 +2,21 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import {
-  ensureTools,
   findPlugin,
   installation,
   KUBERNETES_PROVIDER,
   type Plugin,
   pluginOf,
-  printProgress,
   PROVIDERS,
   ToolsError,
-  type ToolReporter,
 } from '../../tools/index';
 import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { pinnedTool } from '../../tools/pins';
-import { CommandError, messageOf, ExitCode, failAs } from '../run/exit';
+import { CommandError, messageOf } from '../run/exit';
 import { runPulumi } from './pulumiCli';
+import { provideTalosctl } from './talosctl';
 
 /** Pulumi's own way to find and install its CLI. */
 export type PulumiInstaller = Record<'get' | 'install', (options: PulumiCommandOptions) => Promise<PulumiCommand>>;
@@ -62,17 +60,6 @@ async function installed(
         'another machine (https://www.pulumi.com/docs/install/versions), and unpack all its programs to a folder on PATH.',
     );
   }
-}
-
-/** Sets PROX_OPS_TALOSCTL to a compatible talosctl, unless you have set it. @throws CommandError. */
-export async function provideTalosctl(report: ToolReporter = printProgress()): Promise<void> {
-  if ((process.env.PROX_OPS_TALOSCTL ?? '') !== '') return;
-  const progress: ToolReporter = (event) => {
-    const isNews = event.kind !== 'finished' && !(event.kind === 'ready' && ['path', 'cache'].includes(event.source));
-    if (isNews) report(event);
-  };
-  const tools = await ensureTools(['talosctl'], { progress }).catch(failAs([ToolsError], ExitCode.error));
-  process.env.PROX_OPS_TALOSCTL = tools.talosctl;
 }
 
 /** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */

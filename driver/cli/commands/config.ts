@@ -38,7 +38,7 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
   const unchecked = (at: PropertyKey[], why: string): FileProblem =>
     locate(new Problem(at, 'a check by talosctl', `none: ${why}`));
   try {
-    await (await import('../../engine/programs.js')).provideTalosctl();
+    await (await import('../../engine/talosctl.js')).provideTalosctl();
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
     const skipped = encrypted.map(([, at]) => unchecked(at, 'the patch has a secret. npx prox-ops plan checks it'));

@@ -1,4 +1,4 @@
-import { provideTalosctl } from '../../engine/programs';
+import { provideTalosctl } from '../../engine/talosctl';
 import { readableStack } from '../../engine/project';
 import { inTime, powerAccess } from '../../features/power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';

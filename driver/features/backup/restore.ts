@@ -7,7 +7,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { proxmoxToken, savedEtcd, settingsOfSteps } from '../../engine/access';
 import type { Deployment } from '../../engine/deployment';
-import { provideTalosctl } from '../../engine/programs';
+import { provideTalosctl } from '../../engine/talosctl';
 import { openToChange, type Project } from '../../engine/project';
 import { restoreState, withMachines, withoutCluster, withToken } from '../../engine/repairs/restored';
 import { staleFindings } from '../../engine/repairs/staleState';

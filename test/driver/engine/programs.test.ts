@@ -7,13 +7,8 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
-import {
-  enginePrograms,
-  installPlugins,
-  provideTalosctl,
-  pulumiCli,
-  type PulumiInstaller,
-} from '../../../driver/engine/programs';
+import { enginePrograms, installPlugins, pulumiCli, type PulumiInstaller } from '../../../driver/engine/programs';
+import { provideTalosctl } from '../../../driver/engine/talosctl';
 import { unreadableState } from '../../../driver/engine/unreadableState';
 import { CommandError, ExitCode } from '../../../driver/run/exit';
 import { Downloader } from '../../../tools/download';

@@ -1,4 +1,4 @@
-import { TOPICS } from '@prox-ops/operations/runtime/finding';
+import { EFFECTS, TOPICS } from '@prox-ops/operations/runtime/finding';
 import { z } from 'zod';
 import { ALL_PHASES } from './phases';
 
@@ -54,6 +54,7 @@ const runNode = z.object({
   to: z.string(),
   kubernetes: z.object({ from: z.string(), to: z.string() }).optional().describe('absent: its version stays'),
   expectedMs: ms.optional().describe('expected duration, estimated from earlier runs'),
+  watch: z.number().optional().describe('seconds that the health checks keep running after its change'),
 });
 
 const finding = z.object({
@@ -63,7 +64,9 @@ const finding = z.object({
   object: z.string().describe('the object with the problem'),
   expected: z.string(),
   found: z.string(),
+  message: z.string().exactOptional().describe('the problem as a sentence'),
   remedy: z.string().describe('how to fix it'),
+  effect: z.enum(EFFECTS).exactOptional().describe('the cost that it reports'),
 });
 
 const actor = z.object({

@@ -106,6 +106,7 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
       ...about,
       expected: `a budget that allows to evict ${names}`,
       found: `${ruleOf(budget)} with ${expectedPods} pods never allows it`,
+      message: `The drain would never end, because this budget never allows an eviction. It has ${ruleOf(budget)}, and covers ${expectedPods === 1 ? '1 pod' : `${expectedPods} pods`}.`,
       remedy: wayOut(budget, covered),
     });
   if (allowed === 0)

@@ -46,6 +46,7 @@ function interruption({ name: node, keepsVm }: Change): Finding {
   return warning({
     node,
     object: 'the Kubernetes API',
+    effect: 'downtime',
     expected: 'another control plane that answers meanwhile',
     found: `${node} is the only one`,
     remedy: `kubectl and controllers stop until ${until}; pods on other nodes keep running`,

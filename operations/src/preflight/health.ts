@@ -10,6 +10,8 @@ export function healthFindings(health: HealthReport, first?: string): Finding[] 
   const usual = 'fix it first. Details: npx prox-ops health';
   return [
     ...blockingFailures(health, first).map((failure) => blocker({ ...failure, remedy: failure.remedy || usual })),
-    ...ignoredFailures(health).map((failure) => warning({ ...failure, remedy: ignored })),
+    ...ignoredFailures(health).map((failure) =>
+      warning({ ...failure, message: `This health check already fails: ${failure.found}`, remedy: ignored }),
+    ),
   ];
 }

@@ -18,6 +18,7 @@ export function lossFindings(
   isSilent: boolean,
 ): Finding[] {
   const expected = 'another copy of the data';
+  const effect = 'data loss';
   const about = (copy: LastCopy): Pick<Finding, 'object' | 'found'> => ({
     object: describeCopy(copy),
     found: copy.why,
@@ -33,14 +34,14 @@ export function lossFindings(
   return [
     ...refused.map((copy) => {
       const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
-      return blocker({ node, expected, remedy, ...about(copy) });
+      return blocker({ node, expected, remedy, effect, ...about(copy) });
     }),
     ...[...accepted].map(([remedy, copies]) => {
       const all = {
         object: `${copies.length} volumes`,
         found: `no other copy is known of ${copies.map(({ name }) => name).join(', ')}`,
       };
-      return warning({ node, expected, remedy, ...(copies.length === 1 ? about(copies[0]) : all) });
+      return warning({ node, expected, remedy, effect, ...(copies.length === 1 ? about(copies[0]) : all) });
     }),
   ];
 }

@@ -2,7 +2,7 @@ import { hasEnded } from '../clients/podLife.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
 import { listed } from '../runtime/errors.js';
 import { isAccepted } from '../storage/acceptance.js';
-import type { Departure, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
+import type { Departure, Earlier, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy } from '../storage/guard.js';
@@ -61,6 +61,30 @@ function keptOn(node: string, { disks, dataDisks }: Snapshot): KeptPlaces {
   return { ...disks?.[node]?.places, paths: dataDisks[node] ?? [] };
 }
 
+interface LastCopies {
+  /** The nodes that the same run changes first, and how they leave. */
+  before: NodeChange[];
+  earlier: Earlier;
+  copies: LastCopy[];
+  /** Those that are deleted with the VM. */
+  lost: LastCopy[];
+  /** Those that stay on its data disk. */
+  waiting: LastCopy[];
+}
+
+/** The data that only this node has when it leaves. @param changes the whole rollout. */
+export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot: Snapshot): LastCopies {
+  const { name: node, keepsVm, keepsDataDisk } = change;
+  const unmoved = systemsOf(snapshot).filter((system) => !system.evacuation || stays(system, change, snapshot));
+  const before = changes
+    .slice(0, changes.indexOf(change))
+    .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
+  const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
+  const copies = unmoved.flatMap((system) => system.lastCopies(node, [], earlier));
+  const kept = keepsDataDisk ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
+  return { before, earlier, copies, lost: keepsVm ? [] : kept.lost, waiting: kept.waiting };
+}
+
 /**
  * Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too.
  * @param moving pods that start on other nodes while this one is away
@@ -73,21 +97,14 @@ export function nodeStorageFindings(
 ): Finding[] {
   const { name: node, keepsVm, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
-  const others = systems.filter((system) => !system.evacuation || stays(system, change, snapshot));
-  const before = changes
-    .slice(0, changes.indexOf(change))
-    .filter(({ action }) => action !== 'add' && action !== 'kubernetes');
-  const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
-  const copies = others.flatMap((system) => system.lastCopies(node, [], earlier));
-  const kept = keepsDataDisk ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
+  const { before, earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
   const departure = departureIn(change, snapshot);
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, earlier });
-  const lost = keepsVm ? [] : kept.lost;
   const directories = directoriesOn(node, systems);
   // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
   const isNeeded = (copy: LastCopy): boolean => {
     const accepted = isAccepted(copy, settings);
-    if (kept.waiting.includes(copy)) return copy.remote === true || !accepted;
+    if (waiting.includes(copy)) return copy.remote === true || !accepted;
     if (copy.remote) return accepted || keepsVm === true;
     return keepsVm === true && !accepted && directories.has(copy.name);
   };
@@ -110,7 +127,7 @@ export function nodeStorageFindings(
       }),
     ),
     ...separated,
-    ...kept.waiting
+    ...waiting
       .filter(
         (copy) =>
           ![...obstacles, ...separated].some(({ object }) => [copy.object, describeCopy(copy)].includes(object)),
@@ -118,6 +135,7 @@ export function nodeStorageFindings(
       .map((copy) =>
         warning({
           ...unavailable(node, describeCopy(copy)),
+          effect: 'downtime',
           found: copy.why,
           remedy: 'its data stays on the data disk, and its workload waits until the node is back',
         }),

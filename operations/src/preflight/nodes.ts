@@ -71,10 +71,12 @@ function notReady(
   const finding = blocksRollout(name, changes) && !accepted.includes(name) ? blocker : warning;
   const off = guests.find((guest) => guest.name === name && !guest.running);
   const planned = changes.find((change) => change.name === name);
+  const found = `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`;
   return finding({
     object: `node ${name}`,
     expected: 'all other nodes Ready and without pressure before a node is drained',
-    found: `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`,
+    found,
+    message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${found}`,
     // prox-ops itself stops the VM of a node that it replaces.
     remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox; if that does not help, ${repair}` : repair,
   });
@@ -100,6 +102,7 @@ function cordons(node: Node, changes: Change[]): Found {
   return (changes.some((change) => change.name !== name) ? blocker : warning)({
     ...about,
     found: 'not cordoned by prox-ops',
+    message: `No other node is drained while ${name} is cordoned. It was not cordoned by prox-ops.`,
     remedy: `prox-ops does not uncordon it. When it may run pods again: kubectl uncordon ${name}`,
   });
 }

@@ -60,13 +60,14 @@ function merged(warnings: Finding[]): Finding[] {
       found: `${first.found}; ${next.found}`,
       remedy: `${first.remedy}; ${next.remedy}`,
     };
+    if (!next.effect) delete both?.effect;
     byObject.set(next.object, both ?? next);
   }
   return [...byObject.values()];
 }
 
 /** Rook and Longhorn bind these to their node, and recreate them when it is back. */
-function isStorageDaemon({ metadata: { labels = {} } }: Pod): boolean {
+export function isStorageDaemon({ metadata: { labels = {} } }: Pod): boolean {
   return (
     /^rook-ceph-(mon|osd|crashcollector|exporter)/.test(labels['app'] ?? '') ||
     labels['longhorn.io/component'] === 'instance-manager'
@@ -74,7 +75,7 @@ function isStorageDaemon({ metadata: { labels = {} } }: Pod): boolean {
 }
 
 /** What each emptyDir of the pod seems to hold. Kubernetes does not know, so names decide. */
-function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
+export function emptyDirsOf(pod: Pod): ('data' | 'scratch' | 'unknown')[] {
   const { volumes = [], containers = [] } = pod.spec ?? {};
   const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts);
   const hasClaim = volumes.some(({ persistentVolumeClaim }) => persistentVolumeClaim);
@@ -102,7 +103,7 @@ function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 
-type Text = Pick<Finding, 'expected' | 'found' | 'remedy'> & Partial<Pick<Finding, 'topic' | 'object'>>;
+type Text = Pick<Finding, 'expected' | 'found' | 'remedy'> & Partial<Pick<Finding, 'topic' | 'object' | 'effect'>>;
 
 function warningAbout(pods: Pod[], text: Text): Finding {
   return warning({ ...about(pods), ...text });
@@ -111,6 +112,7 @@ function warningAbout(pods: Pod[], text: Text): Finding {
 function lostData(pods: Pod[]): Finding {
   return warningAbout(pods, {
     topic: 'pod',
+    effect: 'data loss',
     expected: 'its data on a PersistentVolume',
     found: `an emptyDir, whose data is deleted (deleteEmptyDirData): ${listed(pods.map(fullName))}`,
     remedy: 'if you need the data, copy it or give the workload a volume first',
@@ -122,6 +124,7 @@ function lostFiles(groups: Pod[][]): Finding {
   return warningAbout(groups.flat(), {
     topic: 'pod',
     object: 'emptyDir volumes',
+    effect: 'data loss',
     expected: 'only temporary files in them',
     found: `their data is deleted (deleteEmptyDirData): ${groups.map((pods) => about(pods).object).join('; ')}`,
     remedy: 'nothing to do if the data is temporary',
@@ -140,6 +143,7 @@ function notRecreated(pods: Pod[]): Finding {
 
 function pending(pods: Pod[], why: string): Finding {
   return warningAbout(pods, {
+    effect: 'downtime',
     expected: 'another node that can run it',
     found: why,
     remedy: `it stays Pending until ${about(pods).node ?? 'its node'} is back`,

@@ -102,6 +102,7 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
       object: `pod ${fullName(pod)}`,
       expected: 'a pod that a drain may evict',
       found: verdict.why,
+      message: `The drain stops at this pod, because ${verdict.why}.`,
       remedy: `that setting applies to all pods. To give up only this one: ${ownerOf(pod) ? `kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}` : deleteCommand(pod)}`,
     });
   });

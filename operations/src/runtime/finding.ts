@@ -17,6 +17,8 @@ export const TOPICS = [
 ] as const;
 type Topic = (typeof TOPICS)[number];
 
+export const EFFECTS = ['data loss', 'downtime'] as const;
+
 /** A problem that a rollout would have. */
 export interface Finding extends Mismatch {
   /** blocker: the rollout would stop, or must not start. warning: it continues, at this cost or after this wait. */
@@ -28,6 +30,8 @@ export interface Finding extends Mismatch {
   object: string;
   /** What to do. */
   remedy: string;
+  /** It reports only this cost of a change. */
+  effect?: (typeof EFFECTS)[number];
 }
 
 /** One finding, several or none. */

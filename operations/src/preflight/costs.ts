@@ -1,0 +1,78 @@
+import type { Pod } from '../clients/kubernetesObjects.js';
+import { isServing } from '../clients/podLife.js';
+import { whyNot } from '../scheduler/fit.js';
+import { covers, Scene } from '../scheduler/scene.js';
+import type { LastCopy } from '../storage/backend.js';
+import { lastReplicasOn } from '../workloads/lastReplicas.js';
+import { workloadOf } from '../workloads/objects.js';
+import { byWorkload, isReplica } from '../workloads/replicas.js';
+import { lastCopiesOn } from './nodeStorage.js';
+import { drainOf, movingPods, type Drain } from './pods.js';
+import { emptyDirsOf, isStorageDaemon } from './podWarnings.js';
+import type { PreflightRequest } from './request.js';
+import type { KubernetesState, Snapshot } from './snapshot.js';
+
+/** A workload that has no Ready pod for some time. */
+export interface Outage {
+  workload: string;
+  node: string;
+  until: 'the node is back' | 'it has started on another node';
+  /** Why the other nodes cannot run it. */
+  reasons: string[];
+}
+
+/** A workload whose emptyDir volumes may hold more than temporary files. */
+export interface EmptyDirs {
+  workload: string;
+  /** Judged by the names of the volumes. */
+  looksLikeData: boolean;
+}
+
+/** What the findings with an `effect` report, as facts about each volume and workload. */
+export interface Costs {
+  outages: Outage[];
+  emptyDirs: EmptyDirs[];
+  lost: (LastCopy & { node: string })[];
+}
+
+/** What these changes cost if nothing blocks them. Each must drain its node. Pure. */
+export function costsOf(snapshot: Snapshot, state: KubernetesState, { changes, settings }: PreflightRequest): Costs {
+  const scene = new Scene(state);
+  const drains = changes.map(({ name }) => drainOf(name, scene, settings, state.controllers));
+  const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
+  return {
+    outages: drains.flatMap((drain) => outagesOf(drain, state)),
+    emptyDirs: [...byWorkload(evicted)].flatMap(([workload, pods]) => {
+      const kinds = pods.flatMap(emptyDirsOf).filter((kind) => kind !== 'scratch');
+      return kinds.length > 0 ? [{ workload, looksLikeData: kinds.includes('data') }] : [];
+    }),
+    lost: changes.flatMap((change) =>
+      lastCopiesOn(change, changes, snapshot).lost.map((copy) => ({ ...copy, node: change.name })),
+    ),
+  };
+}
+
+function outagesOf(drain: Drain, state: KubernetesState): Outage[] {
+  const { node, recreated, emptied } = drain;
+  const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
+  const paced = lastReplicasOn(node, state).flatMap(({ workload, required }) => (required ? [workload] : []));
+  const moving = movingPods(drain);
+  const serving = recreated.filter((pod) => isServing(pod) && isReplica(pod) && !isStorageDaemon(pod));
+  return [...byWorkload(serving)].flatMap(([workload, pods]): Outage[] => {
+    if (available.has(workload)) return [];
+    if (!pods.some((pod) => moving.includes(pod)))
+      return [{ workload, node, until: 'the node is back', reasons: whyOnlyHere(pods, drain) }];
+    // The drain, or a budget, keeps one of several pods until another one is Ready.
+    const hasBudget = pods.length > 1 && pods.some((pod) => state.budgets.some((budget) => covers(budget, pod)));
+    if (hasBudget || paced.includes(workload)) return [];
+    return [{ workload, node, until: 'it has started on another node', reasons: [] }];
+  });
+}
+
+/** Control planes usually run no applications, so their taint is named only if nothing else is in the way. */
+function whyOnlyHere(pods: Pod[], { node, emptied }: Drain): string[] {
+  const others = emptied.nodes.filter(({ metadata }) => metadata.name !== node);
+  const all = [...new Set(pods.flatMap((pod) => others.flatMap((other) => whyNot(pod, other, emptied) ?? [])))];
+  const unusual = all.filter((why) => !why.includes('node-role.kubernetes.io/control-plane'));
+  return unusual.length > 0 ? unusual : all;
+}

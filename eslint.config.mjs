@@ -51,7 +51,12 @@ const FLOORS = {
     ['migrations'],
   ],
   driver: [['run'], ['stack'], ['engine'], ['plan'], ['show'], ['policyCheck'], ['rollout'], ['features'], ['cli']],
-  'driver/features': [['adopt', 'orphans', 'power', 'secrets', 'verify'], ['destroy', 'init'], ['rebuild'], ['backup']],
+  'driver/features': [
+    ['adopt', 'orphans', 'power', 'secrets', 'verify'],
+    ['destroy', 'init', 'inspect'],
+    ['rebuild'],
+    ['backup'],
+  ],
 };
 
 const NOT_LAB = '^@prox-ops/lab';

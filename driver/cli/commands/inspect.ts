@@ -1,0 +1,49 @@
+import { apiServersOf } from '@prox-ops/operations/clients/apiServers';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { realClock } from '@prox-ops/operations/runtime/clock';
+import semver from 'semver';
+import { provideTalosctl } from '../../engine/talosctl';
+import { findKubeconfig, findTalosconfig, type CredentialOptions } from '../../features/inspect/credentials';
+import { inspectCluster, type Target } from '../../features/inspect/inspect';
+import { inspectionText } from '../../features/inspect/view';
+import { CommandError, ExitCode } from '../../run/exit';
+import { secrets } from '../../run/secretFilter';
+
+export interface InspectOptions extends CredentialOptions, Target {
+  json?: boolean;
+}
+
+/** Version of the output of `--json`. Increase it when the meaning of a field changes. */
+const JSON_VERSION = 1;
+/** Milliseconds. A person waits, and a wrong address is more likely than a VIP that moves. */
+const RETRY_FOR = 3_000;
+
+/** `prox-ops inspect`: the preflight for a cluster that has no project. Nothing that it imports may load Pulumi. */
+export async function inspectCommand(options: InspectOptions): Promise<ExitCode> {
+  const target = targetOf(options);
+  const kubeconfig = findKubeconfig(options);
+  const talosconfig = findTalosconfig(options);
+  await provideTalosctl();
+  const { context } = kubeconfig;
+  process.stderr.write(`Reading ${context} with the Talos context ${talosconfig.context} …\n`);
+  const kubernetes = new KubernetesClient(kubeconfig.text, realClock, RETRY_FOR);
+  const talos = new TalosCli(talosconfig.text);
+  const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
+  const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));
+  const json = { version: JSON_VERSION, context, ...found };
+  process.stdout.write(`${options.json === true ? JSON.stringify(json, null, 2) : inspectionText(context, found)}\n`);
+  return found.inPlace.ready ? ExitCode.ok : ExitCode.blocked;
+}
+
+function targetOf(options: Target): Target {
+  const target: Target = {};
+  for (const part of ['talos', 'kubernetes'] as const) {
+    const typed = options[part];
+    if (typed === undefined) continue;
+    const version = semver.valid(/^v?\d+\.\d+$/.test(typed) ? `${typed}.0` : typed);
+    if (version === null) throw new CommandError(`--${part}: expected a release like v1.13 or v1.13.2, found ${typed}`);
+    target[part] = `v${version}`;
+  }
+  return target;
+}

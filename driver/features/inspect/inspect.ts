@@ -1,0 +1,163 @@
+import { admissionFindings } from '@prox-ops/operations/preflight/admission';
+import { costsOf, type Costs, type Outage } from '@prox-ops/operations/preflight/costs';
+import { findProblems } from '@prox-ops/operations/preflight/findProblems';
+import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
+import type { NodeChange, PreflightRequest } from '@prox-ops/operations/preflight/request';
+import type { Clock } from '@prox-ops/operations/runtime/contract';
+import { distinct, findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
+import semver from 'semver';
+import { isSupportedKubernetes } from '../../../config/versions';
+import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
+
+/** The releases to upgrade to. Without them, the path between releases is not checked. */
+export interface Target {
+  talos?: string;
+  kubernetes?: string;
+}
+
+/** The preflight of one way to upgrade all nodes. */
+export interface Outlook {
+  /** Nothing blocks it, and nothing essential is unchecked. */
+  ready: boolean;
+  blockers: Finding[];
+  warnings: Finding[];
+  lost: Costs['lost'];
+  storage: Record<string, NodeStorage[]>;
+}
+
+export interface Inspection extends Omit<Costs, 'lost'> {
+  nodes: InspectedNode[];
+  target: Target;
+  inPlace: Outlook;
+  replacement: Outlook;
+  notChecked: Gap[];
+}
+
+const { blocker } = findingsAbout('version');
+
+/** The preflight of `plan` for every node of a cluster, once in place and once as a replacement. Stores nothing. */
+export async function inspectCluster(clients: Clients, target: Target, clock: Clock): Promise<Inspection> {
+  const live = await readLiveCluster(clients, clock);
+  const { nodes, snapshot, state } = live;
+  const [inPlace, replacement] = [requestOf(live, target, true), requestOf(live, target, false)];
+  // Both ways drain the same pods.
+  const admission = await admissionFindings(live.kubernetes, state, inPlace);
+  const notChecked = [...gapsOf(live, admission), ...outOfReach(target)];
+  const outlook = (request: PreflightRequest): Outlook => {
+    const { findings, storage } = findProblems(snapshot, request, controlPlanesOf(nodes));
+    const all = [...unsupported(nodes, target), ...findings, ...admission].filter(
+      ({ topic }) => topic !== 'reachability',
+    );
+    const blockers = all.filter(({ severity }) => severity === 'blocker');
+    return {
+      ready: blockers.length === 0 && !notChecked.some(({ essential }) => essential),
+      blockers,
+      warnings: all.filter(({ severity }) => severity === 'warning'),
+      lost: costsOf(snapshot, state, request).lost,
+      storage,
+    };
+  };
+  const { outages, emptyDirs } = costsOf(snapshot, state, inPlace);
+  return {
+    nodes,
+    target,
+    inPlace: outlook(inPlace),
+    replacement: outlook(replacement),
+    emptyDirs,
+    outages: [...apiOutage(nodes), ...outages],
+    notChecked,
+  };
+}
+
+function requestOf(live: LiveCluster, target: Target, keepsVm: boolean): PreflightRequest {
+  const { nodes, settings, linstorController } = live;
+  const changes = nodes.map(({ name, role, address, talos, kubernetes }): NodeChange => ({
+    ...{ name, role, address, action: 'replace' },
+    ...((target.talos ?? target.kubernetes) !== undefined && { release: { talos, kubernetes, ...target } }),
+    ...(keepsVm && { keepsVm }),
+    ...(hasDataDisk(name, live) && { keepsDataDisk: true }),
+    // Only the checks of Proxmox read these.
+    ...{ vmId: 0, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
+  }));
+  return { changes, prepare: [], settings, ...(linstorController && { linstorController }) };
+}
+
+/** Only a machine that answers can show that a device is not a part of its system disk. */
+function hasDataDisk(node: string, { snapshot }: LiveCluster): boolean {
+  const paths = snapshot.dataDisks[node];
+  const copies = systemsOf(snapshot).flatMap((system) => [...system.copies(node), ...system.lastCopies(node, [])]);
+  return paths !== undefined && (paths.length > 0 || copies.some(({ place }) => place === 'device'));
+}
+
+/** For a plan, the stack file's validation refuses these releases. */
+function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
+  const pairs = nodes.map((node) => ({ ...node, ...target }));
+  return distinct(
+    pairs.flatMap(({ talos, kubernetes }) => {
+      if (!semver.valid(talos) || !semver.valid(kubernetes)) return [];
+      const verdict = isSupportedKubernetes(talos, kubernetes);
+      if (verdict.ok) return [];
+      const { expected, found } = verdict;
+      return verdict.wrong === 'talos'
+        ? blocker({
+            ...{ object: 'Talos', expected, found },
+            message: `prox-ops does not support Talos ${talos}. It needs ${expected}.`,
+            remedy: 'upgrade an older cluster with talosctl first; for a newer release, update prox-ops',
+          })
+        : blocker({
+            ...{ object: 'Kubernetes', expected, found },
+            message: `Talos ${talos} does not support Kubernetes ${kubernetes}.`,
+            remedy: `use ${expected}`,
+          });
+    }),
+  );
+}
+
+function apiOutage(nodes: InspectedNode[]): Outage[] {
+  const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
+  if (!only || others.length > 0) return [];
+  const reasons = ['it has only one control plane'];
+  return [{ workload: 'the Kubernetes API', node: only.name, until: 'the node is back', reasons }];
+}
+
+function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Finding[]): Gap[] {
+  const { etcd, linstor, dataDisks } = snapshot;
+  const silent = nodes.filter(({ name }) => dataDisks[name] === undefined).map(({ name }) => name);
+  const gap = (essential: boolean, what: string, why: string | false | undefined): Gap[] =>
+    why ? [{ what, why, essential }] : [];
+  return [
+    ...gap(true, 'etcd and the API servers', 'trouble' in etcd && whyNoEtcd(etcd.trouble)),
+    ...gap(true, 'The volumes in LINSTOR', linstor && 'trouble' in linstor && linstor.trouble),
+    ...gap(true, [...refused.kinds].sort().join(', '), refused.kinds.size > 0 && 'this kubeconfig may not read them'),
+    ...gaps,
+    ...gap(
+      false,
+      `The disks of ${silent.join(', ')}`,
+      silent.length > 0 && 'Talos did not answer, so all their data counts as being on the system disk',
+    ),
+    ...gap(
+      false,
+      'Whether a webhook or a policy refuses evictions',
+      refused.dryRuns
+        ? 'this kubeconfig may not send the dry runs that would show it'
+        : admission.find(({ topic }) => topic === 'reachability')?.found,
+    ),
+  ];
+}
+
+function whyNoEtcd(trouble: string): string {
+  if (/x509:|tls:/.test(trouble))
+    return 'the control planes do not accept this talosconfig. It may have expired, or belong to another cluster: see --talos-context';
+  return trouble.replace(/^expected the etcd member list from a control plane; found /, 'no control plane answered. ');
+}
+
+function outOfReach({ talos, kubernetes }: Target): Gap[] {
+  const path = { what: 'The path to a certain release', why: 'name one with --talos or --kubernetes' };
+  return [
+    ...((talos ?? kubernetes) === undefined ? [path] : []),
+    {
+      what: 'Proxmox, images and machine configurations',
+      why: 'npx prox-ops plan checks them once the cluster is adopted. A disk other than the system disk counts as kept here',
+    },
+  ].map((gap) => ({ ...gap, essential: false }));
+}

@@ -1,0 +1,144 @@
+import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import type { Node } from '@prox-ops/operations/clients/kubernetesObjects';
+import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
+import { isBroken } from '@prox-ops/operations/cluster/nodes';
+import { readCluster } from '@prox-ops/operations/preflight/findProblems';
+import type { KubernetesState, Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import type { Clock, ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract';
+import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/settings';
+import { realDeps } from '@prox-ops/operations/step/step';
+import { pinnedImage } from '../../../tools/pins';
+import { CommandError } from '../../run/exit';
+import { Findings } from '../adopt/findings';
+import { CONTROLLER, readLinstor } from '../adopt/liveLinstor';
+import { mostCommon } from '../adopt/properties';
+import { readOnly, type Refused } from './readOnly';
+
+export type Clients = Pick<Session, 'kubernetes' | 'talos' | 'apiServers'>;
+
+export interface InspectedNode {
+  name: string;
+  role: 'controlplane' | 'worker';
+  address: string;
+  talos: string;
+  kubernetes: string;
+}
+
+/** Something that could not be checked. */
+export interface Gap {
+  what: string;
+  why: string;
+  /** `plan` would not pass without it. */
+  essential: boolean;
+}
+
+export interface LiveCluster {
+  /** In the order of a rollout. */
+  nodes: InspectedNode[];
+  snapshot: Snapshot;
+  state: KubernetesState;
+  settings: Settings;
+  linstorController?: { namespace: string; selector: string };
+  /** Cannot write. It adds to `refused`. */
+  kubernetes: Kubernetes;
+  refused: Refused;
+  gaps: Gap[];
+}
+
+/** Without one of these, the preflight would report problems that do not exist. */
+const BASIC = /^(nodes|pods|namespaces|persistent\w+|(storageclasses|csinodes)\.storage\..*|\w+\.(apps|policy))$/;
+
+/** What a node's API server answers to a kubeconfig that was made for a proxy in front of it. */
+const OTHER_CREDENTIALS = /certificate|answers 40[13]/;
+
+class NoProxmox extends ProxmoxClient {
+  override site(): Promise<never> {
+    return Promise.reject(new Error('not asked'));
+  }
+}
+
+/** The snapshot of a plan, for a cluster without a stack file. @throws CommandError if Kubernetes cannot be read. */
+export async function readLiveCluster(clients: Clients, clock: Clock): Promise<LiveCluster> {
+  const refused: Refused = { kinds: new Set(), dryRuns: false };
+  const kubernetes = readOnly(clients.kubernetes, refused);
+  const nodes = await readNodes(clients.kubernetes);
+  const gaps: Gap[] = [];
+  const findings = new Findings();
+  const found = await readLinstor(kubernetes, undefined, findings);
+  for (const why of findings.problems) gaps.push({ what: 'The volumes in LINSTOR', why, essential: true });
+  const { namespace = '', clientSecret, pools = [] } = found ?? {};
+  const linstor = found && { namespace, selector: CONTROLLER, ...(clientSecret !== undefined && { clientSecret }) };
+  const settings: Settings = {
+    ...DEFAULT_SETTINGS,
+    probeImage: pinnedImage('agnhost'),
+    linstorGuardEnabled: findings.problems.length === 0,
+    linstorStoragePool: mostCommon(pools) ?? DEFAULT_SETTINGS.linstorStoragePool,
+  };
+  const notReady = async (address?: string): Promise<string | undefined> => {
+    const why = await clients.apiServers.notReady(address);
+    if (why === undefined || !OTHER_CREDENTIALS.test(why)) return why;
+    gaps.push({ what: `The API server at ${address}`, why: `this kubeconfig is not for it: ${why}`, essential: false });
+    return undefined;
+  };
+  const session: Session = {
+    kubernetes,
+    talos: clients.talos,
+    apiServers: { ...clients.apiServers, notReady },
+    proxmox: new NoProxmox('', ''),
+    ...(linstor && { linstor: new LinstorClient(linstorTransport(kubernetes, linstor)) }),
+  };
+  const access: ClusterAccess = {
+    // The session has the credentials.
+    ...{ clusterName: '', kubeconfig: '', talosconfig: '', proxmoxEndpoint: '', proxmoxToken: '' },
+    controlPlanes: controlPlanesOf(nodes),
+  };
+  const deps = { ...realDeps, connect: () => Promise.resolve(session), env: {} };
+  const snapshot = await readCluster(access, settings, { clock, deps });
+  const basic = [...refused.kinds].filter((kind) => BASIC.test(kind));
+  if (basic.length > 0) throw mayNotList(basic);
+  if ('trouble' in snapshot.kubernetes)
+    throw new CommandError(`Could not read the cluster from the Kubernetes API: ${snapshot.kubernetes.trouble}`);
+  const state = snapshot.kubernetes.value;
+  const linstorController = linstor && { linstorController: { namespace, selector: CONTROLLER } };
+  return { nodes, snapshot, state, settings, ...linstorController, kubernetes, refused, gaps };
+}
+
+export function controlPlanesOf(nodes: InspectedNode[]): string[] {
+  return nodes.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
+}
+
+/** Broken nodes come last: the first node of a rollout is excused, because its replacement may repair it. */
+async function readNodes(kubernetes: Kubernetes): Promise<InspectedNode[]> {
+  const all = (await kubernetes.list<Node>('/api/v1/nodes').catch(explainFailure)) ?? [];
+  const rank = (node: Node): number => (isBroken(node) ? 2 : Number(described(node).role === 'worker'));
+  const byName = (a: Node, b: Node): number => a.metadata.name.localeCompare(b.metadata.name, 'en', { numeric: true });
+  const nodes = all.toSorted((a, b) => rank(a) - rank(b) || byName(a, b)).map(described);
+  if (nodes.some(({ talos }) => talos !== '')) return nodes;
+  throw new CommandError('No node of this cluster runs Talos. Choose another cluster with --context or --kubeconfig.');
+}
+
+function described({ metadata, status }: Node): InspectedNode {
+  return {
+    name: metadata.name,
+    role: metadata.labels?.['node-role.kubernetes.io/control-plane'] === undefined ? 'worker' : 'controlplane',
+    address: status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? metadata.name,
+    talos: /^Talos \((v[^)]+)\)/.exec(status?.nodeInfo?.osImage ?? '')?.[1] ?? '',
+    kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
+  };
+}
+
+function explainFailure(error: unknown): never {
+  if (error instanceof KubernetesError && error.status === 403) throw mayNotList(['nodes']);
+  if (!(error instanceof KubernetesError || error instanceof KubernetesUnreachable)) throw error;
+  throw new CommandError(
+    `Could not read the nodes from the Kubernetes API (${error.message}). Check that this works with the same kubeconfig: kubectl get nodes`,
+  );
+}
+
+function mayNotList(kinds: string[]): CommandError {
+  return new CommandError(
+    `Nothing was checked, because this kubeconfig may not list ${kinds.sort().join(', ')}. Use one that may read the whole cluster. It needs no permission to write.`,
+  );
+}

@@ -1,0 +1,219 @@
+import type { Outage } from '@prox-ops/operations/preflight/costs';
+import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { groupedBy, printable } from '../../run/format';
+import { wrapped } from '../../show/table';
+import type { Inspection, Outlook } from './inspect';
+
+/** One problem, with all nodes that have it. */
+type Shared = Finding & { nodes: string[] };
+
+/** Longer lines are hard to read, also in a wide terminal. */
+const WIDEST = 110;
+
+const WAYS = {
+  both: 'In place and in a replacement:',
+  inPlace: 'Only in place:',
+  replacement: 'Only in a replacement:',
+};
+
+const SAFE: Partial<Record<NodeStorage['fate'], string>> = {
+  stays: 'stays on a data disk',
+  moved: 'is moved to other nodes first',
+  rebuilt: 'is copied again from other nodes, if they have it',
+};
+
+/** The report for a person. The result comes last, where a terminal shows it. */
+export function inspectionText(context: string, found: Inspection): string {
+  const none = isIncomplete(found) ? 'None found, but see NOT CHECKED.' : 'None found.';
+  const lines = [
+    ...heading(context, found),
+    ...section('BLOCKERS', blockerLines(found), none),
+    ...section('DATA AT RISK', dataLines(found, none)),
+    ...section('APPLICATIONS THAT WOULD BE DOWN, IN BOTH WAYS', outageLines(found.outages), none),
+    ...section('WARNINGS', byWay(found, 'warnings')),
+    ...section(
+      'NOT CHECKED',
+      found.notChecked.map(({ what, why, essential }) => `${essential ? '?' : '-'} ${what}: ${why}.`),
+    ),
+    ...section('RESULT', result(found)),
+  ];
+  const width = process.stdout.isTTY ? Math.min(process.stdout.columns || 80, WIDEST) : Infinity;
+  return lines.map((line) => wrapped(printable(line), width, /^ *([✗!?-] |-> )?/.exec(line)?.[0].length)).join('\n');
+}
+
+function heading(context: string, { nodes, target }: Inspection): string[] {
+  const withRole = (role: string): number => nodes.filter((node) => node.role === role).length;
+  const releases = (part: 'talos' | 'kubernetes'): string =>
+    [...new Set(nodes.map((node) => node[part] || 'unknown'))].join(' and ') +
+    (target[part] === undefined ? '' : ` -> ${target[part]}`);
+  const size = `${count(withRole('controlplane'), 'control plane')}, ${count(withRole('worker'), 'worker')}`;
+  return [
+    `${context}: ${size}, Talos ${releases('talos')}, Kubernetes ${releases('kubernetes')}`,
+    '',
+    'An upgrade drains one node at a time, and changes it in one of two ways:',
+    '- In place: the machine reboots into the new release, and keeps all its disks.',
+    '- Replacement: the node gets a new VM. Its system disk is deleted, and its data disks are kept.',
+  ];
+}
+
+function section(title: string, lines: string[], otherwise?: string): string[] {
+  const body = lines.length > 0 ? lines : otherwise === undefined ? [] : [otherwise];
+  return body.length > 0 ? ['', title, ...indented(body)] : [];
+}
+
+function under(title: string, lines: string[]): string[] {
+  return lines.length > 0 ? [title, ...indented(lines)] : [];
+}
+
+function indented(lines: string[]): string[] {
+  return lines.map((line) => `  ${line}`);
+}
+
+/** Losses and downtime have their own sections. */
+function shared(findings: Finding[]): Map<string, Shared> {
+  const others = findings.filter(({ effect }) => effect === undefined);
+  const groups = groupedBy(others, (one) => [one.object, mismatchText(one), one.remedy].join('\n'));
+  return new Map(
+    [...groups].map(([key, same]) => [
+      key,
+      { ...same[0]!, nodes: [...new Set(same.flatMap(({ node }) => node ?? []))] },
+    ]),
+  );
+}
+
+function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplacement: string[] = []): string[] {
+  const [inPlace, replacement] = [shared(found.inPlace[list]), shared(found.replacement[list])];
+  const lines = (own: Map<string, Shared>, other: Map<string, Shared>, inBoth: boolean): string[] =>
+    [...own].flatMap(([key, finding]) => (other.has(key) === inBoth ? findingLines(finding) : []));
+  return [
+    ...under(WAYS.both, lines(inPlace, replacement, true)),
+    ...under(WAYS.inPlace, lines(inPlace, replacement, false)),
+    ...under(WAYS.replacement, [...lines(replacement, inPlace, false), ...moreOfReplacement]),
+  ];
+}
+
+function findingLines({ severity, object, nodes, remedy, ...wrong }: Shared): string[] {
+  return [
+    `${severity === 'blocker' ? '✗' : '!'} ${object}${nodes.length > 0 ? `, on ${nodes.join(', ')}` : ''}`,
+    `    ${sentence(mismatchText(wrong, 'check'))}`,
+    `    -> ${remedy}`,
+  ];
+}
+
+function blockerLines(found: Inspection): string[] {
+  const volumes = lostVolumes(found.replacement);
+  const losses = `✗ ${count(volumes, 'volume')} would be lost: see DATA AT RISK.`;
+  return byWay(found, 'blockers', volumes > 0 ? [losses] : []);
+}
+
+function lostVolumes({ lost }: Outlook): number {
+  return new Set(lost.filter(({ dispensable }) => dispensable === undefined).map(({ name }) => name)).size;
+}
+
+function dataLines({ emptyDirs, replacement }: Inspection, none: string): string[] {
+  const names = (looksLikeData: boolean): string[] =>
+    emptyDirs.filter((one) => one.looksLikeData === looksLikeData).map(({ workload }) => workload);
+  const unclear = names(false).join(', ');
+  const ofDrain = [
+    ...explained(
+      names(true).map((name) => `! ${name}`),
+      'A drain deletes emptyDir volumes, and these seem to hold data.',
+      '-> if you need the data, copy it or give the workload a PersistentVolume first',
+    ),
+    ...explained(
+      unclear === '' ? [] : [`! ${unclear}`],
+      'A drain deletes their emptyDir volumes. That is harmless if the files are temporary.',
+    ),
+  ];
+  const lost = lossLines(replacement);
+  return [
+    ...under(WAYS.both, ofDrain.length > 0 ? ofDrain : [none]),
+    ...(lost.length > 0
+      ? under('Only in a replacement (an upgrade in place keeps this data):', lost)
+      : under(WAYS.replacement, [none])),
+    ...under('What a replacement does with other volumes:', keptLines(replacement)),
+  ];
+}
+
+function explained(items: string[], ...explanation: string[]): string[] {
+  return items.length > 0 ? [...items, ...explanation.map((line) => `    ${line}`)] : [];
+}
+
+/** Each volume once, and each remedy once, after the volumes that it is for. */
+function lossLines({ lost }: Outlook): string[] {
+  const blocking = lost.toSorted((a, b) => Number(a.dispensable !== undefined) - Number(b.dispensable !== undefined));
+  return [...groupedBy(blocking, ({ dispensable, remedy }) => dispensable ?? remedy)].flatMap(([remedy, copies]) => [
+    ...[...groupedBy(copies, ({ name }) => name)].flatMap(([name, same]) => {
+      const { usedBy, why, dispensable } = same[0]!;
+      const others = [...new Set(same.map(({ node }) => node))].slice(1);
+      return explained(
+        [`${dispensable === undefined ? '✗' : '!'} ${name}, used by ${usedBy.join(', ') || 'no pod now'}`],
+        `${sentence(why)}${others.length > 0 ? ` The same applies to ${others.join(', ')}.` : ''}`,
+      );
+    }),
+    `-> ${remedy}`,
+  ]);
+}
+
+function keptLines({ storage }: Outlook): string[] {
+  const all = Object.entries(storage).flatMap(([node, systems]) =>
+    systems.flatMap(({ system, fate }) => (SAFE[fate] ? [{ node, system, fate }] : [])),
+  );
+  return [...groupedBy(all, ({ system, fate }) => `${system} ${fate}`).values()].map((same) => {
+    const { system, fate } = same[0]!;
+    return `- The data of ${system} on ${same.map(({ node }) => node).join(', ')} ${SAFE[fate]}.`;
+  });
+}
+
+function outageLines(outages: Outage[]): string[] {
+  const long = outages.filter(({ until }) => until === 'the node is back');
+  const brief = outages.filter((outage) => !long.includes(outage));
+  const names = (same: Outage[]): string => same.map(({ workload }) => workload).join(', ');
+  return [
+    ...[...groupedBy(long, ({ node }) => node)].flatMap(([node, here]) =>
+      under(
+        `Until ${node} is back, because no other node can run them:`,
+        [...groupedBy(here, ({ reasons }) => reasons.join('; '))].map(
+          ([why, same]) => `! ${names(same)}${why === '' ? '' : ` (${why})`}`,
+        ),
+      ),
+    ),
+    ...under(
+      'Briefly, until their pod has started on another node:',
+      [...groupedBy(brief, ({ node }) => node)].map(([node, same]) => `- from ${node}: ${names(same)}`),
+    ),
+  ];
+}
+
+function isIncomplete({ notChecked }: Inspection): boolean {
+  return notChecked.some(({ essential }) => essential);
+}
+
+function result(found: Inspection): string[] {
+  const verdict = (outlook: Outlook): string => {
+    const blockers = shared(outlook.blockers).size + lostVolumes(outlook);
+    if (blockers > 0) return `blocked by ${count(blockers, 'problem')}.`;
+    return isIncomplete(found) ? 'not known, because the checks marked with ? could not run.' : 'nothing blocks it.';
+  };
+  return [
+    `In place:    ${verdict(found.inPlace)}`,
+    `Replacement: ${verdict(found.replacement)}`,
+    'Nothing was changed. The commands and settings of prox-ops above need an adopted cluster.',
+    'To see what that would take: npx prox-ops adopt --dry-run',
+  ];
+}
+
+function sentence(text: string): string {
+  // Names keep their case.
+  const start = text.replace(
+    /^(expected|its?|the|no|a|only|this|all)\b/,
+    (word) => word[0]!.toUpperCase() + word.slice(1),
+  );
+  return start.endsWith('.') ? start : `${start}.`;
+}
+
+function count(number: number, noun: string): string {
+  return `${number} ${noun}${number === 1 ? '' : 's'}`;
+}

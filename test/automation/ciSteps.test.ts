@@ -33,7 +33,10 @@ describe("the check of a repository's settings", () => {
       /expected a workflow of the branch main, found 'refs\/pull/,
     );
     github.isPrivate = false;
-    await assert.rejects(check({ trustsBranches: true }), { exitCode: 2, message: /found a public one/ });
+    await assert.rejects(check({ trustsBranches: true }), {
+      exitCode: 2,
+      message: /public repository.* ci init --public$/,
+    });
   });
 
   it('fails if another branch or a tag may use the environment, unless all branches are trusted', async () => {

@@ -5,8 +5,8 @@ import { callGitHub, type Repository } from './github';
 export const TRUST_BRANCHES = 'TRUST_ALL_BRANCHES';
 
 export const PUBLIC_REPOSITORY =
-  'expected a private repository, found a public one. A pull request from a fork brings its own workflow, and can send it ' +
-  'to your runner. Make the repository private';
+  'These workflows do not run in a public repository, because a fork could send its own workflow to your runner. ' +
+  'Remove the runner, and let the cluster pull what is merged: npx prox-ops ci init --public';
 
 /** A job that has the credentials of the cluster. */
 export interface GuardedJob {
@@ -28,7 +28,7 @@ export async function requireSafeSettings(repository: Repository, job: GuardedJo
     api.rest.repos.get({ owner, repo }),
   );
   const refused = (problem: string): Blocked => new Blocked(`${owner}/${repo}: ${problem}.`);
-  if (!data.private) throw refused(PUBLIC_REPOSITORY);
+  if (!data.private) throw new Blocked(`${owner}/${repo}: ${PUBLIC_REPOSITORY}`);
   const branch = data.default_branch;
   if (job.ref !== `refs/heads/${branch}`)
     throw refused(`expected a workflow of the branch ${branch}, found '${job.ref}'. Merge the change first`);

@@ -10,9 +10,9 @@ import { rollIfDue } from '../ci/dueRollout';
 import { git, requireCommit, stackFileAt } from '../ci/git';
 import { repositoryFrom } from '../ci/github';
 import { requireSafeSettings, TRUST_BRANCHES } from '../ci/guard';
-import { writeFiles } from '../ci/init/files';
+import { wasPublic, writeFiles } from '../ci/init/files';
 import { instructions } from '../ci/init/instructions';
-import { readCiFacts } from '../ci/init/facts';
+import { readCiFacts, readPublicFacts, readRepository } from '../ci/init/facts';
 import { finding, syncIssue, type ScheduledResult } from '../ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
@@ -32,10 +32,17 @@ import { abortCommand } from './abort';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
 import { rollCommand } from './roll';
 
+export interface CiInitOptions extends CommonOptions {
+  overwrite?: boolean;
+  /** Default: as in the last run. */
+  public?: boolean;
+}
+
 /** `prox-ops ci init`: writes the workflows and a Renovate preset into the repository, and shows what to set up. */
-export async function ciInitCommand(options: CommonOptions & { overwrite?: boolean }): Promise<ExitCode> {
+export async function ciInitCommand(options: CiInitOptions): Promise<ExitCode> {
   const project = projectFrom(options);
-  const facts = await readCiFacts(project);
+  const isPublic = options.public ?? wasPublic(await readRepository(project));
+  const facts = await (isPublic ? readPublicFacts(project) : readCiFacts(project));
   const files = writeFiles(facts, options.overwrite === true);
   const next = instructions(facts, project);
   const text = [

@@ -12,7 +12,7 @@ import { git } from '../git';
 export const STATE_CA = '.github/state-ca.pem';
 
 /** Everything that the generated files depend on. Paths are relative to `root`. */
-export interface CiFacts {
+export interface RepositoryFacts {
   /** Of the Git repository. */
   root: string;
   /** Of the project: `.` or `clusters/home`. */
@@ -23,6 +23,10 @@ export interface CiFacts {
   stack: string;
   stackFile: string;
   patchFiles: string[];
+}
+
+/** With what the jobs of a private repository need to reach the cluster. */
+export interface CiFacts extends RepositoryFacts {
   /** Label of the self-hosted runner. */
   runner: string;
   bucket: Bucket;
@@ -37,11 +41,33 @@ interface Bucket {
   endpoint: string | undefined;
 }
 
-/** Reads the project and its repository. @throws Blocked if workflows could not run there. */
+export function isPrivate(facts: RepositoryFacts): facts is CiFacts {
+  return 'runner' in facts;
+}
+
+/** Reads the project and its private repository. @throws Blocked if workflows could not run there. */
 export async function readCiFacts(project: Project): Promise<CiFacts> {
+  const { automation } = await readStackFile(project.stackFile);
+  const bucket = bucketOf(project.directory);
+  const facts = await readRepository(project);
+  const runner = automation.runners?.scaleSet ?? 'prox-ops';
+  return { ...facts, runner, bucket, hasStateCa: existsSync(join(facts.root, STATE_CA)) };
+}
+
+/** The same for a public repository. Its jobs do not read the state, which can therefore be anywhere. */
+export async function readPublicFacts(project: Project): Promise<RepositoryFacts> {
+  const { runners } = (await readStackFile(project.stackFile)).automation;
+  const facts = await readRepository(project);
+  const served = runners && new URL(runners.configUrl).pathname.replace(/(\.git)?\/?$/, '').toLowerCase();
+  if (served !== `/${facts.repository?.toLowerCase() ?? ''}`) return facts;
+  throw new Blocked(
+    'Nothing was written, because automation.runners attaches runners to this repository, and any fork of a public one ' +
+      'could run code on them. Remove that key from the stack file, and run: npx prox-ops up',
+  );
+}
+
+export async function readRepository(project: Project): Promise<RepositoryFacts> {
   const { directory, stackName } = project;
-  const config = await readStackFile(project.stackFile);
-  const bucket = bucketOf(directory);
   const ask = (...args: string[]): Promise<string | undefined> =>
     git(directory, ...args).then(
       (text) => text.trim(),
@@ -66,14 +92,11 @@ export async function readCiFacts(project: Project): Promise<CiFacts> {
     stack: plain('stack', stackName),
     stackFile: posix.join(folder, `Pulumi.${stackName}.yaml`),
     patchFiles: patchFilesOf(project.stackFile).map((file) => posix.join(folder, file)),
-    runner: config.automation?.runners?.scaleSet ?? 'prox-ops',
-    bucket,
-    hasStateCa: existsSync(join(root, STATE_CA)),
   };
 }
 
 /** The file that prox-ops was installed from, if a checkout of the repository would not have it. */
-export function packageOutside({ root, folder }: CiFacts): string | undefined {
+export function packageOutside({ root, folder }: RepositoryFacts): string | undefined {
   const manifest = readFileSync(join(root, folder, 'package.json'), 'utf8');
   const file = /"prox-ops":\s*"file:([^"]+)"/.exec(manifest)?.[1];
   return file === undefined || resolve(root, folder, file).startsWith(root + sep) ? undefined : file;

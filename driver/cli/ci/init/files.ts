@@ -1,15 +1,16 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Blocked } from '../../../run/exit';
 import { checksWorkflow } from './checksWorkflow';
 import { planWorkflow } from './planWorkflow';
+import { PUBLIC_WORKFLOW, publicWorkflow } from './publicWorkflow';
 import { PRESET, presetName, renovatePreset } from './renovatePreset';
 import { rolloutWorkflow } from './rolloutWorkflow';
-import type { CiFacts } from './facts';
+import { isPrivate, type CiFacts, type RepositoryFacts } from './facts';
 
 /** What happened to each file, by its path in the repository. */
-export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced'>;
+export type Written = Record<string, 'created' | 'updated' | 'unchanged' | 'replaced' | 'removed'>;
 
 const FIRST_LINE = /^(?:#|\/\/) Written by `prox-ops ci init` for the stack (\S+)\. Checksum: (\w+)\n/;
 
@@ -18,13 +19,22 @@ const RENOVATE_FILES = ['renovate', '.github/renovate', '.gitlab/renovate', '.re
   .flatMap((name) => ['json', 'jsonc', 'json5'].map((ending) => `${name}.${ending}`))
   .concat('.renovaterc');
 
+const PRIVATE_WORKFLOWS = Object.entries({
+  '.github/workflows/prox-ops-plan.yaml': planWorkflow,
+  '.github/workflows/prox-ops-rollout.yaml': rolloutWorkflow,
+  '.github/workflows/prox-ops-checks.yaml': checksWorkflow,
+});
+
+/** Whether an earlier run has written the files for a public repository. */
+export function wasPublic({ root }: RepositoryFacts): boolean {
+  return existsSync(join(root, PUBLIC_WORKFLOW));
+}
+
 /** The workflows and the preset, by their paths in the repository. */
-export function generatedFiles(facts: CiFacts): Record<string, string> {
-  const workflows = {
-    '.github/workflows/prox-ops-plan.yaml': planWorkflow(facts),
-    '.github/workflows/prox-ops-rollout.yaml': rolloutWorkflow(facts),
-    '.github/workflows/prox-ops-checks.yaml': checksWorkflow(facts),
-  };
+export function generatedFiles(facts: RepositoryFacts | CiFacts): Record<string, string> {
+  const workflows = isPrivate(facts)
+    ? Object.fromEntries(PRIVATE_WORKFLOWS.map(([path, workflow]) => [path, workflow(facts)]))
+    : { [PUBLIC_WORKFLOW]: publicWorkflow(facts) };
   const all = { ...workflows, [PRESET]: renovatePreset(facts, Object.keys(workflows)) };
   return Object.fromEntries(
     Object.entries(all).map(([path, text]) => {
@@ -35,9 +45,17 @@ export function generatedFiles(facts: CiFacts): Record<string, string> {
   );
 }
 
-/** Writes all files or none. @throws Blocked if one has content that would be lost, unless `overwrite` is set. */
-export function writeFiles(facts: CiFacts, overwrite: boolean): Written {
-  const files = Object.entries({ ...generatedFiles(facts), ...firstRenovateFile(facts) }).map(([path, text]) => {
+/**
+ * Writes all files or none, and removes the workflows for the other kind of repository.
+ * @throws Blocked if one has content that would be lost, unless `overwrite` is set.
+ */
+export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written {
+  const others = isPrivate(facts) ? [PUBLIC_WORKFLOW] : PRIVATE_WORKFLOWS.map(([path]) => path);
+  const texts: [path: string, text?: string][] = [
+    ...Object.entries({ ...generatedFiles(facts), ...firstRenovateFile(facts) }),
+    ...others.filter((path) => existsSync(join(facts.root, path))).map((path): [string] => [path]),
+  ];
+  const files = texts.map(([path, text]) => {
     const old = textOf(join(facts.root, path));
     return { path, text, old, problem: old === undefined ? undefined : whyKept(old, facts.stack) };
   });
@@ -48,6 +66,11 @@ export function writeFiles(facts: CiFacts, overwrite: boolean): Written {
     );
   const written: Written = {};
   for (const { path, text, old, problem } of files) {
+    if (text === undefined) {
+      rmSync(join(facts.root, path));
+      written[path] = 'removed';
+      continue;
+    }
     if (old === undefined) written[path] = 'created';
     else if (old === text) written[path] = 'unchanged';
     else written[path] = problem === undefined ? 'updated' : 'replaced';
@@ -58,14 +81,14 @@ export function writeFiles(facts: CiFacts, overwrite: boolean): Written {
 }
 
 /** The file with the repository's configuration of Renovate, and its text. It belongs to the user. */
-export function renovateFile({ root }: CiFacts): { path: string; text: string } | undefined {
+export function renovateFile({ root }: RepositoryFacts): { path: string; text: string } | undefined {
   const path = RENOVATE_FILES.find((name) => existsSync(join(root, name)));
   if (path !== undefined) return { path, text: textOf(join(root, path)) ?? '' };
   const text = textOf(join(root, 'package.json')) ?? '';
   return /"renovate":\s*\{/.test(text) ? { path: 'package.json', text } : undefined;
 }
 
-function firstRenovateFile(facts: CiFacts): Record<string, string> {
+function firstRenovateFile(facts: RepositoryFacts): Record<string, string> {
   if (facts.repository === undefined || renovateFile(facts)) return {};
   return { 'renovate.json': `${JSON.stringify({ extends: ['config:recommended', presetName(facts)] }, null, 2)}\n` };
 }

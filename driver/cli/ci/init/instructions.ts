@@ -7,11 +7,11 @@ import { TRUST_BRANCHES } from '../guard';
 import { renovateFile } from './files';
 import { PRESET, presetName } from './renovatePreset';
 import { NOTIFICATIONS, ROLLOUT_MINUTES } from './rolloutWorkflow';
-import { packageOutside, STATE_CA, type CiFacts } from './facts';
+import { isPrivate, packageOutside, STATE_CA, type CiFacts, type RepositoryFacts } from './facts';
 import { ENVIRONMENTS, sessionSeconds } from './steps';
 
 /** What the user must set up, one step each. Names files with secrets, never their content. */
-export function instructions(facts: CiFacts, project: Project): string[] {
+export function instructions(facts: RepositoryFacts, project: Project): string[] {
   const outside = packageOutside(facts);
   const tarball =
     outside === undefined
@@ -19,9 +19,26 @@ export function instructions(facts: CiFacts, project: Project): string[] {
       : [
           `Jobs cannot install prox-ops from ${outside}. Copy it into the repository, and run npm install with the copy.`,
         ];
+  return [...tarball, ...(isPrivate(facts) ? privateSteps(facts, project) : publicSteps(facts))];
+}
+
+function publicSteps(facts: RepositoryFacts): string[] {
   return [
-    ...tarball,
-    'Keep the repository private: a fork of a public one can send its own workflow to your runner.',
+    'Let no self-hosted runner serve this repository, not even one of its organisation. If it has secrets of the cluster,\n' +
+      'delete them: no job needs one.',
+    `Protect the branch ${facts.branch}: whoever can push to it controls the cluster.`,
+    'Let the cluster pull what is merged. An https address of a public repository needs no key. Choose one:\n' +
+      `  a timer on another machine: ${packagePath('docs/unattended.md')}\n` +
+      `  Argo, with automation.trigger and rollout.windows: ${packagePath('docs/in-cluster.md')}`,
+    renovateStep(facts),
+    `Commit the files to ${facts.branch} and push. Pull requests get no plan, so run npx prox-ops plan before you merge one.`,
+  ];
+}
+
+function privateSteps(facts: CiFacts, project: Project): string[] {
+  return [
+    'Keep the repository private: a fork of a public one can send its own workflow to your runner.\n' +
+      'For a public repository, run this command with --public.',
     secretsStep(facts, project),
     ...bucketSteps(facts),
     `Add a self-hosted runner with the label ${facts.runner}, which reaches Proxmox, the nodes and the bucket.\n` +
@@ -72,7 +89,7 @@ function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): str
   ];
 }
 
-function renovateStep(facts: CiFacts): string {
+function renovateStep(facts: RepositoryFacts): string {
   const file = renovateFile(facts);
   const install = 'Enable Renovate for the repository.';
   if (file?.text.includes(PRESET) !== true)

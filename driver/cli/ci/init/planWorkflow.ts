@@ -1,4 +1,4 @@
-import type { CiFacts } from './facts';
+import type { CiFacts, RepositoryFacts } from './facts';
 import {
   ACTIONS,
   clusterJob,
@@ -6,6 +6,7 @@ import {
   expression,
   inProject,
   install,
+  lines,
   preamble,
   PROX_OPS,
   signIn,
@@ -19,7 +20,6 @@ export const BOT_EMAIL = '41898282+github-actions[bot]@users.noreply.github.com'
 
 /** Plans a pull request against the cluster, and posts the plan as a comment. */
 export function planWorkflow(facts: CiFacts): string {
-  const proposed = `"$GITHUB_WORKSPACE/.proposed/${facts.folder}"`;
   const paths = [facts.stackFile, ...facts.patchFiles].map((path) => JSON.stringify(path));
   return `# Plans a pull request against the cluster. With pull_request_target, this file and all code come from ${facts.branch}, so a
 # branch cannot rewrite the job that has the secrets. Never run anything from .proposed/.
@@ -33,40 +33,7 @@ concurrency:
   cancel-in-progress: true
 ${preamble(facts)}
 
-  # Renovate edits the active slot. This moves its release to the other one, so that a rollback remains possible.
-  release:
-    name: release
-    if: >-
-      ${trusted(facts)} &&
-      github.event.pull_request.head.repo.full_name == github.repository
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      contents: write # To add a commit to the pull request.
-    outputs:
-      commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
-    steps:
-      ${install(facts)}
-      - uses: ${ACTIONS.checkout}
-        with:
-          ref: ${expression('github.event.pull_request.head.sha')}
-          path: .proposed
-          fetch-depth: 0
-          persist-credentials: true
-      - id: release
-        run: ${PROX_OPS} ci release "$BASE" --cwd ${proposed}
-        env:
-          BASE: ${expression('github.event.pull_request.base.sha')}
-      - id: push
-        if: steps.release.outputs.moved == 'true'
-        run: |
-          git -c user.name='github-actions[bot]' -c user.email='${BOT_EMAIL}' \\
-            commit --message 'Keep the running release for a rollback' -- '${facts.stackFile}'
-          git push origin "HEAD:refs/heads/$BRANCH"
-          echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
-        working-directory: .proposed
-        env:
-          BRANCH: ${expression('github.event.pull_request.head.ref')}
+  ${releaseJob(facts, trusted(facts))}
 
   plan:
     name: plan
@@ -85,7 +52,7 @@ ${preamble(facts)}
       - id: take
         run: |
           mkdir .reports
-          ${PROX_OPS} ci take ${proposed}
+          ${PROX_OPS} ci take ${proposed(facts)}
       # Exit code 2 fails the job: a rollout would be blocked.
       - run: ${PROX_OPS} plan --out .reports/plan.md
         env:
@@ -126,4 +93,47 @@ ${preamble(facts)}
         env:
           GITHUB_TOKEN: ${expression('github.token')}
 `;
+}
+
+function proposed({ folder }: RepositoryFacts): string {
+  return `"$GITHUB_WORKSPACE/.proposed/${folder}"`;
+}
+
+const OWN_BRANCH = 'github.event.pull_request.head.repo.full_name == github.repository';
+
+/** Its token can write, so it runs the code of the default branch, and not for a fork. */
+export function releaseJob(facts: RepositoryFacts, condition?: string): string {
+  return `# Renovate edits the active slot. This moves its release to the other one, so that a rollback remains possible.
+  release:
+    name: release
+    if: >-
+      ${lines(6, condition !== undefined && `${condition} &&`, OWN_BRANCH)}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write # To add a commit to the pull request.
+    outputs:
+      commit: ${expression('steps.push.outputs.commit || github.event.pull_request.head.sha')}
+    steps:
+      ${install(facts)}
+      - uses: ${ACTIONS.checkout}
+        with:
+          ref: ${expression('github.event.pull_request.head.sha')}
+          path: .proposed
+          fetch-depth: 0
+          persist-credentials: true
+      - id: release
+        run: ${PROX_OPS} ci release "$BASE" --cwd ${proposed(facts)}
+        env:
+          BASE: ${expression('github.event.pull_request.base.sha')}
+      - id: push
+        if: steps.release.outputs.moved == 'true'
+        run: |
+          git -c user.name='github-actions[bot]' -c user.email='${BOT_EMAIL}' \\
+            commit --message 'Keep the running release for a rollback' -- '${facts.stackFile}'
+          git push origin "HEAD:refs/heads/$BRANCH"
+          echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
+        working-directory: .proposed
+        env:
+          BRANCH: ${expression('github.event.pull_request.head.ref')}`;
 }

@@ -1,5 +1,5 @@
 import { BOT_EMAIL } from './planWorkflow';
-import type { CiFacts } from './facts';
+import type { RepositoryFacts } from './facts';
 
 export const PRESET = '.github/prox-ops-renovate.json5';
 
@@ -7,7 +7,7 @@ export const PRESET = '.github/prox-ops-renovate.json5';
  * Rules for the releases in the stack file. A preset passes all its options to the configuration that extends it, so this one
  * sets nothing that changes other updates.
  */
-export function renovatePreset({ stackFile }: CiFacts, workflows: string[]): string {
+export function renovatePreset({ stackFile }: RepositoryFacts, workflows: string[]): string {
   const ours = { matchFileNames: [stackFile], matchManagers: ['custom.jsonata'] };
   const manager = (key: string, depName: string, datasource: string, packageName: string): object => ({
     customType: 'jsonata',
@@ -52,10 +52,10 @@ export function renovatePreset({ stackFile }: CiFacts, workflows: string[]): str
         ...ours,
         matchDepNames: ['Kubernetes'],
         minimumReleaseAge: null,
-        addLabels: ['kubernetes', 'upgrade/replace'],
+        addLabels: ['kubernetes'],
       },
-      { ...ours, matchDepNames: ['Talos'], matchUpdateTypes: ['patch'], addLabels: ['upgrade/in-place'] },
-      { ...ours, matchDepNames: ['Talos'], matchUpdateTypes: ['minor', 'major'], addLabels: ['upgrade/replace'] },
+      { ...ours, matchUpdateTypes: ['patch'], addLabels: ['upgrade/in-place'] },
+      { ...ours, matchUpdateTypes: ['minor', 'major'], addLabels: ['upgrade/replace'] },
       { ...ours, matchUpdateTypes: ['major'], dependencyDashboardApproval: true, addLabels: ['needs-approval'] },
       { description: '`prox-ops ci init` updates these', matchFileNames: workflows, enabled: false },
     ],
@@ -64,6 +64,6 @@ export function renovatePreset({ stackFile }: CiFacts, workflows: string[]): str
 }
 
 /** The entry for `extends` in the configuration of the repository. */
-export function presetName({ repository = 'OWNER/REPOSITORY' }: CiFacts): string {
+export function presetName({ repository = 'OWNER/REPOSITORY' }: RepositoryFacts): string {
   return `local>${repository}//${PRESET}`;
 }

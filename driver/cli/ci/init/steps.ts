@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { PUBLIC_REPOSITORY, TRUST_BRANCHES } from '../guard';
-import { STATE_CA, type CiFacts } from './facts';
+import { STATE_CA, type CiFacts, type RepositoryFacts } from './facts';
 
 /* The parts that the generated workflows share. */
 
@@ -29,20 +29,24 @@ export function lines(indent: number, ...all: (string | false)[]): string {
 }
 
 /** A path of the project as actions need it: from the root of the repository. */
-export function inProject({ folder }: CiFacts, path: string): string {
+export function inProject({ folder }: RepositoryFacts, path: string): string {
   return posix.join(folder, path);
 }
 
-/** What follows the triggers of each workflow, up to the first job. */
-export function preamble(facts: CiFacts): string {
-  const { stack, bucket, folder } = facts;
+/** What all jobs of a workflow share. */
+export function defaults({ stack, folder }: RepositoryFacts, backend?: string): string {
   return `permissions: {}
 defaults:
   run:
     shell: bash
     working-directory: '${folder}'
 env:
-  ${lines(2, `PULUMI_STACK: '${stack}'`, bucket.url !== undefined && `PULUMI_BACKEND_URL: ${JSON.stringify(bucket.url)}`)}
+  ${lines(2, `PULUMI_STACK: '${stack}'`, backend !== undefined && `PULUMI_BACKEND_URL: ${JSON.stringify(backend)}`)}`;
+}
+
+/** What follows the triggers of each workflow of a private repository, up to the first job. */
+export function preamble(facts: CiFacts): string {
+  return `${defaults(facts, facts.bucket.url)}
 
 jobs:
   public:
@@ -52,7 +56,7 @@ jobs:
     timeout-minutes: 5
     steps:
       - run: |
-          echo '::error::${PUBLIC_REPOSITORY}.'
+          echo '::error::${PUBLIC_REPOSITORY}'
           exit 1
         working-directory: .`;
 }
@@ -76,17 +80,20 @@ export function clusterJob(facts: CiFacts, environment: Environment, minutes: nu
   );
 }
 
-/** Steps that install the default branch. A self-hosted runner need not have Node. */
-export function install({ branch }: CiFacts): string {
+/** Steps that install the packages of the checkout. A self-hosted runner need not have Node. */
+export const NODE = `- uses: ${ACTIONS.node}
+        with:
+          node-version: 22
+      - run: npm ci --no-audit --no-fund`;
+
+/** Steps that install the default branch. */
+export function install({ branch }: RepositoryFacts): string {
   // The newest commit: a run that waited, or is repeated later, must not bring back an older release.
   return `- uses: ${ACTIONS.checkout}
         with:
           ref: refs/heads/${branch}
           persist-credentials: false
-      - uses: ${ACTIONS.node}
-        with:
-          node-version: 22
-      - run: npm ci --no-audit --no-fund`;
+      ${NODE}`;
 }
 
 /** Steps that precede the first use of credentials. @param minutes of the job: the AWS session must outlast it. */

@@ -1,12 +1,14 @@
 import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
+import { installedAutomation } from '../config/automation/installed';
+import { driverAffinity } from '../config/automation/pods';
+import { ROLLOUT_ACCOUNT } from '../config/automation/triggerObjects';
 import { clusterFacts } from '../config/clusterFacts';
 import { pinnedImage } from '../config/pins';
 import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, ownedBy } from './ownedObjects';
-import { driverAffinity } from './pods';
-import { ROLLOUT_ACCOUNT, RolloutTrigger } from './rolloutTrigger';
+import { RolloutTrigger } from './rolloutTrigger';
 import { runnerPorts } from './runnerNetwork';
 import { Runners } from './runners';
 
@@ -19,7 +21,7 @@ export interface AutomationArgs extends OwnedArgs {
 export class Automation extends pulumi.ComponentResource {
   constructor(name: string, { config, plan, object }: AutomationArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:automation:Automation', name, {}, opts);
-    const { runners, trigger, flux } = config.automation;
+    const { runners, trigger, flux } = installedAutomation(config.automation);
     const below = { parent: this };
     if (runners)
       new Runners(
@@ -40,7 +42,8 @@ export class Automation extends pulumi.ComponentResource {
 }
 
 /** Service accounts that get the driver's roles. Not that of the runners, which also run jobs of pull requests. */
-export function driverAccounts({ trigger }: StackConfig['automation']): { name: string; namespace: string }[] {
+export function driverAccounts(automation: StackConfig['automation']): { name: string; namespace: string }[] {
+  const { trigger } = installedAutomation(automation);
   return trigger ? [{ name: ROLLOUT_ACCOUNT, namespace: trigger.namespace }] : [];
 }
 

@@ -1,6 +1,7 @@
 import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
+import { EXTERNAL_SECRET, externalSecretSpec, type StoredSecret } from '../config/automation/externalSecret';
 import { Component } from './component';
 
 /** Field manager of server-side apply. Fields that other managers such as Flux own stay unchanged. */
@@ -15,12 +16,6 @@ export function ownedBy(labels: Record<string, string> = {}): {
     labels: { 'app.kubernetes.io/managed-by': FIELD_MANAGER, ...labels },
     annotations: { 'pulumi.com/patchFieldManager': FIELD_MANAGER },
   };
-}
-
-/** Where External Secrets finds a secret. */
-interface StoredSecret {
-  secretStore?: { name: string; kind: string } | undefined;
-  secretKey?: string | undefined;
 }
 
 export interface OwnedArgs {
@@ -51,21 +46,10 @@ export abstract class OwnedObjects<Args extends OwnedArgs> extends Component<Arg
     return new k8s.apiextensions.CustomResource(`${this.prefix}-${resource}`, args, this.options(after));
   }
 
-  /** External Secrets fetches all properties of the key, so the stack does not have them. Nothing without a store. */
-  protected credentials(
-    name: string,
-    { secretStore, secretKey: key }: StoredSecret,
-    after?: pulumi.Resource[],
-  ): pulumi.Resource[] {
-    if (!secretStore) return [];
-    const type = { apiVersion: 'external-secrets.io/v1', kind: 'ExternalSecret' };
-    const spec = {
-      refreshInterval: '1h',
-      secretStoreRef: secretStore,
-      target: { name },
-      dataFrom: [{ extract: { key } }],
-    };
-    return [this.custom('credentials', type, this.metadata(name), spec, after)];
+  /** Nothing without a store. */
+  protected credentials(name: string, stored: StoredSecret, after?: pulumi.Resource[]): pulumi.Resource[] {
+    const spec = externalSecretSpec(name, stored);
+    return spec ? [this.custom('credentials', EXTERNAL_SECRET, this.metadata(name), spec, after)] : [];
   }
 
   /** Pods that need the token request it. */

@@ -1,7 +1,7 @@
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
 import { type OwnedArgs, OwnedObjects } from './ownedObjects';
-import { CONTAINER_SECURITY, POD_SECURITY, resources, scratch } from './pods';
+import { CONTAINER_SECURITY, POD_SECURITY, resources, scratch } from '../config/automation/pods';
 
 export interface RunnerControllerArgs extends OwnedArgs {
   namespace: string;

@@ -1,5 +1,5 @@
 import type { StackConfig } from '../config/schema';
-import { CONTAINER_SECURITY, NODE_NAME, POD_SECURITY, resources, scratch } from './pods';
+import { CONTAINER_SECURITY, NODE_NAME, POD_SECURITY, resources, scratch } from '../config/automation/pods';
 
 interface RunnerSetContext {
   namespace: string;

@@ -1,3 +1,4 @@
+import { installedAutomation } from './automation/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
 import { unconfiguredExtensions } from './patches/extensionSettings';
 import { appendedLists } from './patches/appended';
@@ -42,7 +43,8 @@ function tooFewDriverHosts(config: StackConfig): Problem[] {
     names.length === 0
       ? 'no node for its pods: they stay Pending'
       : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run npx prox-ops roll outside the cluster`;
-  const features = (['runners', 'trigger'] as const).filter((name) => config.automation[name] !== undefined);
+  const installed = installedAutomation(config.automation);
+  const features = (['runners', 'trigger'] as const).filter((name) => installed[name] !== undefined);
   return features.map((name) => new Problem(['automation', name], expected, found));
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
+import { installedAutomation } from './automation/installed';
 import { familyOf, urlHost, withIpv4 } from './ip';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
 import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
@@ -223,7 +224,7 @@ function planAddons(config: StackConfig): AddonsPlan {
   const { addons, automation, cluster, gitops, nodes } = config;
   const nvidiaRuntimeClass =
     addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node));
-  const automated = Object.keys(automation).length > 0;
+  const automated = Object.keys(installedAutomation(automation)).length > 0;
   const first = { cilium: cluster.cni === 'cilium', gitops: gitops !== undefined };
   return { ...addons, nvidiaRuntimeClass, automation: automated, ...first };
 }

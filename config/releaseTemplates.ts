@@ -8,7 +8,7 @@ import { extensionsOf } from './variants';
 export const TEMPLATE_LABEL = 'prox-ops.io/template';
 
 /** Argo CD applies lower waves first. */
-const SYNC_WAVE = 'argocd.argoproj.io/sync-wave';
+export const SYNC_WAVE = 'argocd.argoproj.io/sync-wave';
 
 export interface ReleaseTemplate {
   apiVersion: 'v1';

@@ -1,3 +1,4 @@
+import { installedAutomation } from '../automation/installed';
 import { Problem } from '../problem';
 import { rule, type Rule } from './rule';
 
@@ -20,7 +21,9 @@ export const AUTOMATION_RULES: Rule[] = [
 
   // This add-on creates the roles of Argo's pods, and the namespace that shows a rollout and its handover.
   rule(['automation', 'addons'], ({ automation, addons }) => {
-    const feature = (['runners', 'trigger'] as const).find((name) => automation[name] !== undefined);
+    const feature = (['runners', 'trigger'] as const).find(
+      (name) => installedAutomation(automation)[name] !== undefined,
+    );
     if (feature === undefined || addons.driverAccess) return [];
     return [new Problem(['addons', 'driverAccess'], `true, because automation.${feature} is set`, 'false')];
   }),

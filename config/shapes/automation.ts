@@ -45,9 +45,17 @@ export const trigger = z
     image: pinnedImage.describe("The driver's image (target driver of the Containerfile)."),
     repository: url('https', 'ssh').describe('Git repository with the stack file.'),
     revision: text.default('main').describe('Branch or commit of the repository.'),
+    path: form(/^(?!\/|(.*\/)?\.\.(\/|$))[\w./-]+$/, 'a folder in the repository, like clusters/home')
+      .optional()
+      .describe('Folder of the project in the repository. Absent: its top.'),
+    managementCluster: flag
+      .optional()
+      .describe(
+        'True if Argo runs in another cluster. `prox-ops templates` then prints the objects, and `up` creates none.',
+      ),
     privateRepository: flag
       .default(false)
-      .describe('Whether it needs GIT_USERNAME and GIT_PASSWORD. Add them to the properties of secretKey.'),
+      .describe('Whether https needs GIT_USERNAME and GIT_PASSWORD of the Secret. ssh always needs its GIT_SSH_KEY.'),
     stack: dnsLabel.describe('Name of the stack: its file is Pulumi.NAME.yaml.'),
     secretStore,
     secretKey: text
@@ -57,7 +65,7 @@ export const trigger = z
           'PROXMOX_VE_API_TOKEN and credentials of the state bucket.',
       ),
   })
-  .describe('Rollouts that start in the cluster (Argo). Needs Argo Workflows, Argo Events and an EventBus.');
+  .describe('Rollouts that Argo starts. Needs Argo Workflows, Argo Events and an EventBus.');
 
 export const flux = z
   .strictObject({

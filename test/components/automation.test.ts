@@ -112,6 +112,27 @@ describe('Automation', () => {
       );
   });
 
+  it('keeps the names of the trigger’s resources, because Pulumi would delete a renamed one', () => {
+    const accounts = ['rollout', 'release-watcher', 'rollout-submitter'].flatMap((account) =>
+      ['', '-role', '-binding'].map((end) => `prox-ops-${account}${end}`),
+    );
+    assert.deepEqual(
+      found.flatMap(({ name }) => /^prod-automation-trigger-(.*)/.exec(name)?.[1] ?? []),
+      ['credentials', ...accounts, 'workflow', 'releases', 'sensor'],
+    );
+    const binding = only(found, 'RoleBinding', 'prox-ops-rollout');
+    assert.equal(binding.type, 'kubernetes:rbac.authorization.k8s.io/v1:RoleBinding');
+    assert.equal((binding.opts.dependsOn as unknown[]).length, 2);
+  });
+
+  it('creates nothing for a trigger in a management cluster, and gives its account no role', async () => {
+    const changed = await build((config) => {
+      config.automation = { trigger: { ...AUTOMATION.trigger!, managementCluster: true } };
+    });
+    only(changed, 'ClusterRoleBinding', 'prox-ops');
+    assert.doesNotMatch(JSON.stringify(changed.map(({ inputs }) => inputs)), /"argo"|prox-ops-driver/);
+  });
+
   describe('runners', () => {
     const set = () =>
       spec<{
@@ -347,7 +368,8 @@ describe('Automation', () => {
     });
 
     it('runs one rollout at a time per cluster, control planes before workers', () => {
-      const [mutex] = workflow().synchronization.mutexes;
+      const [mutex, own] = workflow().synchronization.mutexes;
+      assert.equal(own?.name, 'prox-ops-rollout-prox-ops', 'no parameter changes it');
       assert.deepEqual(mutex?.name.match(/\w+(?=}})/g), ['clusterNamespace', 'clusterName']);
       const steps = workflow().templates.find(({ name }) => name === 'rollout')?.steps ?? [];
       assert.deepEqual(

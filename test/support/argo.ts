@@ -10,7 +10,7 @@ export interface WorkflowSpec {
   templates: {
     name: string;
     steps?: { name: string; template: string; arguments: Parameters }[][];
-    container?: { command: string[]; args: string[] };
+    container?: { command: string[]; args: string[]; env: { name: string; value?: string }[] };
   }[];
 }
 
@@ -27,5 +27,6 @@ export function containerOfStep(spec: WorkflowSpec, name: string, entrypoint = s
   for (const one of spec.arguments.parameters) values.set(`workflow.parameters.${one.name}`, one.value);
   for (const one of step.arguments.parameters) values.set(`inputs.parameters.${one.name}`, filled(one.value));
   const container = template(step.template).container ?? assert.fail(`${step.template} has no container`);
-  return { ...container, command: container.command.map(filled), args: container.args.map(filled) };
+  const env = container.env.map((one) => (one.value === undefined ? one : { ...one, value: filled(one.value) }));
+  return { ...container, env, command: container.command.map(filled), args: container.args.map(filled) };
 }

@@ -6,6 +6,7 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
 import type { FailedRelease } from '../../rollout/failedReleases';
+import { refuseOtherCluster } from '../../rollout/otherCluster';
 import { ownNode } from '../../rollout/ownNode';
 import { watchPause } from '../../rollout/pause';
 import { openToChange } from '../../engine/project';
@@ -38,6 +39,7 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyO
 /** `prox-ops roll`, alias `resume`. `prox-ops upgrade` is a roll with the strategy `in-place`. */
 export async function rollCommand(given: RollCommandOptions, command = 'roll'): Promise<ExitCode> {
   const project = projectFrom(given);
+  await refuseOtherCluster(project);
   const unattended = given.unattended === true ? await UnattendedRun.read(project) : undefined;
   const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes === true);

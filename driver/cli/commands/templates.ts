@@ -1,19 +1,30 @@
 import { stringify } from 'yaml';
+import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { planCluster } from '../../../config/plan';
 import { releaseTemplates } from '../../../config/releaseTemplates';
 import { ExitCode } from '../../run/exit';
 import { readStackFile } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 
-/** `prox-ops templates`: prints the desired machines as Kubernetes manifests. Reads only the stack file. */
+/** Kubernetes reads YAML 1.1, where an unquoted `no` is false. Not every GitOps tool resolves aliases. */
+const YAML = { lineWidth: 0, version: '1.1', aliasDuplicateObjects: false } as const;
+
+/**
+ * `prox-ops templates`: prints the desired machines as Kubernetes manifests, and for a management cluster the trigger that
+ * watches them. Reads only the stack file.
+ */
 export async function templatesCommand(options: CommonOptions & { namespace?: string }): Promise<ExitCode> {
   const config = await readStackFile(projectFrom(options).stackFile);
-  const namespace = options.namespace ?? config.automation.trigger?.namespace ?? 'argo';
-  const objects = releaseTemplates(config, planCluster(config), namespace);
+  const { trigger } = config.automation;
+  const namespace = options.namespace ?? trigger?.namespace ?? 'argo';
+  const objects = [
+    ...(trigger?.managementCluster === true ? triggerManifests(config, { ...trigger, namespace }) : []),
+    ...releaseTemplates(config, planCluster(config), namespace),
+  ];
   const text =
     options.json === true
       ? `${JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects }, null, 2)}\n`
-      : objects.map((object) => `---\n${stringify(object, { lineWidth: 0 })}`).join('');
+      : objects.map((object) => `---\n${stringify(object, YAML)}`).join('');
   process.stdout.write(text);
   return ExitCode.ok;
 }

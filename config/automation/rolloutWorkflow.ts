@@ -1,12 +1,15 @@
-import type { StackConfig } from '../config/schema';
+import { posix } from 'node:path';
+import type { StackConfig } from '../schema';
 import { CONTAINER_SECURITY, driverAffinity, NODE_NAME, POD_SECURITY, resources, scratch } from './pods';
 
-type Trigger = NonNullable<StackConfig['automation']['trigger']>;
+export type Trigger = NonNullable<StackConfig['automation']['trigger']>;
 
 export const WORKFLOW = 'prox-ops-rollout';
 export const DRIVER_SECRET = 'prox-ops-driver';
 /** Entrypoint for runs that no person has started. */
 export const UNATTENDED = 'unattended';
+/** Variable with the name of the cluster that a run is meant for. `roll` refuses a stack that describes another one. */
+export const CLUSTER_VARIABLE = 'PROX_OPS_CLUSTER';
 
 const MINUTES_PER_NODE = 15;
 /** Seconds from SIGTERM to SIGKILL. The driver first restores or finishes its node, which may wait for storage. */
@@ -28,8 +31,8 @@ export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackCon
   const timeFor = (role: string, least: number): string =>
     `${Math.max(least, MINUTES_PER_NODE * Object.values(nodes).filter((node) => node.role === role).length)}m`;
   const settings: [string, string, string][] = [
-    ['clusterName', cluster.name, 'Name of the cluster. Only one rollout per cluster runs at a time.'],
-    ['clusterNamespace', 'default', 'Part of the mutex, with the name.'],
+    ['clusterName', cluster.name, 'Name of the cluster. This template refuses any other.'],
+    ['clusterNamespace', 'default', 'Part of the mutex that is shared with Cluster API.'],
     [
       'pollInterval',
       '30s',
@@ -85,14 +88,18 @@ export function rolloutWorkflow(config: StackConfig, trigger: Trigger, account: 
     serviceAccountName: account,
     automountServiceAccountToken: true,
     arguments: { parameters },
-    // The same mutex as the previous orchestrator, so that the two never run at the same time.
     synchronization: {
-      mutexes: [{ name: 'capi-rollout-{{workflow.parameters.clusterNamespace}}-{{workflow.parameters.clusterName}}' }],
+      mutexes: [
+        // The same mutex as the previous orchestrator, so that the two never run at the same time.
+        { name: 'capi-rollout-{{workflow.parameters.clusterNamespace}}-{{workflow.parameters.clusterName}}' },
+        // No parameter changes this one. An `enum` would not help: Argo drops it when a value is submitted.
+        { name: `${WORKFLOW}-${config.cluster.name}` },
+      ],
     },
     ttlStrategy: { secondsAfterCompletion: 7 * 24 * 3600 },
     podGC: { strategy: 'OnPodSuccess' },
     securityContext: POD_SECURITY,
-    affinity: driverAffinity(config),
+    ...(trigger.managementCluster !== true && { affinity: driverAffinity(config) }),
     podSpecPatch: JSON.stringify({ terminationGracePeriodSeconds: GRACE_PERIOD }),
     volumes: [scratch('work', '4Gi'), scratch('tmp', '2Gi')],
     templates: [steps('rollout'), steps(UNATTENDED), roll(parameters, trigger)],
@@ -124,10 +131,13 @@ function steps(entrypoint: string) {
   };
 }
 
-function roll(parameters: Parameter[], { image, stack, repository, revision, privateRepository }: Trigger) {
+function roll(parameters: Parameter[], trigger: Trigger) {
+  const { image, stack, repository, revision, path, managementCluster } = trigger;
   const given = parameters.filter(({ name }) => SETTINGS[name] !== undefined);
   const settings = given.flatMap(({ name }) => ['--set', `${SETTINGS[name]}={{workflow.parameters.${name}}}`]);
-  const secret = (key: string) => ({ name: DRIVER_SECRET, key });
+  // In a management cluster, the pod's account and its node are not those of the cluster that is rolled.
+  const ownCluster =
+    managementCluster === true ? [] : [{ name: 'PROX_OPS_KUBECONFIG', value: 'in-cluster' }, NODE_NAME];
   return {
     name: 'roll',
     inputs: {
@@ -136,15 +146,7 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
         {
           name: 'checkout',
           path: '/work/checkout',
-          git: {
-            repo: repository,
-            revision,
-            depth: 1,
-            ...(privateRepository && {
-              usernameSecret: secret('GIT_USERNAME'),
-              passwordSecret: secret('GIT_PASSWORD'),
-            }),
-          },
+          git: { repo: repository, revision, depth: 1, ...gitLogin(trigger) },
         },
       ],
     },
@@ -156,14 +158,18 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
     },
     container: {
       image,
-      command: ['prox-ops-project', '/work/checkout', '/work/project'],
+      command: ['prox-ops-project', posix.join('/work/checkout', path ?? ''), '/work/project'],
       args: [
         ...['prox-ops', 'roll', '--yes', '--stack', stack, '{{inputs.parameters.nodes}}', '{{inputs.parameters.time}}'],
         ...['--reason', 'workflow {{workflow.name}}', '--summary-file', '/work/summary.txt'],
         ...settings,
       ],
       workingDir: '/work',
-      env: [{ name: 'PROX_OPS_KUBECONFIG', value: 'in-cluster' }, NODE_NAME, { name: 'HOME', value: '/work' }],
+      env: [
+        ...ownCluster,
+        { name: 'HOME', value: '/work' },
+        { name: CLUSTER_VARIABLE, value: '{{workflow.parameters.clusterName}}' },
+      ],
       envFrom: [{ secretRef: { name: DRIVER_SECRET } }],
       securityContext: CONTAINER_SECURITY,
       resources: resources('500m', '1Gi', { cpu: '2', memory: '4Gi' }),
@@ -176,4 +182,11 @@ function roll(parameters: Parameter[], { image, stack, repository, revision, pri
       parameters: [{ name: 'summary', valueFrom: { path: '/work/summary.txt', default: 'stopped before its end' } }],
     },
   };
+}
+
+/** Argo cannot use a password with ssh, and ssh needs a key even for a public repository. */
+function gitLogin({ repository, privateRepository }: Trigger): object {
+  const secret = (key: string) => ({ name: DRIVER_SECRET, key });
+  if (repository.startsWith('ssh:')) return { sshPrivateKeySecret: secret('GIT_SSH_KEY') };
+  return privateRepository ? { usernameSecret: secret('GIT_USERNAME'), passwordSecret: secret('GIT_PASSWORD') } : {};
 }

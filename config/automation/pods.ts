@@ -1,6 +1,6 @@
 import { AWAITS_REPLACEMENT } from '@prox-ops/operations/lease/rolloutStatus';
-import { driverHosts } from '../config/driverHosts';
-import type { StackConfig } from '../config/schema';
+import { driverHosts } from '../driverHosts';
+import type { StackConfig } from '../schema';
 
 /** User of all containers. GitHub's runner image defines it, and the driver's image uses the same. */
 const USER = 1001;

@@ -1,0 +1,13 @@
+/** Where External Secrets finds a secret. */
+export interface StoredSecret {
+  secretStore?: { name: string; kind: string } | undefined;
+  secretKey?: string | undefined;
+}
+
+export const EXTERNAL_SECRET = { apiVersion: 'external-secrets.io/v1', kind: 'ExternalSecret' };
+
+/** External Secrets fetches all properties of the key, so the stack does not have them. Undefined without a store. */
+export function externalSecretSpec(name: string, { secretStore, secretKey: key }: StoredSecret): object | undefined {
+  if (!secretStore) return undefined;
+  return { refreshInterval: '1h', secretStoreRef: secretStore, target: { name }, dataFrom: [{ extract: { key } }] };
+}

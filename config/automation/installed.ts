@@ -1,0 +1,7 @@
+import type { StackConfig } from '../schema';
+
+/** The parts of `prox-ops:automation` that are installed in the cluster itself. */
+export function installedAutomation(automation: StackConfig['automation']): StackConfig['automation'] {
+  const { trigger, ...others } = automation;
+  return trigger?.managementCluster === true ? others : automation;
+}

@@ -1,0 +1,176 @@
+import type { RoleRule } from '@prox-ops/operations/clients/roles';
+import { SYNC_WAVE, TEMPLATE_LABEL } from '../releaseTemplates';
+import type { StackConfig } from '../schema';
+import type { MaintenanceWindow } from '../windows';
+import { EXTERNAL_SECRET, externalSecretSpec } from './externalSecret';
+import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
+import { DRIVER_SECRET, rolloutWorkflow, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
+
+/** Service account of the workflow's pods, with the driver's roles and the permissions of Argo's executor. */
+export const ROLLOUT_ACCOUNT = 'prox-ops-rollout';
+/** Service account of the event source, which watches releases. */
+const WATCHER = 'prox-ops-release-watcher';
+/** Service account of the sensor, which submits rollouts. */
+const SUBMITTER = 'prox-ops-rollout-submitter';
+
+const EVENT_SOURCE = 'prox-ops-releases';
+const ADDED = 'added';
+const UPDATED = 'updated';
+
+/** Spec of a Workflow that no person has started. */
+const UNATTENDED_RUN = { workflowTemplateRef: { name: WORKFLOW }, entrypoint: UNATTENDED };
+
+const RBAC = 'rbac.authorization.k8s.io/v1';
+
+type Content =
+  | { apiVersion: string; kind: string; spec: object }
+  | { apiVersion: 'v1'; kind: 'ServiceAccount'; automountServiceAccountToken: boolean }
+  | { apiVersion: typeof RBAC; kind: 'Role'; rules: RoleRule[] }
+  | {
+      apiVersion: typeof RBAC;
+      kind: 'RoleBinding';
+      roleRef: { apiGroup: string; kind: string; name: string };
+      subjects: { kind: string; name: string; namespace: string }[];
+    };
+
+export interface TriggerObject {
+  /** The end of its name in the stack. Another one would make Pulumi delete the object. */
+  id: string;
+  /** Its name in Kubernetes. */
+  name: string;
+  content: Content;
+  /** Ids of objects that must exist first. */
+  after?: string[];
+}
+
+/**
+ * The objects that start a rollout when the desired control planes change, when a maintenance window opens, or by hand with
+ * `argo submit --from workflowtemplate/prox-ops-rollout`.
+ */
+export function triggerObjects(config: StackConfig, trigger: Trigger): TriggerObject[] {
+  const { namespace } = trigger;
+  // Environment variables of the driver.
+  const spec = externalSecretSpec(DRIVER_SECRET, trigger);
+  return [
+    ...(spec ? [{ id: 'credentials', name: DRIVER_SECRET, content: { ...EXTERNAL_SECRET, spec } }] : []),
+    ...identity(ROLLOUT_ACCOUNT, namespace, EXECUTOR_RULES),
+    ...identity(WATCHER, namespace, WATCHER_RULES),
+    ...identity(SUBMITTER, namespace, SUBMITTER_RULES),
+    argo('workflow', 'WorkflowTemplate', WORKFLOW, rolloutWorkflow(config, trigger, ROLLOUT_ACCOUNT)),
+    eventSource(namespace),
+    sensor(),
+    ...config.rollout.windows.map(schedule),
+  ];
+}
+
+/** The same objects for the GitOps tool of a management cluster. They come before the ConfigMaps that start a rollout. */
+export function triggerManifests(config: StackConfig, trigger: Trigger): object[] {
+  return triggerObjects(config, trigger).map(({ name, content: { apiVersion, kind, ...rest } }) => {
+    const metadata = { name, namespace: trigger.namespace, annotations: { [SYNC_WAVE]: '-3' } };
+    return { apiVersion, kind, metadata, ...rest };
+  });
+}
+
+/** A service account with a role of its name. Pods that need the token request it. */
+function identity(name: string, namespace: string, rules: RoleRule[]): TriggerObject[] {
+  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name };
+  const subjects = [{ kind: 'ServiceAccount', name, namespace }];
+  return [
+    { id: name, name, content: { apiVersion: 'v1', kind: 'ServiceAccount', automountServiceAccountToken: false } },
+    { id: `${name}-role`, name, content: { apiVersion: RBAC, kind: 'Role', rules } },
+    {
+      id: `${name}-binding`,
+      name,
+      content: { apiVersion: RBAC, kind: 'RoleBinding', roleRef, subjects },
+      after: [`${name}-role`, name],
+    },
+  ];
+}
+
+function argo(id: string, kind: string, name: string, spec: object, after: string[] = []): TriggerObject {
+  return { id, name, content: { apiVersion: ARGO, kind, spec }, after };
+}
+
+/** A change usually arrives outside the maintenance windows, where its run ends at once. */
+function schedule(window: MaintenanceWindow, index: number): TriggerObject {
+  const id = `window-${index + 1}`;
+  const spec = { ...scheduleOf(window), workflowSpec: UNATTENDED_RUN };
+  return argo(id, 'CronWorkflow', `${WORKFLOW}-${id}`, spec, ['workflow']);
+}
+
+function eventSource(namespace: string): TriggerObject {
+  const labels = [{ key: TEMPLATE_LABEL, operation: '==', value: 'controlplane' }];
+  const configMaps = { namespace, group: '', version: 'v1', resource: 'configmaps' };
+  return argo('releases', 'EventSource', EVENT_SOURCE, {
+    template: podTemplate(WATCHER),
+    resource: {
+      // Without afterStart, each restart of the event source would start a rollout for the existing ConfigMap.
+      [ADDED]: { ...configMaps, eventTypes: ['ADD'], filter: { afterStart: true, labels } },
+      // With it, a server-side apply, as by Flux, would count as old as the ConfigMap.
+      [UPDATED]: { ...configMaps, eventTypes: ['UPDATE'], filter: { labels } },
+    },
+  });
+}
+
+/** Only a change of the control planes' ConfigMap starts a rollout, not one of the workers'. */
+function sensor(): TriggerObject {
+  const workflow = {
+    apiVersion: ARGO,
+    kind: 'Workflow',
+    metadata: { generateName: `${WORKFLOW}-` },
+    spec: UNATTENDED_RUN,
+  };
+  const spec = {
+    template: podTemplate(SUBMITTER),
+    dependencies: [ADDED, UPDATED].map((name) => ({ name, eventSourceName: EVENT_SOURCE, eventName: name })),
+    triggers: [
+      {
+        template: {
+          name: 'rollout',
+          conditions: `${ADDED} || ${UPDATED}`,
+          k8s: { operation: 'create', source: { resource: workflow } },
+        },
+      },
+    ],
+  };
+  return argo('sensor', 'Sensor', WORKFLOW, spec, ['workflow', 'releases']);
+}
+
+const ARGO = 'argoproj.io/v1alpha1';
+
+const EXECUTOR_RULES: RoleRule[] = [
+  { apiGroups: ['argoproj.io'], resources: ['workflowtaskresults'], verbs: ['create', 'patch'] },
+];
+const WATCHER_RULES: RoleRule[] = [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list', 'watch'] }];
+const SUBMITTER_RULES: RoleRule[] = [
+  { apiGroups: ['argoproj.io'], resources: ['workflows'], verbs: ['create'] },
+  { apiGroups: ['argoproj.io'], resources: ['workflowtemplates'], resourceNames: [WORKFLOW], verbs: ['get'] },
+];
+
+/** Template of the pods that Argo Events creates. */
+function podTemplate(serviceAccountName: string) {
+  return {
+    serviceAccountName,
+    securityContext: POD_SECURITY,
+    container: {
+      securityContext: CONTAINER_SECURITY,
+      resources: resources('20m', '64Mi', { cpu: '200m', memory: '256Mi' }),
+    },
+  };
+}
+
+/** Argo's cron has no last or nearest day, no nth weekday, and no 7 for Sunday. */
+const DAYS_OF_ARGO = /^[\d*?,/-]+ \S+ ([0-6*?,/-]|SUN|MON|TUE|WED|THU|FRI|SAT)+$/i;
+
+/** The schedule of a CronWorkflow that starts a run whenever the window opens. */
+function scheduleOf({ cron, duration, timeZone }: MaintenanceWindow): object {
+  const [minute, hour, ...days] = cron.trim().split(/\s+/);
+  const isKnown = hour === undefined || DAYS_OF_ARGO.test(days.join(' '));
+  return {
+    // On the other days, the run finds no open window and ends.
+    schedules: [isKnown ? cron.trim() : `${minute} ${hour} * * *`],
+    timezone: timeZone,
+    concurrencyPolicy: 'Forbid',
+    startingDeadlineSeconds: duration,
+  };
+}

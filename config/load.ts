@@ -1,6 +1,8 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { ciliumRelease, type CiliumRelease } from './ciliumRelease';
+import { savedAccess } from './savedAccess';
 import type { StackConfig } from './schema';
 import { STACK_KEYS } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './secretKeys';
@@ -75,15 +77,20 @@ function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Outpu
   throw new ConfigError([new Problem(['gitopsKey'], expected, 'none')]);
 }
 
-/** From the stack's secrets, or else from the environment variable that the Proxmox provider reads too. */
+/** From the stack's secrets, from the variable that the Proxmox provider reads too, or else as `init` has saved it. */
 function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
   const token = source.getSecret('proxmoxToken');
   if (token) return token.apply(pastedToken);
-  const fromEnvironment = pastedToken(process.env.PROXMOX_VE_API_TOKEN ?? '');
+  const fromEnvironment = pastedToken(process.env.PROXMOX_VE_API_TOKEN ?? savedToken());
   if (PROXMOX_TOKEN.test(fromEnvironment)) return pulumi.secret(fromEnvironment);
   const problem =
     fromEnvironment === ''
       ? new Problem(['proxmoxToken'], 'this secret, or PROXMOX_VE_API_TOKEN in the environment', 'neither')
       : new Problem(['proxmoxToken'], 'USER@REALM!ID=SECRET in PROXMOX_VE_API_TOKEN', 'another form');
   throw new ConfigError([problem]);
+}
+
+function savedToken(): string {
+  const { token } = savedAccess(pulumi.getRootDirectory(), pulumi.getStack());
+  return existsSync(token) ? readFileSync(token, 'utf8').trim() : '';
 }

@@ -87,11 +87,15 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['orphans --delete', 'delete them'],
   ],
   templates: [['templates > machines.yaml', 'save the manifests for a GitOps tool']],
+  env: [['env', 'show the lines for: eval "$(npx prox-ops env)"']],
   completion: [
     ['completion bash >> ~/.bashrc', 'complete commands in bash'],
     ['completion fish > ~/.config/fish/completions/prox-ops.fish', 'complete commands in fish'],
   ],
-  'ci init': [['ci init', 'set up upgrades by pull request']],
+  'ci init': [
+    ['ci init', 'set up upgrades by pull request'],
+    ['ci init --public', 'the same for a public repository'],
+  ],
   'ci guard': [['ci guard production', 'check the settings of the repository in a workflow']],
   'ci release': [['ci release 1a2b3c4', 'compare with this commit of the target branch']],
   'ci comment': [['ci comment plan plan.md', 'update the comment with the plan']],

@@ -77,7 +77,7 @@ export function buildProgram(version: string): Command {
   program.commandsGroup('Automation:');
   automation(program);
   program.commandsGroup('Shell:');
-  shellCompletion(program);
+  shell(program);
   showExamples(program);
   return program;
 }
@@ -341,7 +341,10 @@ function secretsCommands(program: Command): void {
     .action(run(async () => (await import('./commands/secrets.js')).secretsImportCommand));
 }
 
-function shellCompletion(program: Command): void {
+function shell(program: Command): void {
+  neverAsks(common(program.command('env')))
+    .description('print the variables with which a shell can run pulumi itself; shows no secret')
+    .action(run(async () => (await import('./commands/env.js')).envCommand));
   program
     .command('completion')
     .description('print a script that completes commands and options in your shell')
@@ -360,13 +363,15 @@ function shellCompletion(program: Command): void {
 /** Called by the workflows in .github/ and by GitOps tools (docs/automation.md). */
 function automation(program: Command): void {
   common(program.command('templates'))
-    .description('print the desired machines as Kubernetes manifests')
+    .description('print Kubernetes manifests: the desired machines, and the trigger for a management cluster')
     .option('--namespace <name>', 'namespace (default: automation.trigger.namespace, or argo)')
     .action(run(async () => (await import('./commands/templates.js')).templatesCommand));
   const ci = program.command('ci').description('commands for the GitHub workflows');
   common(ci.command('init'))
     .description('write the workflows and a Renovate preset for this stack; show what to set up')
     .option('--overwrite', 'replace files that were edited, or written for another stack')
+    .option('--public', 'for a public repository: only checks without credentials; the cluster pulls what is merged')
+    .option('--no-public', 'go back to the workflows of a private repository')
     .action(run(async () => (await import('./commands/ci.js')).ciInitCommand));
   ci.command('guard <environment>')
     .description('fail if forks or branches could reach the runner or the secrets of this job')

@@ -1,41 +1,27 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
+import { SAVED_STACKS, savedAccess } from '../../config/savedAccess';
 import { pastedToken } from '../../config/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
 import { readStackText } from '../stack/stackText';
 import { projectBackend } from './backend';
 
-/** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
-export interface SavedAccess {
-  /** Folder of Pulumi's state. */
-  state: string;
-  /** File with the passphrase that encrypts the secrets in the state. */
-  passphrase: string;
-  /** File with the API token of Proxmox. */
-  token: string;
-}
+export { savedAccess };
 
-const FOLDER = join('.prox-ops', 'stacks');
-
-export function savedAccess(directory: string, stackName: string): SavedAccess {
-  const folder = join(directory, FOLDER, stackName);
-  return {
-    state: join(folder, 'state'),
-    passphrase: join(folder, 'passphrase'),
-    token: join(folder, 'proxmox-token'),
-  };
-}
+/** Variable with the stack file for which `prox-ops env` has prepared the shell. */
+export const SHELL_STACK = 'PROX_OPS_ENV';
 
 /** Stacks with saved access. */
 export function savedStacks(directory: string): string[] {
-  const folder = join(directory, FOLDER);
+  const folder = join(directory, SAVED_STACKS);
   return existsSync(folder) ? readdirSync(folder).sort() : [];
 }
 
 /** Sets the variables of a stack from what `init` has saved. Variables that are already set are kept. */
 export function useSavedAccess(directory: string, stackName: string, environment = process.env): void {
+  forgetShellStack(environment);
   const { state, passphrase, token } = savedAccess(directory, stackName);
   if (environment.PROXMOX_VE_API_TOKEN)
     environment.PROXMOX_VE_API_TOKEN = pastedToken(environment.PROXMOX_VE_API_TOKEN);
@@ -44,6 +30,16 @@ export function useSavedAccess(directory: string, stackName: string, environment
   if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
   environment.PULUMI_CONFIG_PASSPHRASE_FILE ??= passphrase;
   if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= pastedToken(readFileSync(token, 'utf8').trim());
+}
+
+/** What `prox-ops env` has set is not the user's choice: a command for another stack must not get that state. */
+function forgetShellStack(environment: NodeJS.ProcessEnv): void {
+  const file = environment[SHELL_STACK];
+  if (!file) return;
+  const { state, passphrase } = savedAccess(dirname(file), basename(file, '.yaml').replace(/^Pulumi\./, ''));
+  if (!existsSync(passphrase)) return;
+  if (environment.PULUMI_BACKEND_URL === pathToFileURL(state).href) delete environment.PULUMI_BACKEND_URL;
+  if (environment.PULUMI_CONFIG_PASSPHRASE_FILE === passphrase) delete environment.PULUMI_CONFIG_PASSPHRASE_FILE;
 }
 
 /** Where Go looks for certificates if SSL_CERT_DIR is not set. */
@@ -65,11 +61,15 @@ export function trustStackCertificate(
   const folder = join(directory, '.prox-ops', 'certificates', stackName);
   const file = join(folder, 'proxmox.pem');
   const { NODE_EXTRA_CA_CERTS: others, SSL_CERT_DIR: folders } = environment;
-  if (others === file) return;
+  const trusted = others && existsSync(others) ? readFileSync(others, 'utf8') : '';
+  // After `prox-ops env`, the variable outlives a change of the stack file.
+  if (others === file && trusted.includes(pem)) return;
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, `${others && existsSync(others) ? readFileSync(others, 'utf8') : ''}\n${pem}`, { mode: 0o600 });
+  writeFileSync(file, `${trusted}\n${pem}`, { mode: 0o600 });
   environment.NODE_EXTRA_CA_CERTS = file;
-  environment.SSL_CERT_DIR = [...(folders ? [folders] : SYSTEM_CERTIFICATES), folder].join(delimiter);
+  environment.SSL_CERT_DIR = [...new Set([...(folders ? folders.split(delimiter) : SYSTEM_CERTIFICATES), folder])].join(
+    delimiter,
+  );
 }
 
 /** Undefined if the file is not valid. The check of the stack file reports that. */

@@ -1,0 +1,22 @@
+import { join } from 'node:path';
+
+/** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
+export interface SavedAccess {
+  /** Folder of Pulumi's state. */
+  state: string;
+  /** File with the passphrase that encrypts the secrets in the state. */
+  passphrase: string;
+  /** File with the API token of Proxmox. */
+  token: string;
+}
+
+export const SAVED_STACKS = join('.prox-ops', 'stacks');
+
+export function savedAccess(directory: string, stackName: string): SavedAccess {
+  const folder = join(directory, SAVED_STACKS, stackName);
+  return {
+    state: join(folder, 'state'),
+    passphrase: join(folder, 'passphrase'),
+    token: join(folder, 'proxmox-token'),
+  };
+}

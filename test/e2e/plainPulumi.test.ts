@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { readCertificate } from '../../driver/features/init/certificate';
+import { productionInventory } from '../../lab/inventory/production';
+import { SHORT_WATCH } from '../../lab/inventory/project';
+import { withValue } from '../../driver/stack/yamlEdit';
+import { generations } from '../support/engine-cluster';
+import { EngineLab } from '../support/engine-lab';
+import { testNetwork } from '../support/network';
+import { REPOSITORY } from '../support/stack-files';
+
+const BASE = 219;
+const PROX_OPS = join(REPOSITORY, 'driver/bin/prox-ops.js');
+/** The lab's tools and their settings. A user's shell has no state, token or certificate. */
+const KEPT =
+  /^(HOME|PATH|GOGC|GOMEMLIMIT|PROX_OPS_(TOOLS_\w+|CACHE|PLUGIN_POLL_MS)|PULUMI_(HOME|SKIP_\w+|DISABLE_\w+))$/;
+
+describe('plain pulumi in a project that `init` made', () => {
+  let engine: EngineLab;
+  let folder: string;
+
+  async function shell(script: string): Promise<string> {
+    const kept = Object.entries(engine.lab.processEnvironment()).filter(([name]) => KEPT.test(name));
+    const clean = ['-i', '-C', folder, ...kept.map(([name, value]) => `${name}=${value}`)];
+    const { code, output } = await engine.runWith({}, 'env', ...clean, 'sh', '-ec', script);
+    assert.equal(code, 0, output);
+    return output;
+  }
+
+  before(async () => {
+    const inventory = { hosts: productionInventory(testNetwork(BASE)).hosts.slice(0, 1) };
+    // Without its nodes, the lab adds no workloads.
+    engine = await EngineLab.start({ base: BASE, nodes: ['never built'], withoutStackFile: true, inventory });
+    // In place of an installation: the package is found above the project, its dependencies in it.
+    const above = join(dirname(engine.project), 'user');
+    folder = join(above, 'home');
+    for (const path of [folder, join(above, 'node_modules')]) mkdirSync(path, { recursive: true });
+    symlinkSync(REPOSITORY, join(above, 'node_modules/prox-ops'));
+    symlinkSync(join(REPOSITORY, 'node_modules'), join(folder, 'node_modules'));
+    symlinkSync(join(REPOSITORY, 'package-lock.json'), join(folder, 'package-lock.json'));
+  });
+
+  after(() => engine?.close());
+
+  it('builds the cluster after one line, which has no secret', async () => {
+    const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
+    const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
+    writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
+    const site = `--proxmox ${endpoint} --fingerprint ${fingerprint256} --token-file token`;
+    const factory = `--image-factory ${engine.lab.world.network.imageFactoryUrl}`;
+    await shell(`${PROX_OPS} init --yes ${site} ${factory} --control-planes 1 --workers 0 && rm token`);
+    const file = join(folder, 'Pulumi.home.yaml');
+    writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', 'prox-ops:rollout'], SHORT_WATCH));
+
+    const output = await shell(`eval "$(${PROX_OPS} env)"; env; pulumi up --yes --skip-preview; ${PROX_OPS} status`);
+
+    assert.deepEqual(Object.keys(generations(engine)), ['home-ctrl-1']);
+    assert.match(output, /^PULUMI_STACK=home$/m);
+    const passphrase = readFileSync(join(folder, '.prox-ops/stacks/home/passphrase'), 'utf8').trim();
+    for (const secret of [token.split('=')[1]!, passphrase]) assert.ok(!output.includes(secret));
+  });
+});

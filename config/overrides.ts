@@ -42,7 +42,7 @@ function overridden(section: Record<string, unknown>, given: Record<string, unkn
 }
 
 /** Overrides the release slot of single nodes. @throws ConfigError for an unknown node or an empty slot. */
-function withSlots(config: StackConfig, slots: RunContext['slots']): StackConfig {
+export function withSlots(config: StackConfig, slots: RunContext['slots']): StackConfig {
   if (slots === undefined) return config;
   const nodes = { ...config.nodes };
   for (const [name, release] of Object.entries(slots)) {

@@ -1,4 +1,4 @@
-import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import { runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { SETTABLE, type Settings } from '../../config/overrides';
 import { rollout } from '../../config/shapes/rollout';
@@ -34,6 +34,18 @@ export function settingsFrom(given: string[]): Settings {
 /** Overrides settings for this run: in all of its updates, and in what `stackConfig` returns. */
 export function overrideSettings({ workspace }: Pick<StackPlace, 'workspace'>, overrides: Settings): void {
   workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), overrides }) };
+}
+
+/** The same for the release slots of single nodes. */
+export function overrideSlots(
+  { workspace }: Pick<StackPlace, 'workspace'>,
+  slots: NonNullable<RunContext['slots']>,
+): void {
+  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), slots }) };
+}
+
+export function slotsOf({ workspace }: Pick<StackPlace, 'workspace'>): RunContext['slots'] {
+  return runContext(workspace.envVars).slots;
 }
 
 /** The overridden settings; undefined if there are none. */

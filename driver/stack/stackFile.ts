@@ -6,11 +6,11 @@ import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
 import { root } from '../../tools/locations';
 import { newestContract } from '../../config/contract';
-import { withSettings } from '../../config/overrides';
+import { withSettings, withSlots } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import { CommandError } from '../run/exit';
-import { settingsOf, type StackPlace } from './settings';
+import { settingsOf, slotsOf, type StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
 import { readStackText } from './stackText';
 import { withValue } from './yamlEdit';
@@ -61,7 +61,7 @@ export type FilePorts = ReturnType<typeof filePorts>;
 export async function stackConfig(stack: StackPlace): Promise<StackConfig> {
   const config = await filePorts(stack).readStackFile(stackFileOf(stack));
   try {
-    return withSettings(config, settingsOf(stack));
+    return withSlots(withSettings(config, settingsOf(stack)), slotsOf(stack));
   } catch (error) {
     if (error instanceof ConfigError) throw new CommandError(`--set: ${error.message}`);
     throw error;

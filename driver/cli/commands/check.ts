@@ -8,6 +8,7 @@ import { sarifReport } from '../../policyCheck/sarif';
 import { type Lines, linesOf, textReport } from '../../policyCheck/text';
 import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project';
+import { previewRollbacks } from '../../features/backup/rollbacks';
 import { addSummary } from '../ci/job';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
@@ -30,6 +31,7 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
   const project = projectFrom(options);
   const files = filesToWrite(options.out, FORMATS);
   const stack = await openStack(project, true);
+  if (options.roll === true) await previewRollbacks(project, stack);
   const report = await checkStack(stack, packsFor(options), options.roll === true);
   const lines = linesOf(project.stackFile, await readFile(project.stackFile, 'utf8'));
   for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');

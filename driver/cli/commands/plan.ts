@@ -12,6 +12,7 @@ import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
+import { previewRollbacks } from '../../features/backup/rollbacks';
 import { completePlan, inOrder } from '../../rollout/nodeOrder';
 import type { StrategyOptions } from '../../rollout/strategy';
 import { plannedComponents } from '../../rollout/talosManifests';
@@ -34,7 +35,9 @@ const FORMATS: Record<string, (stack: string, plan: RollPlan, report: PreflightR
 /** `prox-ops plan`: shows what `roll` would do and what blocks it. Changes nothing. */
 export async function planCommand(options: PlanCommandOptions): Promise<ExitCode> {
   const files = filesToWrite(options.out, FORMATS);
-  const stack = await openStack(projectFrom(options));
+  const project = projectFrom(options);
+  const stack = await openStack(project);
+  await previewRollbacks(project, stack);
   await refuseUnknownNodes(stack, options.nodes);
   const [previewed, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
   const all = await completePlan(stack, previewed, cluster, options);

@@ -1,8 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { z } from 'zod';
+import type { StackConfig } from '../../../config/schema';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { messageOf } from '../../run/exit';
+import { overrideSlots, type StackPlace } from '../../stack/settings';
 import { readStackFile, setNodeSlot } from '../../stack/stackFile';
 
 /*
@@ -12,8 +15,36 @@ import { readStackFile, setNodeSlot } from '../../stack/stackFile';
 
 const shape = z.object({ releases: z.unknown(), slots: z.record(z.string(), z.enum(['a', 'b'])) });
 
-function noteOf(project: Project): StackNote<z.infer<typeof shape>> {
+type Note = z.infer<typeof shape>;
+
+function noteOf(project: Project): StackNote<Note> {
   return new StackNote(project, 'rollbacks', shape);
+}
+
+function slotsIn(noted: Note | undefined, { releases }: StackConfig): Note['slots'] {
+  return noted && isDeepStrictEqual(noted.releases, releases) ? noted.slots : {};
+}
+
+function isFree({ nodes }: StackConfig, node: string): boolean {
+  return node in nodes && nodes[node]?.release === undefined;
+}
+
+function staysOn(node: string, slot: string): string {
+  return `${node} stays on slot ${slot}: an earlier run rolled it back. To try again: ${proxOps(`rollback ${node} --clear`)}`;
+}
+
+/** Lets a preview see the rollbacks that the next rollout will keep. The stack file is not changed. */
+export async function previewRollbacks(
+  project: Project,
+  stack: StackPlace,
+  report = (message: string): void => void process.stderr.write(`${message}\n`),
+): Promise<void> {
+  const noted = await noteOf(project).read();
+  if (!noted) return;
+  const config = await readStackFile(project.stackFile);
+  const kept = Object.entries(slotsIn(noted, config)).filter(([node]) => isFree(config, node));
+  for (const [node, slot] of kept) report(staysOn(node, slot));
+  if (kept.length > 0) overrideSlots(stack, Object.fromEntries(kept));
 }
 
 /**
@@ -27,21 +58,18 @@ export async function withRollbacks<T>(
   isTemporary: boolean,
 ): Promise<T> {
   const { stackFile } = project;
-  const { releases, nodes } = await readStackFile(stackFile);
-  const noted = await noteOf(project).read();
-  const slots = noted && isDeepStrictEqual(noted.releases, releases) ? noted.slots : {};
-  const isFree = (node: string): boolean => node in nodes && nodes[node]?.release === undefined;
-  for (const [node, slot] of Object.entries(slots).filter(([name]) => isFree(name))) {
+  const config = await readStackFile(stackFile);
+  const { releases } = config;
+  const slots = slotsIn(await noteOf(project).read(), config);
+  for (const [node, slot] of Object.entries(slots).filter(([name]) => isFree(config, name))) {
     await setNodeSlot(stackFile, node, slot);
-    report(
-      `${node} stays on slot ${slot}: an earlier run rolled it back. To try again: npx prox-ops rollback ${node} --clear`,
-    );
+    report(staysOn(node, slot));
   }
   let isSaved = false;
   const remember = async (): Promise<void> => {
     if (!isTemporary) return;
     const added = Object.entries((await readStackFile(stackFile)).nodes).flatMap(([node, { release }]) =>
-      release !== undefined && isFree(node) ? [[node, release] as const] : [],
+      release !== undefined && isFree(config, node) ? [[node, release] as const] : [],
     );
     // A rollback that could not start has removed its line again.
     isSaved ||= added.length > 0;

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { projectFiles } from '../../../../driver/features/backup/projectFiles';
 import { followReleases } from '../../../../driver/features/backup/releases';
 import { restore } from '../../../../driver/features/backup/restore';
-import { forgetRollback, withRollbacks } from '../../../../driver/features/backup/rollbacks';
+import { forgetRollback, previewRollbacks, withRollbacks } from '../../../../driver/features/backup/rollbacks';
 import { checkFolder, writeProject } from '../../../../driver/features/backup/writeProject';
 import { NODE_READY_TYPE } from '../../../../driver/engine/state';
-import { readStackFile, setNodeSlot, setRelease } from '../../../../driver/stack/stackFile';
+import { readStackFile, setNodeSlot, setRelease, stackConfig } from '../../../../driver/stack/stackFile';
 import { describeCluster, emptyProject, OLD, SAMPLE } from './sample';
 
 const NEW = { talos: 'v1.13.0', kubernetes: 'v1.34.3' };
@@ -89,6 +90,32 @@ describe('the project of a backup', () => {
     describeCluster(project);
     const later = { ...NEW, kubernetes: 'v1.35.1' };
     assert.deepEqual(await follow(later), { active: 'a', a: later, b: later });
+  });
+
+  it('plans with the rollback of a CI job, and does not edit the stack file for that', async () => {
+    const checkOut = async (talos: string) => {
+      describeCluster(project);
+      await setRelease(project.stackFile, { talos });
+    };
+    const planned = async () => {
+      const stack = { name: 'home', workspace: { workDir: project.directory, envVars: {} } };
+      const notices: string[] = [];
+      await previewRollbacks(project, stack, (text) => void notices.push(text));
+      const { release } = (await stackConfig(stack)).nodes['lab-work-1'] ?? {};
+      return [release, runContext(stack.workspace.envVars).slots, notices.length];
+    };
+    await checkOut('v1.13.0');
+    await withRollbacks(
+      project,
+      () => undefined,
+      () => setNodeSlot(project.stackFile, 'lab-work-1', 'a'),
+      true,
+    );
+    await checkOut('v1.13.0');
+    assert.deepEqual(await planned(), ['a', { 'lab-work-1': 'a' }, 1]);
+    assert.equal((await config()).nodes['lab-work-1']?.release, undefined);
+    await checkOut('v1.13.1');
+    assert.deepEqual(await planned(), [undefined, undefined, 0]);
   });
 
   it('keeps the rollback of a CI job for later jobs, until it is cleared or the release changes', async () => {

@@ -41,7 +41,7 @@ export function nextTalos({ talos, kubernetes }: Installed): NextStep[] {
 /** Possible upgrades of Kubernetes: patch releases, and the next minor release if Talos supports it. */
 export function nextKubernetes({ talos, kubernetes }: Installed): NextStep[] {
   const next = minorOf(kubernetes, 1);
-  const steps: NextStep[] = [{ releases: `${minorOf(kubernetes)}.x`, how: 'replaces nodes' }];
+  const steps: NextStep[] = [{ releases: `${minorOf(kubernetes)}.x`, how: 'in place' }];
   if (isSupportedKubernetes(talos, `${next}.0`).ok) return [...steps, { releases: `${next}.x`, how: 'replaces nodes' }];
   const first = [1, 2]
     .map((by) => minorOf(talos, by))

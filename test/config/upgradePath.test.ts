@@ -18,6 +18,14 @@ describe('the upgrade path', () => {
     ]);
   });
 
+  it('allows patches of Kubernetes in place, too', () => {
+    const steps = nextKubernetes({ talos: 'v1.12.4', kubernetes: 'v1.34.1' });
+    assert.deepEqual(
+      steps.map(({ how }) => how),
+      ['in place', 'replaces nodes'],
+    );
+  });
+
   it('names the Kubernetes or Talos upgrade that must come first', () => {
     assert.deepEqual(words(nextTalos({ talos: 'v1.11.3', kubernetes: 'v1.29.4' })), [
       'v1.11.x',

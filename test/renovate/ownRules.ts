@@ -39,7 +39,7 @@ const EXPECTED: [manager: string, name: string, type: string, group: string, lab
   ['custom.regex', 'siderolabs/talos', 'minor', 'Talos', ['talos', 'upgrade/replace']],
   ['custom.regex', 'siderolabs/talos', 'major', 'Talos', ['talos', 'upgrade/replace', 'needs-approval']],
   ['custom.regex', 'ghcr.io/siderolabs/drbd', 'patch', 'Talos', ['talos', 'upgrade/in-place']],
-  ['custom.regex', 'ghcr.io/siderolabs/kubelet', 'patch', 'Kubernetes', ['kubernetes', 'upgrade/replace']],
+  ['custom.regex', 'ghcr.io/siderolabs/kubelet', 'patch', 'Kubernetes', ['kubernetes', 'upgrade/in-place']],
   ['custom.regex', 'ghcr.io/siderolabs/kubelet', 'minor', 'Kubernetes', ['kubernetes', 'upgrade/replace']],
   [
     'custom.regex',

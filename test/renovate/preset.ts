@@ -25,7 +25,7 @@ const RELEASES = {
 };
 
 const PROPOSED = [
-  'Kubernetes v1.36.4: kubernetes upgrade/replace',
+  'Kubernetes v1.36.4: kubernetes upgrade/in-place',
   'Kubernetes v1.37.0: kubernetes upgrade/replace',
   'Talos v1.13.10: talos upgrade/in-place',
   'Talos v1.14.8: talos upgrade/replace',

@@ -22,6 +22,15 @@ const shape = z.object({
       'expected the ARN of a key, arn:aws:kms:REGION:ACCOUNT:key/ID',
     )
     .optional(),
+  allowedArns: z
+    .string()
+    .transform((text) => text.split(',').map((arn) => arn.trim()))
+    .refine(
+      // A session of a role has another ARN, which S3 never compares.
+      (arns) => arns.every((arn) => /^arn:aws[a-z-]*:iam::\d{12}:(root|(user|role)\/\S+)$/.test(arn)),
+      'expected ARNs of users or roles with commas between them, like arn:aws:iam::ACCOUNT:role/NAME',
+    )
+    .optional(),
 });
 
 export type BackendConfig = z.infer<typeof shape>;

@@ -15,6 +15,8 @@ export interface StateBackendArgs {
   region: string;
   encryption: Encryption;
   retention: Retention;
+  /** The only users and roles that may read or write a state. Default: everyone whom IAM allows. */
+  allowedArns?: string[];
 }
 
 /**
@@ -103,7 +105,10 @@ export class StateBackend extends pulumi.ComponentResource {
   /** Depends on the access block, because S3 refuses two concurrent changes of a bucket's access. */
   private createPolicy(block: BucketPublicAccessBlock): void {
     const policy = this.bucket.arn.apply((arn) =>
-      JSON.stringify({ Version: '2012-10-17', Statement: policyStatements(arn, this.args.encryption) }),
+      JSON.stringify({
+        Version: '2012-10-17',
+        Statement: policyStatements(arn, this.args.encryption, this.args.allowedArns),
+      }),
     );
     new BucketPolicy(this.name, { bucket: this.bucket.bucket, policy }, this.kept(block));
   }

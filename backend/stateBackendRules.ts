@@ -44,14 +44,14 @@ interface Statement {
   Principal: '*';
   Action: string;
   Resource: string | string[];
-  Condition: Record<string, Record<string, string>>;
+  Condition: Record<string, Record<string, string | string[]>>;
 }
 
 const ALGORITHM = 's3:x-amz-server-side-encryption';
 const KEY = 's3:x-amz-server-side-encryption-aws-kms-key-id';
 
 /** Denied to everyone, including the bucket's owner. IAM decides who has access. */
-export function policyStatements(bucketArn: string, encryption: Encryption): Statement[] {
+export function policyStatements(bucketArn: string, encryption: Encryption, allowedArns?: string[]): Statement[] {
   const objects = `${bucketArn}/*`;
   return [
     {
@@ -64,7 +64,14 @@ export function policyStatements(bucketArn: string, encryption: Encryption): Sta
     },
     denyOther('DenyOtherEncryption', objects, ALGORITHM, encryption.algorithm),
     ...(encryption.algorithm === 'aws:kms' ? [denyOther('DenyOtherKey', objects, KEY, encryption.keyArn)] : []),
+    ...(allowedArns ? [denyOthers(objects, allowedArns)] : []),
   ];
+}
+
+/** Only for the objects, so that an administrator can still correct a wrong list. */
+function denyOthers(objects: string, arns: string[]): Statement {
+  const Condition = { ArnNotLike: { 'aws:PrincipalArn': arns } };
+  return { Sid: 'DenyOtherPrincipals', Effect: 'Deny', Principal: '*', Action: 's3:*', Resource: objects, Condition };
 }
 
 /**

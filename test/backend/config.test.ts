@@ -20,6 +20,13 @@ describe("the backend stack's configuration", () => {
       assert.throws(() => validateBackend({ bucket }), /prox-ops-backend:bucket: expected 3 to 63 lower-case/);
     });
 
+  it('takes a list of users and roles, but no session of a role', () => {
+    const arns = ['arn:aws:iam::111122223333:role/rollout', 'arn:aws:iam::111122223333:user/me'];
+    assert.deepEqual(validateBackend({ bucket: 'states', allowedArns: arns.join(', ') }).allowedArns, arns);
+    for (const allowedArns of ['', 'arn:aws:sts::111122223333:assumed-role/rollout/job'])
+      assert.throws(() => validateBackend({ bucket: 'states', allowedArns }), /allowedArns: expected ARNs of users/);
+  });
+
   it('reports all problems at once, each with its path', () => {
     assert.throws(
       () => validateBackend({ keepVersions: '1e2', keepDays: '0', kmsKeyArn: 'alias/states' }),

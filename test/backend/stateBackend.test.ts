@@ -51,7 +51,7 @@ describe('StateBackend', () => {
   let found: Registration[];
   let url: string;
 
-  async function build(encryption: Encryption): Promise<void> {
+  async function build(encryption: Encryption, more: { allowedArns?: string[] } = {}): Promise<void> {
     found = [];
     const inputs = new Map<string, Inputs>();
     await pulumi.runtime.setMocks({
@@ -68,7 +68,7 @@ describe('StateBackend', () => {
       return undefined;
     };
     const args = { bucket: 'states', region: 'eu-central-1', encryption, retention: { versions: 30, days: 7 } };
-    const backend = new StateBackend('state', args, { transformations: [record] });
+    const backend = new StateBackend('state', { ...args, ...more }, { transformations: [record] });
     url = await new Promise((resolve) => backend.url.apply(resolve));
     await pulumi.runtime.disconnect();
     for (const [type, seen] of options) {
@@ -183,6 +183,16 @@ describe('StateBackend', () => {
         ['DenyPlainHttp', 'DenyOtherEncryption'],
       );
     });
+  });
+
+  it('denies the objects, but not the settings of the bucket, to all but the allowed users and roles', async () => {
+    const allowedArns = ['arn:aws:iam::111122223333:role/rollout'];
+    await build({ algorithm: 'AES256' }, { allowedArns });
+    const { Effect, Resource, Condition } = statement('DenyOtherPrincipals');
+    assert.deepEqual(
+      [Effect, Resource, Condition],
+      ['Deny', 'arn:aws:s3:::states/*', { ArnNotLike: { 'aws:PrincipalArn': allowedArns } }],
+    );
   });
 
   function policy(): Statement[] {

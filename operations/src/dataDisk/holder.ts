@@ -207,6 +207,7 @@ async function sharedStorages(api: Api): Promise<Set<string>> {
 
 /** Those whose data disks all exist, so that their next VM gets them. Changes nothing. */
 export async function withDataDisk(api: Api, users: DiskUser[]): Promise<string[]> {
+  if (users.length === 0) return [];
   const rows = await machines(api);
   const found = users.map(async (user) => {
     for (const disk of eachDisk(user)) {

@@ -11,7 +11,7 @@ import { EvictionOrder } from './evictionOrder.js';
 import { evictionOf, mayPass } from '../workloads/evictionRequest.js';
 import { keepsDataDisk, waitUntilDispensable } from '../storageSteps/keptStorage.js';
 import { declareIfOff } from './outOfService.js';
-import { isSilent, STOP_ITS_VM } from '../cluster/silentNodes.js';
+import { isSilent, STOP_ITS_VM, stopItsMachine } from '../cluster/silentNodes.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { fenced } from '../lease/rolloutLease.js';
 
@@ -57,7 +57,7 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       throw new PreconditionFailed(
         `the node to be drained within ${drainAttempts} attempts of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout)`,
         error.waiting,
-        (await isKubeletSilent(step)) ? STOP_ITS_VM : order.wayOut,
+        (await isKubeletSilent(step)) ? (step.node.metal ? stopItsMachine(step.node.name) : STOP_ITS_VM) : order.wayOut,
       );
     }
   }

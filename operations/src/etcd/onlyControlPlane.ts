@@ -97,7 +97,7 @@ export async function isSavedAndDeleted(
   const file = snapshotForNextVm(inputs);
   const isSaved = (await currentSnapshot(inputs, talos(access))) !== undefined;
   const isOnly = access.controlPlanes.every((address) => address === node.address);
-  if (node.role !== 'controlplane' || !(isSaved || isOnly)) return false;
+  if (node.role !== 'controlplane' || node.metal || !(isSaved || isOnly)) return false;
   const api = proxmox(access);
   // A VM that is not listed may still exist on a host that is offline.
   const isDeleted = !(await api.vm(node.vmId)) && (await api.hostState(node.host)) !== 'offline';

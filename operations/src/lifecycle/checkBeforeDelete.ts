@@ -34,6 +34,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     const expected = `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`;
     throw new PreconditionFailed(expected, `it runs on ${uuid}`, OTHER_MACHINE);
   }
+  if (step.node.metal) return checkBeforeRemoval(step, node);
   let isOnlyControlPlane = false;
   if (vm && node) await assertDrained(step, node);
   if (vm) {
@@ -63,6 +64,16 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   // off, no API answers, and no other run can take the lease.
   if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
   step.report(vm ? 'VM and Kubernetes node are the planned ones: the VM can be deleted' : 'its VM is already gone');
+}
+
+/** A node without a VM comes here only to leave for good. Its disks stay as they are, but the cluster loses their data. */
+async function checkBeforeRemoval(step: Step, node: Node | undefined): Promise<void> {
+  if (node) await assertDrained(step, node);
+  const storage = await trustedStorage(step);
+  await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage)]);
+  if (await hasRejoinedEtcd(step)) await leaveEtcd(step);
+  await requireLease(step);
+  step.report('the cluster does not need the machine any more');
 }
 
 /** A machine that reboots after it has left joins etcd again. That member would keep its next VM from joining. */

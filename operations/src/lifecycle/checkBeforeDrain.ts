@@ -6,7 +6,7 @@ import { type EtcdView, memberAt, readEtcd } from '../cluster/etcdView.js';
 import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { checkDataDisk } from '../storageSteps/dataDisks.js';
-import { keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
+import { alwaysEvacuates, keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { waitForVmLock } from '../vm/vmLock.js';
@@ -20,6 +20,7 @@ import { preconditions } from '../preflight/preconditions.js';
 import { storageNow } from '../storageSteps/stepStorage.js';
 import { refuseUnbootable } from '../drain/bootServices.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
+import type { StorageSystem } from '../storage/backend.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;
@@ -80,7 +81,8 @@ async function checkCluster(
   // A resumed update of Kubernetes takes no copy away, and its configuration may be the cure.
   const staysInPlace = progress.keeps !== undefined || ctx.keepsRunning === true;
   const begun = progress.evacuated === true || (staysInPlace && !wasInService);
-  const keeps = (): boolean => keepsDataDisk(step);
+  const keeps = ({ evacuation }: StorageSystem): boolean =>
+    keepsDataDisk(step) && !(evacuation && alwaysEvacuates(step));
   refuseBlockers(
     preconditions(facts, { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun }),
   );

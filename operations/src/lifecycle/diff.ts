@@ -9,7 +9,7 @@ import {
   refuseUnguarded,
   refuseUnplanned,
 } from '../step/planRefusal.js';
-import type { Environment } from '../runtime/runContext.js';
+import { type Environment, runContext } from '../runtime/runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { deviceId } from '../vmOptions/vmDifferences.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
@@ -55,6 +55,8 @@ export function diffIdentity(
 ): Pick<LifecycleDiff, 'changes'> {
   processes.endWithEngine();
   refuseOtherRole(olds.node, news.node);
+  if (olds.node.metal !== news.node.metal)
+    throw new Error(addAgain(olds.node.name, olds.node.metal ? 'become a VM' : 'become a machine without a VM'));
   noteGuard(olds.node.name, olds, news);
   const hasNewDevice = describedDevices(news)?.some((id) => describedDevices(olds)?.includes(id) === false) === true;
   return { changes: hasNewDevice || differs(olds, news, COMPARED_OF_IDENTITY) };
@@ -79,6 +81,28 @@ function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<N
   );
 }
 
+function addAgain(name: string, change: string): string {
+  return (
+    `${name} cannot ${change} while it is in the cluster. Nothing was changed. Remove the node from the stack file and run ` +
+    `${proxOps('roll')}, then add it again and run ${proxOps('up')}.`
+  );
+}
+
+/**
+ * Nothing replaces a node without a VM. An update would only record its new release, which the machine does not run.
+ * @throws Error, already in the preview, unless a run has installed that release.
+ */
+function refuseChangeOfMachine(olds: LifecycleInputs, news: LifecycleInputs, env: Environment): void {
+  const { name, address } = olds.node;
+  if (address !== news.node.address) throw new Error(addAgain(name, 'get another address, because it has no VM,'));
+  const { planOnly, upgradedInPlace = [] } = runContext(env);
+  if (planOnly === true || upgradedInPlace.includes(name) || runContext(env).changedInPlace?.[name]) return;
+  if (isDeepStrictEqual(olds.release, news.release)) return;
+  throw new Error(
+    `${name} has no VM, so an update cannot give it another release or image. Run ${proxOps('roll')}, which installs it in place.`,
+  );
+}
+
 /**
  * A lifecycle resource is replaced only when its VM is. Other changes are stored for a later leave.
  * @throws Error when one update would change a second node, or delete a node without its LINSTOR guard.
@@ -93,6 +117,7 @@ export function diffStep(
   // In a preview, and in an update that does not change the node, the provider host gets no other call.
   processes.endWithEngine();
   if (olds.vm === news.vm) {
+    if (olds.node.metal) refuseChangeOfMachine(olds, news, env);
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
     if (step === STEP.HealthGate && olds.release.kubernetes !== news.release.kubernetes)
       announceReplacement(olds.node.name, env);

@@ -70,7 +70,7 @@ export async function refuseDeletedVm(
   open: (access: LifecycleInputs['access']) => Promise<Pick<Session, 'kubernetes' | 'proxmox'>> = openOnce,
   processes: Pick<Processes, 'engineDestroys'> = realProcesses,
 ): Promise<void> {
-  if (isOfARun(env) || isTornDown(access.clusterName, env, processes)) return;
+  if (node.metal || isOfARun(env) || isTornDown(access.clusterName, env, processes)) return;
   const isDeleted = async (): Promise<boolean> => {
     const { kubernetes, proxmox } = await open(access);
     // A node that has not joined yet is still being built.

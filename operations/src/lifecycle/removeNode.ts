@@ -12,6 +12,8 @@ import { guardedLinstor, LINSTOR_POLL, reach, reachTimeout } from '../storageSte
 import { reportBackupJobs } from '../vm/memberships.js';
 import { fenced, acquireLease } from '../lease/rolloutLease.js';
 import { releaseWithRecord } from '../node/servedRecords.js';
+import { resetCommand } from '../node/metal.js';
+import { LEFT_TO_DO } from '../runtime/leftToDo.js';
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
 const SATELLITE_GONE = 120;
@@ -22,11 +24,27 @@ export async function forgetNode(step: Step): Promise<void> {
   if (await plannedVm(step))
     throw new PreconditionFailed(`VM ${step.node.vmId} to be deleted before its node is removed`, 'it still exists');
   if (step.node.role === 'controlplane') await forgetMember(step);
+  await (step.node.metal ? forgetRunningMachine(step) : forgetVm(step));
+  await releaseWithRecord(step, 'removed');
+  step.report('removed from the cluster; lease released');
+}
+
+async function forgetVm(step: Step): Promise<void> {
   await forgetSatellite(step);
   await forgetKubernetesNode(step);
   await reportBackupJobs(step);
-  await releaseWithRecord(step, 'removed');
-  step.report('removed from the cluster; lease released');
+}
+
+/** The satellite of a machine that still runs is a pod, which stops only when its Kubernetes node is deleted. */
+async function forgetRunningMachine(step: Step): Promise<void> {
+  const linstor = guardedLinstor(step);
+  if (linstor) await refuseReplicas(step, linstor);
+  await forgetKubernetesNode(step);
+  step.report(
+    `${LEFT_TO_DO}the machine and its disks are unchanged, so it would join the cluster again when it boots. ` +
+      `Switch it off, or erase its system disk: ${resetCommand(step.node)}`,
+  );
+  await forgetSatellite(step);
 }
 
 async function forgetMember(step: Step): Promise<void> {
@@ -72,7 +90,7 @@ async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<
       ? { waiting: 'LINSTOR to notice that its satellite is gone' }
       : { done: undefined };
   };
-  const expected = 'the satellite of a deleted VM to be offline';
+  const expected = `the satellite of a ${step.node.metal ? 'deleted Kubernetes node' : 'deleted VM'} to be offline`;
   await expectWithin(step, { expected, timeout: SATELLITE_GONE, every: LINSTOR_POLL, look });
 }
 

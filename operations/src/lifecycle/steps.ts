@@ -122,7 +122,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
   const [ctx, deps] = run;
   if (skipsForDestroy(stepName, inputs, run)) {
     // The VM is deleted next, and its id may belong to another machine by now.
-    if (stepName === STEP.NodeReady) await prepareDestroy(inputs, run);
+    if (stepName === STEP.NodeReady && !inputs.node.metal) await prepareDestroy(inputs, run);
     return;
   }
   const current = withStepSettings(inputs, deps?.env ?? process.env);

@@ -1,4 +1,4 @@
-import { isSilent, STOP_ITS_VM } from '../cluster/silentNodes.js';
+import { isDeclaredOff, isSilent, STOP_ITS_VM, stopItsMachine } from '../cluster/silentNodes.js';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import type { Settings } from '../runtime/contract.js';
@@ -28,13 +28,15 @@ export function drainWaitFindings(
   drain: Drain,
   state: KubernetesState,
   settings: Settings,
-  { now, vmRuns }: { now: number; vmRuns: boolean },
+  { now, vmRuns, metal }: { now: number; vmRuns: boolean; metal?: true | undefined },
 ): Finding[] {
   const { node, evict, terminating, emptied } = drain;
   const found = emptied.node(node);
   const leftovers = leftoverAttachments(node, state, now);
-  if (found && isSilent(found))
-    return [...(vmRuns && evict.length + terminating.length > 0 ? [silentKubelet(node)] : []), ...leftovers];
+  if (found && isSilent(found)) {
+    const mayRun = metal ? !isDeclaredOff(found) : vmRuns;
+    return [...(mayRun && evict.length + terminating.length > 0 ? [silentKubelet(node, metal)] : []), ...leftovers];
+  }
   return [
     ...terminating.flatMap((pod) => stuckPod(node, pod, settings, now)),
     ...returningWithVolume(drain, state),
@@ -45,14 +47,14 @@ export function drainWaitFindings(
   ];
 }
 
-function silentKubelet(node: string): Finding {
+function silentKubelet(node: string, metal = false): Finding {
   return blocker({
     topic: 'node',
     node,
     object: `node ${node}`,
     expected: 'a kubelet that stops its pods, or a VM that is off',
-    found: 'its kubelet does not report, but its VM runs',
-    remedy: remedyText(STOP_ITS_VM),
+    found: `its kubelet does not report, but its ${metal ? 'machine may still run' : 'VM runs'}`,
+    remedy: remedyText(metal ? stopItsMachine(node) : STOP_ITS_VM),
   });
 }
 

@@ -79,7 +79,16 @@ export function findProblems(
     ...leaseFindings(lease, at, gone),
     ...(interrupted ? clusterProblems.map(asWarning) : clusterProblems),
     ...allowFinishing(inProgress, [
-      ...ask(proxmox, (site) => proxmoxFindings(site, resumed(moving(changes), inProgress), prepare)),
+      ...ask(proxmox, (site) =>
+        proxmoxFindings(
+          site,
+          resumed(
+            moving(changes).filter(({ metal }) => !metal),
+            inProgress,
+          ),
+          prepare,
+        ),
+      ),
       ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request)),
     ]),
   ];
@@ -133,7 +142,9 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
   return [
     ...versionFindings(changes, state, request.kubeletArgs),
     ...drains.flatMap(({ drain }) => podFindings(drain, state, request, now)),
-    ...drains.flatMap(({ change, drain }) => drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change) })),
+    ...drains.flatMap(({ change, drain }) =>
+      drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change), metal: change.metal }),
+    ),
     ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
     ...drains.flatMap(({ change: { name, keepsVm, from, release }, drain }) => {
       const hasImages = keepsVm === true && from === release?.talos;

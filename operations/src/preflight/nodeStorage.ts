@@ -53,7 +53,7 @@ function fateOf(system: StorageSystem, change: NodeChange, snapshot: Snapshot): 
 
 /** Whether the system's copies need not be moved away, because they are on a data disk that outlives the VM. */
 export function stays(system: StorageSystem, change: NodeChange, snapshot: Snapshot): boolean {
-  if (change.keepsDataDisk !== true) return false;
+  if (change.keepsDataDisk !== true || (change.alwaysEvacuates && system.evacuation)) return false;
   return change.keepsVm === true || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot));
 }
 
@@ -99,7 +99,11 @@ export function nodeStorageFindings(
   const systems = systemsOf(snapshot);
   const { before, earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
   const departure = departureIn(change, snapshot);
-  const obstacles = obstaclesToLeaving(systems, node, departure, { settings, earlier });
+  const obstacles = obstaclesToLeaving(systems, node, departure, {
+    settings,
+    earlier,
+    evacuates: change.alwaysEvacuates,
+  });
   const directories = directoriesOn(node, systems);
   // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
   const isNeeded = (copy: LastCopy): boolean => {

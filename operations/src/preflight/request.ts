@@ -5,6 +5,8 @@ import type { KubernetesPart } from '../cluster/kubernetesParts.js';
 export interface NodeChange {
   name: string;
   role: 'controlplane' | 'worker';
+  /** It has no VM. */
+  metal?: true;
   vmId: number;
   /** Name of the current VM if it differs from the node's name. An adopted VM keeps its name until it is replaced. */
   vmName?: string;
@@ -27,6 +29,8 @@ export interface NodeChange {
   restartsVm?: true;
   /** The next VM gets the node's data disk with everything on it. */
   keepsDataDisk?: true;
+  /** A storage system that can move its copies away does so, even from a disk that is kept. */
+  alwaysEvacuates?: true;
   /** SCSI slots of the next VM's data disks. Absent: only scsi1, or none. */
   dataSlots?: number[];
   from?: string;

@@ -14,6 +14,8 @@ export interface NodeTarget {
   /** The VM's name when it differs from the node's, as for an adopted VM. */
   vmName?: string;
   role: Role;
+  /** It has no VM: `vmId` is 0, `host` is empty, and Proxmox is never asked about it. It keeps all its disks. */
+  metal?: true;
   vmId: number;
   /** SMBIOS system UUID, lower case. */
   uuid: string;
@@ -70,6 +72,8 @@ export interface Settings {
   linstorStoragePool: string;
   /** The pool that was guarded when the node joined, if the stack file names another one now. Both are guarded. */
   linstorFormerPool?: string;
+  /** Replicas are moved away even if their disk is kept. */
+  alwaysEvacuate?: true;
   linstorEvacuationTimeout: number;
   linstorSettleTimeout: number;
   drainTimeout: number;

@@ -33,7 +33,14 @@ export interface StackSettings {
   /** Also has settings of the driver. The steps do not get those, so that changing them updates no node. */
   rollout: Partial<Settings> & { networkProbe?: boolean };
   linstor?:
-    { guardEnabled: boolean; storagePool: string; evacuationTimeout: number; settleTimeout: number } | undefined;
+    | {
+        guardEnabled: boolean;
+        storagePool: string;
+        alwaysEvacuate?: boolean | undefined;
+        evacuationTimeout: number;
+        settleTimeout: number;
+      }
+    | undefined;
   talos?: { patches: Record<string, object[]> };
   nodes?: Record<string, { patches: object[] }>;
 }
@@ -79,6 +86,7 @@ export function stepSettings(stack: StackSettings): Settings {
     ...(linstor && {
       linstorGuardEnabled: linstor.guardEnabled,
       linstorStoragePool: linstor.storagePool,
+      ...(linstor.alwaysEvacuate === true && { alwaysEvacuate: true }),
       linstorEvacuationTimeout: linstor.evacuationTimeout,
       linstorSettleTimeout: linstor.settleTimeout,
     }),

@@ -8,6 +8,8 @@ export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): 
 
 interface Circumstances {
   settings: Accepting;
+  /** A system that can move its copies away does so first, so the absence of the node does not matter to it. */
+  evacuates?: boolean | undefined;
   others?: Absence['others'];
   earlier?: Earlier;
 }
@@ -17,13 +19,15 @@ export function obstaclesToLeaving(
   systems: readonly StorageSystem[],
   node: string,
   departure: Departure,
-  { settings, others = [], earlier }: Circumstances,
+  { settings, others = [], earlier, evacuates }: Circumstances,
 ): Obstacle[] {
   return systems.flatMap((system) => [
     ...(system.refusals?.(node, departure) ?? []),
     ...withoutConsent(system.notices?.(node, departure) ?? [], settings),
     ...undeleted(system.lastCopies(node, others, earlier), departure, settings),
-    ...(departure.keepsDataDisk ? (system.obstacles?.(node, { others, drained: false }) ?? []) : []),
+    ...(departure.keepsDataDisk && !(evacuates && system.evacuation)
+      ? (system.obstacles?.(node, { others, drained: false }) ?? [])
+      : []),
   ]);
 }
 

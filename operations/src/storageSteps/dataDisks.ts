@@ -33,7 +33,7 @@ const MOUNTED_WITHIN = 20;
 /** The step as it is for a VM without a data disk, if only the node's next VM gets one: nothing is kept for that VM. */
 export async function ofPresentDisk(step: Step): Promise<Step> {
   const { ctx, node, session } = step;
-  if (ctx.keepsVm || !keepsDataDisk(step) || !(await session.proxmox.vm(node.vmId))) return step;
+  if (ctx.keepsVm || node.metal || !keepsDataDisk(step) || !(await session.proxmox.vm(node.vmId))) return step;
   if (await usesDataDisk(session.proxmox.writer, userOf(step))) return step;
   for (const disk of eachDisk(userOf(step))) await refuseUsedDisk(session.proxmox.writer, disk);
   const successor = { ...(ctx.successor ?? node) };
@@ -115,7 +115,7 @@ export async function saveDataDisk(step: Step): Promise<void> {
  * @returns whether the VM was off. It boots now.
  */
 export async function restoreDataDisk(step: Step): Promise<boolean> {
-  if (step.node.keepsDataDisk !== true || (await wasNeverOff(step))) return false;
+  if (step.node.keepsDataDisk !== true || step.node.metal || (await wasNeverOff(step))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
   await plannedVm(step);
   return fenced(step, () => takeBack(step.session.proxmox.writer, userOf(step, step.node)));
@@ -194,14 +194,19 @@ export async function reportMissingVolumes(step: Step): Promise<void> {
 }
 
 async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): Promise<never> {
-  const { name, vmId } = step.node;
+  const { name, vmId, address, metal } = step.node;
+  const note = 'The node stays cordoned, and nothing was deleted';
+  if (metal) {
+    const fix = `check its disks with talosctl -n ${address} get discoveredvolumes`;
+    throw new PreconditionFailed(`the data of ${name} within ${seconds} s`, waiting, { fix, note });
+  }
   const disks = eachDisk(userOf(step, step.node));
   const volumes = await Promise.all(
     disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, disk, disk)) ?? 'no disk'),
   );
   const expected = `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`;
   const fix = `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes`;
-  throw new PreconditionFailed(expected, waiting, { fix, note: 'The node stays cordoned, and nothing was deleted' });
+  throw new PreconditionFailed(expected, waiting, { fix, note });
 }
 
 /** With the disks that the node's next VM gets, unless others are given. */

@@ -56,6 +56,11 @@ export function keepsDataDisk({ node, ctx }: Step): boolean {
   return next?.keepsDataDisk === true && next.host === node.host;
 }
 
+/** Not for a node that keeps running, and not for a whole host: the other hosts may have no room for its copies. */
+export function alwaysEvacuates({ settings, ctx }: Step): boolean {
+  return settings.alwaysEvacuate === true && ctx.host === undefined && ctx.keepsRunning !== true;
+}
+
 /**
  * Names of the storage systems whose copies on this node all stay on its data disk. Recorded in the lease.
  * @param again ignores the record: an interrupted change in place may have kept copies on the system disk, too.
@@ -67,7 +72,7 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
   const [{ systems }, places] = await Promise.all([trustedStorage(step), keptPlacesOf(step)]);
   const { name } = step.node;
   const keeps = systems
-    .filter(({ evacuation }) => !(evacuation && progress.evacuated))
+    .filter(({ evacuation }) => !(evacuation && (progress.evacuated || alwaysEvacuates(step))))
     // An in-place change keeps all disks.
     .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, places))
     .map((system) => system.name);
@@ -121,9 +126,8 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
   const others = await otherMembersOut(step);
   const way = { keepsVm: ctx.keepsVm === true, keepsDataDisk: keepsDataDisk(step), returns: ctx.successor !== null };
   const departure = departureOf(way, way.keepsDataDisk ? await keptPlacesOf(step) : { paths: [] });
-  const systems = await waitForObstacles(step, (all) =>
-    obstaclesToLeaving(all, node.name, departure, { settings: step.settings, others }),
-  );
+  const circumstances = { settings: step.settings, others, evacuates: alwaysEvacuates(step) };
+  const systems = await waitForObstacles(step, (all) => obstaclesToLeaving(all, node.name, departure, circumstances));
   for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
     step.report(`${describeObstacle(notice)}: ${notice.remedy}`);
   return systems;

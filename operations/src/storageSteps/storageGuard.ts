@@ -28,7 +28,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   }
   const isSilent = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
   throw new PreconditionFailed(
-    `another copy of every volume on ${node.name}, whose disks are deleted with its VM`,
+    `another copy of every volume on ${node.name}, whose disks ${node.metal ? 'leave the cluster' : 'are deleted with its VM'}`,
     lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
     isSilent ? wayOutOfSilence(lost) : `${proxOps('roll')}, after one of these: ${waysOut(lost)}`,
   );

@@ -71,7 +71,7 @@ function serversOf({ nodes, endpoint, authorities }: ExpectedCluster, proxmox: s
       least: LEAST_MACHINE,
       authority: authorities.talos,
     })),
-    { what: 'Proxmox', ...addressOf(proxmox), least: LEAST },
+    ...(proxmox === '' ? [] : [{ what: 'Proxmox', ...addressOf(proxmox), least: LEAST }]),
   ];
 }
 

@@ -14,6 +14,7 @@ export interface ExpectedNic {
 export interface ExpectedNode {
   name: string;
   role: Role;
+  /** 0 if it has no VM. */
   vmId: number;
   /** SMBIOS UUID, lower case. */
   uuid: string;

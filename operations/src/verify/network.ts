@@ -38,7 +38,8 @@ function linkProblems({ mac, address }: ExpectedNic, what: string, { links, addr
   return [...state, `${what} ${link.name} has ${own.join(', ') || 'no address'} instead of ${address}`];
 }
 
-export function vlansCheck({ nodes }: ExpectedCluster, proxmox: VmReader): Check {
+export function vlansCheck(expected: ExpectedCluster, proxmox: VmReader): Check {
+  const nodes = expected.nodes.filter(({ vmId }) => vmId !== 0);
   return {
     id: 'vlans',
     describe: "every VM's NICs are on the bridges and VLANs of the stack file",

@@ -60,7 +60,8 @@ export async function powerOn(power: Power, proxmox: Proxmox): Promise<void> {
  * @param deadline on `clock.elapsed()`. Then Proxmox cuts the power. A wait for a lock on the VM postpones it.
  * @throws PreconditionFailed if it may still run.
  */
-export async function powerOff(power: Power, deadline: number): Promise<void> {
+export async function powerOff(given: Power, deadline: number): Promise<void> {
+  const power = given.node.metal ? { ...given, proxmox: undefined } : given;
   const { clock, report } = power;
   const began = clock.elapsed();
   const end = (await waitedForLock(power)) ? deadline + clock.elapsed() - began : deadline;

@@ -4,8 +4,9 @@ import type { Step } from '../step/step.js';
 
 export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
 
-/** @returns false if the VM no longer exists. @throws PreconditionFailed if it was moved, or another has its id. */
+/** @returns false if the node has no VM, or no longer. @throws PreconditionFailed if it was moved, or another has its id. */
 export async function plannedVm(step: Step): Promise<boolean> {
+  if (step.node.metal) return false;
   const { proxmox } = step.session;
   const { vmId, host, uuid } = step.node;
   const name = step.node.vmName ?? step.node.name;

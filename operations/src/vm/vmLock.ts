@@ -6,5 +6,6 @@ import type { Step } from '../step/step.js';
  * @returns whether it had to wait. Then earlier checks may be outdated. @throws PreconditionFailed after the limit.
  */
 export function waitForVmLock({ session, node, ctx, report }: Step): Promise<boolean> {
+  if (node.metal) return Promise.resolve(false);
   return outwaitVmLock(session.proxmox, node.vmId, { clock: ctx.clock, signal: ctx.signal, report });
 }

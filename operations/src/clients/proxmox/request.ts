@@ -40,6 +40,8 @@ interface Body<T> {
  * @returns the data of the answer. @throws ProxmoxError if there is no answer, or with the reason for a refusal.
  */
 export async function requestProxmox<T>(access: Access, method: string, path: string, timeout: number): Promise<T> {
+  if (access.endpoint === '')
+    throw new ProxmoxError('Proxmox cannot be asked, because the stack file has no `proxmox`.');
   const { status, reason = '', text } = await answerTo(access, method, path, timeout);
   const body = orUndefined(() => JSON.parse(text) as Body<T> | null) ?? undefined;
   const request = `Proxmox ${method} ${path}`;

@@ -49,11 +49,15 @@ export class ClusterPower implements Method {
 
   async join(): Promise<void> {
     const { proxmox, inputs, stepOptions } = this.options;
-    if (!proxmox) throw new PreconditionFailed('a Proxmox token, to start the VMs', 'none');
+    if (!proxmox && this.options.nodes.some(({ metal }) => !metal))
+      throw new PreconditionFailed('a Proxmox token, to start the VMs', 'none');
+    const start = async (power: Power): Promise<void> => {
+      if (proxmox && !power.node.metal) return powerOn(power, proxmox);
+      power.report('it has no VM that prox-ops could start. If the machine is off, switch it on now');
+    };
     const [controlPlanes, workers] = [this.of('controlplane'), this.of('worker')];
     const problems: string[] = [];
-    for (const nodes of [controlPlanes, workers])
-      problems.push(...(await this.forAll(nodes, (power) => powerOn(power, proxmox))));
+    for (const nodes of [controlPlanes, workers]) problems.push(...(await this.forAll(nodes, start)));
     refuse(problems);
     refuseUnfinished(await this.leaseOnceApiAnswers());
     const all = [...controlPlanes, ...workers].map(

@@ -1,0 +1,51 @@
+import { TalosError } from '../clients/talos.js';
+import { UnexpectedOutput } from '../clients/talosOutput.js';
+import { realClock } from '../runtime/clock.js';
+import type { Clock, NodeTarget } from '../runtime/contract.js';
+import { until, type Look } from '../runtime/waiting.js';
+
+/** Milliseconds. */
+const LOOK_EVERY = 2_000;
+
+/**
+ * Call before a node without a VM gets its first configuration, which erases the install disk of whatever machine in
+ * maintenance mode has its address. @throws Error if another machine answers, or none.
+ */
+export async function awaitOwnMachine(
+  { name, address, uuid }: NodeTarget,
+  talos: { systemUuid: (address: string) => Promise<string> },
+  seconds: number,
+  clock: Clock = realClock,
+): Promise<void> {
+  const look = async (): Promise<Look<string>> => {
+    try {
+      return { done: await talos.systemUuid(address) };
+    } catch (error) {
+      if (error instanceof TalosError || error instanceof UnexpectedOutput) return { waiting: error.message };
+      throw error;
+    }
+  };
+  const found = await until({
+    clock,
+    signal: new AbortController().signal,
+    timeout: seconds * 1000,
+    every: LOOK_EVERY,
+    look,
+    onTimeout: ({ waiting }) => {
+      throw new Error(
+        `${name} was not configured, because no machine in maintenance mode answers at ${address} (${waiting}). ` +
+          'Boot it from a Talos image, then run the same command again.',
+      );
+    },
+  });
+  if (found === uuid) return;
+  throw new Error(
+    `${name} was not configured, because the machine at ${address} has the UUID ${found}, not ${uuid}. ` +
+      'Correct its address or its uuid in the stack file.',
+  );
+}
+
+/** The command that wipes Talos from a machine, and keeps its other disks. prox-ops never runs it. */
+export function resetCommand({ address }: Pick<NodeTarget, 'address'>): string {
+  return `talosctl -e ${address} -n ${address} reset --graceful=false --wipe-mode system-disk`;
+}

@@ -160,15 +160,27 @@ function podTemplate(serviceAccountName: string) {
 }
 
 /** Argo's cron has no last or nearest day, no nth weekday, and no 7 for Sunday. */
-const DAYS_OF_ARGO = /^[\d*?,/-]+ \S+ ([0-6*?,/-]|SUN|MON|TUE|WED|THU|FRI|SAT)+$/i;
+const DAYS_OF_ARGO = /^[\d*?,/-]+ [\d*?,/-]+ [0-6*?,/-]+$/;
+const WEEKDAYS = 'sun mon tue wed thu fri sat'.split(' ');
+const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
+
+/** The CustomResourceDefinition of Argo 4 refuses names of days and months. */
+function withNumbers(cron: string): string {
+  if (cron.startsWith('@')) return cron;
+  return cron.replaceAll('-sun', '-7').replaceAll(/[a-z]{3}/g, (name) => {
+    if (WEEKDAYS.includes(name)) return `${WEEKDAYS.indexOf(name)}`;
+    return MONTHS.includes(name) ? `${MONTHS.indexOf(name) + 1}` : name;
+  });
+}
 
 /** The schedule of a CronWorkflow that starts a run whenever the window opens. */
 function scheduleOf({ cron, duration, timeZone }: MaintenanceWindow): object {
-  const [minute, hour, ...days] = cron.trim().split(/\s+/);
+  const numeric = withNumbers(cron.trim().toLowerCase());
+  const [minute, hour, ...days] = numeric.split(/\s+/);
   const isKnown = hour === undefined || DAYS_OF_ARGO.test(days.join(' '));
   return {
     // On the other days, the run finds no open window and ends.
-    schedules: [isKnown ? cron.trim() : `${minute} ${hour} * * *`],
+    schedules: [isKnown ? numeric : `${minute} ${hour} * * *`],
     timezone: timeZone,
     concurrencyPolicy: 'Forbid',
     startingDeadlineSeconds: duration,

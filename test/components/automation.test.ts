@@ -348,7 +348,15 @@ describe('Automation', () => {
     });
 
     it('starts an unattended run when a maintenance window opens, with a schedule that Argo can read', async () => {
-      const crons = ['0 2 * * WED,SUN', '@weekly', '30 1 * * SUN#1', '0 3 L * *', '0 4 * * 7'];
+      const crons = [
+        '0 2 * * WED,SUN',
+        '@weekly',
+        '30 1 * * SUN#1',
+        '0 3 L * *',
+        '0 4 * * 7',
+        '0 5 * Mar-OCT mon-FRI',
+        '0 6 * * FRI-SUN',
+      ];
       const changed = await build(({ rollout }) => {
         rollout.windows = crons.map((cron) => ({ cron, duration: 7200, timeZone: 'Europe/Berlin' }));
       });
@@ -357,7 +365,7 @@ describe('Automation', () => {
       assert.deepEqual(schedules(found), []);
       assert.deepEqual(
         schedules(changed).flatMap((one) => one.schedules),
-        ['0 2 * * WED,SUN', '@weekly', '30 1 * * *', '0 3 * * *', '0 4 * * *'],
+        ['0 2 * * 3,0', '@weekly', '30 1 * * *', '0 3 * * *', '0 4 * * *', '0 5 * 3-10 1-5', '0 6 * * *'],
       );
     });
 

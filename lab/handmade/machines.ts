@@ -6,10 +6,16 @@ import type { HandmadeSpec } from './spec.js';
 export function makeMachines({ proxmox, images }: Pick<Composition, 'proxmox' | 'images'>, spec: HandmadeSpec): void {
   const { byHand, site } = proxmox;
   for (const pool of new Set(spec.nodes.flatMap((node) => node.pool ?? []))) site.pools.create(pool);
-  for (const { name, host, vmid, pool, options, extensions: officialExtensions } of spec.nodes) {
+  for (const { name, host, vmid, pool, options, extensions: officialExtensions, ...system } of spec.nodes) {
     const schematic = images.register(stringify({ customization: { systemExtensions: { officialExtensions } } }));
     const image = `import/${name}.raw`;
-    byHand.putImage(host, 'local', image, { schematic, version: spec.talos });
+    byHand.putImage(host, 'local', image, {
+      ...(system.installer === undefined
+        ? { schematic, version: spec.talos }
+        : images.resolveInstaller(system.installer)),
+      ...(system.platform && { platform: system.platform }),
+      ...(system.secureBoot && { signed: true, secureBoot: true }),
+    });
     const [slot, disk] = Object.entries(options).find(([, value]) => /^[\w-]+:0(,|$)/.test(value)) ?? [];
     if (slot === undefined) throw new Error(`${name}: expected a system disk like local-lvm:0, found none`);
     const all = { boot: `order=${slot}`, ...options, [slot]: `${disk},import-from=local:${image}` };

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { TalosImage } from '../world/world.js';
 import { refusal } from './errors.js';
 import type { Site } from './site.js';
 import { freeVolumes, removeVm } from './vm/destroy.js';
@@ -47,7 +48,7 @@ export class ByHand {
   }
 
   /** Copies a disk image to a host's storage, as scp does. `name` is as in volume ids: import/talos.raw. */
-  putImage(host: string, storage: string, name: string, image: { schematic: string; version: string }): void {
+  putImage(host: string, storage: string, name: string, image: TalosImage): void {
     const bytes = 1_306_525_696;
     this.site.volumes.store(storage, host, {
       name,

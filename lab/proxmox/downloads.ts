@@ -51,13 +51,13 @@ export function downloadUrl(site: Site, order: DownloadOrder, user: string): str
       task.log(`wget: unable to resolve host address '${hostOf(url)}'`);
       throw refusal(`download failed: command '/usr/bin/wget --progress=dot:giga -O ${path}.tmp' failed: exit code 4`);
     }
-    const { schematic, version, size } = image;
+    const { size, ...system } = image;
     site.volumes.store(storage, host, {
       name,
       type: content as 'import' | 'iso' | 'vztmpl',
       format: /\.(\w+)$/.exec(filename)![1]!.toLowerCase(),
       bytes: size,
-      content: { image: { schematic, version }, state: {} },
+      content: { image: system, state: {} },
     });
     task.log(`download of '${url}' to '${path}' finished`);
   });

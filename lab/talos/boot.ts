@@ -7,6 +7,7 @@ import type { FleetContext, Guest, Boot, Outcome } from './context.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
 import { type EtcdService } from './etcd/service.js';
 import { atLeast } from './factory/version.js';
+import { nicNames } from './kernel-args.js';
 import { logMissingSysctls } from './kernel-params.js';
 import { ServiceLogs } from './logs.js';
 import { MachineApi } from './machine-api.js';
@@ -72,7 +73,7 @@ export class EmulatedBoot implements Boot {
   }
 
   get network(): MachineNetwork {
-    return new MachineNetwork(this.configuration, this.guest.hardware);
+    return new MachineNetwork(this.configuration, this.guest.hardware, nicNames(this)[0]);
   }
 
   get listens(): boolean {
@@ -228,6 +229,7 @@ export class EmulatedBoot implements Boot {
       this.configuration = this.diskConfiguration();
       if (this.configuration) this.announceSettings(this.configuration);
       if (world.faults.occurs('never-boots', this.guest.node)) return await forever(this.signal);
+      if (this.system.secureBoot && !this.system.signed) return await forever(this.signal);
       this.startSystem();
       const isNew = this.configuration === undefined;
       this.configuration ??= await this.maintenance();

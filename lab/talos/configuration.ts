@@ -31,6 +31,7 @@ interface V1Alpha1 {
     type?: string;
     ca?: Keys;
     certSANs?: string[];
+    install?: { grubUseUKICmdline?: boolean; extraKernelArgs?: string[] };
     kubelet?: { image?: string; extraArgs?: object; extraConfig?: Pick<Machine, 'registerWithTaints'> };
     sysctls?: Record<string, string>;
     registries?: { mirrors?: Record<string, Mirror> };

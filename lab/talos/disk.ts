@@ -1,9 +1,9 @@
-import { isSystemDisk, type Hardware, type VirtualDisk } from '../world/world.js';
+import { isSystemDisk, type Hardware, type TalosImage, type VirtualDisk } from '../world/world.js';
 
 /** A bootable system on the disk. */
-export interface InstalledSystem {
-  schematic: string;
-  version: string;
+export interface InstalledSystem extends TalosImage {
+  /** The values of `net.ifnames` that an installer has written for GRUB. Absent: those of the image. */
+  ifnames?: string[];
 }
 
 /** Contents of Talos' partitions on the system disk. */

@@ -16,11 +16,14 @@ export class MachineNetwork {
   constructor(
     private readonly configuration: MachineConfiguration | undefined,
     { ipConfigs, nics }: Hardware,
+    /** Of the first NIC. */
+    name: string | undefined,
   ) {
     this.own = ipConfigs[0]?.address ?? '';
     const mac = nics[0]?.mac.toLowerCase();
     this.links = (configuration?.interfaces ?? []).filter(
-      (link) => link.interface === 'eth0' || link.deviceSelector?.hardwareAddr?.toLowerCase() === mac,
+      (link) =>
+        (name !== undefined && link.interface === name) || link.deviceSelector?.hardwareAddr?.toLowerCase() === mac,
     );
   }
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Outcome, Boot } from './context.js';
 import type { InstalledSystem } from './disk.js';
+import { afterUpgrade } from './kernel-args.js';
 import type { Stage } from './status.js';
 import { isAbort } from './waiting.js';
 
@@ -44,7 +45,7 @@ export function upgrade(boot: Boot, system: InstalledSystem): string {
   const { clock, durations } = boot.fleet.world;
   const install = async (): Promise<void> => {
     await clock.delay(durations.install, boot.signal);
-    boot.disk.installed = system;
+    boot.disk.installed = afterUpgrade(boot, system);
   };
   const phases = [
     ...podPhases(),

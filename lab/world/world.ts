@@ -19,10 +19,22 @@ export interface World {
   readonly signal: AbortSignal;
 }
 
+/** What a disk image or an installer has. */
+export interface TalosImage {
+  schematic: string;
+  version: string;
+  /** Absent: nocloud. */
+  platform?: 'metal' | undefined;
+  /** It is signed for Secure Boot. */
+  signed?: true;
+  /** The firmware has the keys, and boots only what is signed. */
+  secureBoot?: true;
+}
+
 /** Contents of a virtual disk. Kept across reboots, deleted with the disk. */
 export interface DiskContent {
   /** For a system disk: the Talos image that it was imported from. */
-  image?: { schematic: string; version: string };
+  image?: TalosImage;
   /** Files of the operating system: machine configuration, etcd member, installed version. Owned by lab/talos. */
   state: Record<string, unknown>;
 }
@@ -53,6 +65,7 @@ export interface Hardware {
   cores: number;
   /** Names of PCI mappings. */
   pci: string[];
+  uefi?: true;
 }
 
 /**

@@ -22,6 +22,7 @@ export function hardwareOf(vm: Vm, volumes: Volumes): Hardware {
     memory: memoryOf(config),
     cores: coresOf(config),
     pci: numbered(config, 'hostpci').flatMap(([, value]) => parseProperties(value, 'host').mapping ?? []),
+    ...(config['bios'] === 'ovmf' && { uefi: true as const }),
   };
 }
 

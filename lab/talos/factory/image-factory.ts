@@ -1,8 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { World } from '../../world/world.js';
-import { readImageUrl, readInstallerImage, type InstallerReference } from './images.js';
-import { extensionVersion, isKnownVersion, KNOWN_VERSIONS } from './releases.js';
+import { readImageUrl, readInstallerImage, readOwnImage, type InstallerReference } from './images.js';
+import { extensionVersion, isKnownVersion, KNOWN_VERSIONS, OFFICIAL_EXTENSIONS } from './releases.js';
 import { SchematicError, canonicalSchematic, sha256 } from './schematics.js';
+import { atLeast } from './version.js';
 
 /** The factory cannot provide an image. `status` and message are its HTTP response. */
 export class ImageError extends Error {
@@ -13,6 +14,8 @@ export class ImageError extends Error {
     super(message);
   }
 }
+
+type Built = Pick<InstallerReference, 'schematic' | 'version'>;
 
 /** Approximate size in bytes of a nocloud disk image, raw and compressed. */
 const RAW_SIZE = 1_306_525_696;
@@ -25,7 +28,7 @@ const MAX_SCHEMATIC = 1 << 20;
  * but no data: the emulated hypervisors call `resolveImage` instead of downloading.
  */
 export class ImageFactory {
-  private readonly schematics = new Map<string, { yaml: string; extensions: string[] }>();
+  private readonly schematics = new Map<string, { yaml: string; extensions: string[]; kernelArgs: string[] }>();
   private server: Server | undefined;
 
   constructor(private readonly world: World) {
@@ -52,8 +55,8 @@ export class ImageFactory {
 
   /** Stores a schematic and returns its id. @throws SchematicError when it is invalid. */
   register(text: string): string {
-    const { id, yaml, extensions } = canonicalSchematic(text);
-    this.schematics.set(id, { yaml, extensions });
+    const { id, ...schematic } = canonicalSchematic(text);
+    this.schematics.set(id, schematic);
     return id;
   }
 
@@ -62,10 +65,14 @@ export class ImageFactory {
    * image.
    */
   resolveImage(url: string): (InstallerReference & { size: number }) | undefined {
+    const own = readOwnImage(url);
+    if (own) return this.problem(own) ? undefined : { ...own, size: RAW_SIZE };
     const image = readImageUrl(url);
     if (!image || this.problem(image)) return undefined;
-    const { schematic, version, format } = image;
-    return { schematic, version, size: format === 'raw' ? RAW_SIZE : COMPRESSED_SIZE };
+    const { schematic, version, format, secureboot } = image;
+    // Disk images enrol their keys since Talos 1.14.
+    const keys = secureboot && { signed: true as const, ...(atLeast(version, 1, 14) && { secureBoot: true as const }) };
+    return { schematic, version, ...keys, size: format === 'raw' ? RAW_SIZE : COMPRESSED_SIZE };
   }
 
   /** Schematic and version of an installer image. @throws ImageError when the image does not exist. */
@@ -83,17 +90,27 @@ export class ImageFactory {
 
   /** Extensions of a schematic, for example siderolabs/drbd; none for an unknown schematic. */
   extensionsOf(schematic: string): string[] {
+    if (isOwn(schematic)) return ['siderolabs/qemu-guest-agent', schematic.replace(/@.*/, '')];
     return [...(this.schematics.get(schematic)?.extensions ?? [])];
   }
 
-  private check(image: InstallerReference): void {
+  kernelArgsOf(schematic: string): string[] {
+    return isOwn(schematic) ? ['-net.ifnames'] : (this.schematics.get(schematic)?.kernelArgs ?? []);
+  }
+
+  /** What an image says about its schematic. Undefined if the factory has not built it. */
+  textOf(schematic: string): string | undefined {
+    return isOwn(schematic) ? undefined : (this.schematics.get(schematic)?.yaml ?? '');
+  }
+
+  private check(image: Built): void {
     const problem = this.problem(image);
     if (problem) throw problem;
   }
 
   /** Why the factory cannot provide an image; undefined when it can. */
-  private problem({ schematic, version }: InstallerReference): ImageError | undefined {
-    const found = this.schematics.get(schematic);
+  private problem({ schematic, version }: Built): ImageError | undefined {
+    const found = isOwn(schematic) ? { extensions: [] } : this.schematics.get(schematic);
     if (!found) return new ImageError(404, `schematic ${schematic} not found`);
     if (!isKnownVersion(version)) return new ImageError(404, `version ${version} is not available`);
     const missing = found.extensions.find((name) => extensionVersion(name, version) === undefined);
@@ -115,10 +132,12 @@ export class ImageFactory {
     const path = new URL(request.url ?? '/', 'http://factory').pathname;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const schematic = /^\/schematics\/([0-9a-f]{64})$/.exec(path);
+    const [, version] = /^\/version\/([^/]+)\/extensions\/official$/.exec(path) ?? [];
     if (request.method === 'POST' && path === '/schematics') await this.createSchematic(request, response);
     else if (isRead && schematic) this.sendSchematic(schematic[1]!, response);
     else if (isRead && path === '/versions') reply(response, 200, 'application/json', JSON.stringify(KNOWN_VERSIONS));
-    else if (isRead && path.startsWith('/image/')) this.sendHeaders(path, response);
+    else if (isRead && version !== undefined) sendExtensions(version, response);
+    else if (isRead && /^\/(image|own)\//.test(path)) this.sendHeaders(path, response);
     else throw new ImageError(404, '404 page not found');
   }
 
@@ -135,7 +154,7 @@ export class ImageFactory {
 
   /** Sends only the headers of an image. There is no data, so no Content-Length either. */
   private sendHeaders(path: string, response: ServerResponse): void {
-    const image = readImageUrl(path);
+    const image = readImageUrl(path) ?? readOwnImage(path);
     if (!image) throw new ImageError(404, '404 page not found');
     this.check(image);
     const name = path.slice(path.lastIndexOf('/') + 1);
@@ -143,6 +162,15 @@ export class ImageFactory {
     response.setHeader('Content-Disposition', `attachment; filename="${name}"`);
     reply(response, 200, 'application/octet-stream', '');
   }
+}
+
+function isOwn(schematic: string): boolean {
+  return schematic.startsWith('own/');
+}
+
+function sendExtensions(version: string, response: ServerResponse): void {
+  if (!isKnownVersion(version)) throw new ImageError(404, `version ${version} is not available`);
+  reply(response, 200, 'application/json', JSON.stringify(OFFICIAL_EXTENSIONS.map((name) => ({ name }))));
 }
 
 async function body(request: IncomingMessage): Promise<string> {

@@ -1,3 +1,5 @@
+import type { TalosImage } from '../../world/world.js';
+
 /** A disk image of the factory, parsed from its path. */
 export interface ImageReference {
   schematic: string;
@@ -12,10 +14,7 @@ export interface ImageReference {
 }
 
 /** An installer image: `<factory>/<platform>-installer[-secureboot]/<schematic>:<version>`. */
-export interface InstallerReference {
-  schematic: string;
-  version: string;
-}
+export type InstallerReference = TalosImage;
 
 /** Id of the schematic without customization. */
 export const EMPTY_SCHEMATIC = '376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba';
@@ -43,6 +42,18 @@ export function readImageUrl(url: string): ImageReference | undefined {
 export function readInstallerImage(name: string): InstallerReference | undefined {
   const official = /^ghcr\.io\/siderolabs\/installer(?:-base)?:(v[0-9][\w.-]*)$/.exec(name);
   if (official) return { schematic: EMPTY_SCHEMATIC, version: official[1]! };
-  const custom = /^[^/]+\/(?:[a-z0-9]+-)?installer(?:-secureboot)?\/([0-9a-f]{64}):(v[0-9][\w.-]*)$/.exec(name);
-  return custom ? { schematic: custom[1]!, version: custom[2]! } : undefined;
+  const [, platform = 'metal', signed, schematic, version] =
+    /^[^/]+\/(?:([a-z0-9]+)-)?installer(-secureboot)?\/([0-9a-f]{64}):(v[0-9][\w.-]*)$/.exec(name) ?? [];
+  if (schematic === undefined || version === undefined) return readOwnImage(name);
+  return { schematic, version, ...(platform === 'metal' && { platform }), ...(signed && { signed: true as const }) };
+}
+
+/**
+ * Images that a user has built, with the guest agent and one private extension. On any host, `own/EXTENSION:VERSION` is an
+ * installer, with any digest, and `own/EXTENSION/VERSION/nocloud-amd64.raw` is a disk image. They report no schematic.
+ */
+export function readOwnImage(name: string): TalosImage | undefined {
+  const [, extension, version, digest = ''] =
+    /\/own\/([a-z0-9-]+)[:/](v\d[\w.-]*)(?:@sha256:([0-9a-f]{64})|\/nocloud-amd64\.(?:raw|qcow2))?$/.exec(name) ?? [];
+  return version === undefined ? undefined : { schematic: `own/${extension}@${digest}`, version };
 }

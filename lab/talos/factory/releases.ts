@@ -14,7 +14,10 @@ const EXTENSIONS: Record<string, string> = {
   'siderolabs/amd-ucode': '20251125',
   'siderolabs/amdgpu': '20251125',
   'siderolabs/binfmt-misc': 'TALOS',
+  'siderolabs/bird2': '2.17.1',
   'siderolabs/btrfs': 'TALOS',
+  'siderolabs/crun': '1.25',
+  'siderolabs/ctr': 'v2.1.5',
   'siderolabs/drbd': '9.3.3-TALOS',
   'siderolabs/gasket-driver': '97aeba5-TALOS',
   'siderolabs/glibc': '2.42',
@@ -31,14 +34,19 @@ const EXTENSIONS: Record<string, string> = {
   'siderolabs/nut-client': '2.8.4',
   'siderolabs/nvidia-container-toolkit-lts': '570.195.03-v1.18.0',
   'siderolabs/nvidia-container-toolkit-production': '595.91.07-v1.19.1',
+  'siderolabs/nvidia-open-gpu-kernel-modules-lts': '570.195.03-TALOS',
+  'siderolabs/nvme-cli': 'v2.14',
   'siderolabs/qemu-guest-agent': '11.1.0',
   'siderolabs/realtek-firmware': '20251125',
   'siderolabs/stargz-snapshotter': 'v0.18.1',
   'siderolabs/tailscale': '1.90.8',
   'siderolabs/thunderbolt': 'TALOS',
   'siderolabs/util-linux-tools': '2.41.2',
+  'siderolabs/xe': '20251125-TALOS',
   'siderolabs/zfs': '2.3.4-TALOS',
 };
+
+export const OFFICIAL_EXTENSIONS = Object.keys(EXTENSIONS);
 
 /** Version of an extension for a Talos version; undefined when the extension does not exist. */
 export function extensionVersion(name: string, talos: string): string | undefined {

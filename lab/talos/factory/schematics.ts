@@ -20,23 +20,29 @@ interface Schematic {
 const FIELDS: Record<string, string[]> = {
   '': ['overlay', 'owner', 'customization'],
   overlay: ['image', 'name', 'options'],
-  customization: ['extraKernelArgs', 'meta', 'systemExtensions', 'secureboot', 'bootloader'],
+  customization: ['extraKernelArgs', 'meta', 'systemExtensions', 'bootloader', 'secureboot'],
   'customization.systemExtensions': ['officialExtensions'],
-  'customization.secureboot': ['includeWellKnownCertificates'],
+  'customization.secureboot': ['enrollKeys', 'includeWellKnownCertificates'],
 };
 
 /**
  * Converts a schematic to its canonical YAML. Its id is the SHA-256 of that.
  * @throws SchematicError when the schematic is invalid.
  */
-export function canonicalSchematic(text: string): { id: string; yaml: string; extensions: string[] } {
+export function canonicalSchematic(text: string): {
+  id: string;
+  yaml: string;
+  extensions: string[];
+  kernelArgs: string[];
+} {
   const schematic = read(text);
   const canonical = (canonicalize(schematic, '') ?? {}) as Record<string, unknown>;
   const yaml = stringify(
     { ...canonical, customization: canonical['customization'] ?? {} },
     { indent: 4, lineWidth: 0 },
   );
-  return { id: sha256(yaml), yaml, extensions: schematic.customization.systemExtensions?.officialExtensions ?? [] };
+  const { systemExtensions, extraKernelArgs: kernelArgs = [] } = schematic.customization;
+  return { id: sha256(yaml), yaml, extensions: systemExtensions?.officialExtensions ?? [], kernelArgs };
 }
 
 export function sha256(text: string): string {

@@ -27,6 +27,12 @@ export interface Facts {
   kernelParams: Record<string, object>;
   talosVersion: string;
   schematic: string;
+  /** Undefined for an image that the factory has not built. */
+  schematicText: string | undefined;
+  platform: string;
+  secureBoot: boolean;
+  /** In the order of the NICs. */
+  nicNames: string[];
   /** Extensions with their versions. */
   extensions: { name: string; version: string }[];
   hardware: Hardware;
@@ -47,6 +53,8 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     ],
     [TYPES.machineStatus, new Map([['machine', machineStatus(facts.status)]])],
     [TYPES.extension, extensions(facts)],
+    [TYPES.security, plain({ securitystate: { secureBoot: facts.secureBoot, bootedWithUKI: facts.hardware.uefi } })],
+    [TYPES.platform, plain({ platformmetadata: { platform: facts.platform } })],
     [TYPES.kernelParam, plain(facts.kernelParams)],
     [TYPES.diagnostic, new Map()],
     [TYPES.service, new Map(facts.services.map((service) => [service.id, serviceContent(service)]))],
@@ -55,7 +63,7 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.staticPod, plain(facts.staticPods)],
     [TYPES.manifest, plain(facts.manifests)],
     [TYPES.address, addresses(facts)],
-    [TYPES.link, links(facts.hardware)],
+    [TYPES.link, links(facts)],
     [TYPES.member, new Map(facts.members.map((member) => [member.node, memberContent(member)]))],
     [TYPES.system, new Map([['systeminformation', systemInformation(facts.hardware)]])],
     [TYPES.volume, new Map([...volumes(facts.hardware), ...userVolumes(facts)])],
@@ -129,14 +137,16 @@ function machineStatus({ stage, ready, unmet }: MachineStatus): Content {
 }
 
 /** One layer per extension, then a layer for the schematic, whose version is the schematic's id. */
-function extensions({ extensions: named, schematic, talosVersion }: Facts): Contents {
-  const layers = [...named, { name: 'schematic', version: schematic }];
+function extensions({ extensions: named, schematic, schematicText, talosVersion }: Facts): Contents {
+  const layers = [...named, ...(schematicText === undefined ? [] : [{ name: 'schematic', version: schematic }])];
   if (named.length > 0) layers.push({ name: 'modules.dep', version: talosVersion });
   return new Map(
     layers.map(({ name, version }, index): [string, Content] => {
       const image = `${index}.sqsh`;
-      const metadata = { name: name.replace(/^siderolabs\//, ''), version, author: 'Sidero Labs', description: '' };
-      return [String(index), { yaml: { image, metadata }, proto: { image, metadata } }];
+      const author = name.startsWith('own/') ? 'A user' : 'Sidero Labs';
+      const metadata = { name: name.replace(/^.*\//, ''), version, author, description: '' };
+      const shown = { ...metadata, ...(name === 'schematic' && { extraInfo: schematicText }) };
+      return [String(index), { yaml: { image, metadata: shown }, proto: { image, metadata } }];
     }),
   );
 }
@@ -157,7 +167,7 @@ function nodename(name: string): Content {
 }
 
 /** Addresses from cloud-init and from the machine configuration. */
-function addresses({ hardware, configured, vip }: Facts): Contents {
+function addresses({ hardware, configured, vip, nicNames }: Facts): Contents {
   const { nics, ipConfigs } = hardware;
   const places = Array.from({ length: Math.max(nics.length, ipConfigs.length) }, (_, index) => index);
   const own = places.flatMap((index) => {
@@ -165,7 +175,7 @@ function addresses({ hardware, configured, vip }: Facts): Contents {
     const given = configured[nics[index]?.mac.toLowerCase() ?? ''] ?? [];
     return [...new Set([...(platform === undefined ? [] : [platform]), ...given, ...(index === 0 ? vip : [])])].map(
       (address) => ({
-        link: `eth${index}`,
+        link: nicNames[index] ?? `eth${index}`,
         address,
         index,
       }),
@@ -189,8 +199,13 @@ function addresses({ hardware, configured, vip }: Facts): Contents {
   );
 }
 
-function links({ nics }: Hardware): Contents {
-  const ethernet = nics.map(({ mac }, index) => ({ id: `eth${index}`, type: 'ether', mac: mac.toLowerCase(), index }));
+function links({ hardware: { nics }, nicNames }: Facts): Contents {
+  const ethernet = nics.map(({ mac }, index) => ({
+    id: nicNames[index]!,
+    type: 'ether',
+    mac: mac.toLowerCase(),
+    index,
+  }));
   const all = [{ id: 'lo', type: 'loopback', mac: '00:00:00:00:00:00', index: -1 }, ...ethernet];
   return new Map(
     all.map(({ id, type, mac, index }): [string, Content] => [

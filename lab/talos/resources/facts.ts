@@ -2,6 +2,7 @@ import { staticPodsOf } from '../../kubernetes/static-pods.js';
 import { talosManifests } from '../../kubernetes/workloads/system.js';
 import type { Boot } from '../context.js';
 import { extensionVersion } from '../factory/releases.js';
+import { nicNames } from '../kernel-args.js';
 import { kernelParamStatuses } from '../kernel-params.js';
 import type { MachineStatus } from '../status.js';
 import type { Facts } from './content.js';
@@ -26,6 +27,10 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     manifests: configuration?.role === 'controlplane' ? talosManifests(configuration.clusterPki) : {},
     talosVersion: system.version,
     schematic: system.schematic,
+    schematicText: fleet.images.textOf(system.schematic),
+    platform: system.platform ?? 'nocloud',
+    secureBoot: system.secureBoot === true && hardware.uefi === true,
+    nicNames: nicNames(boot),
     extensions: names.map((name) => ({ name, version: extensionVersion(name, system.version) ?? system.version })),
     hardware: isMissing ? { ...hardware, disks: hardware.disks.slice(0, 1) } : hardware,
     services: services.list(),

@@ -55,6 +55,8 @@ export const TYPES = {
     ],
     'resources.MachineStatusSpec',
   ),
+  security: type('SecurityStates.talos.dev', 'runtime', 'SecurityState', [], [['SecureBoot', '{.secureBoot}']]),
+  platform: type('PlatformMetadatas.talos.dev', 'runtime', 'PlatformMetadata', [], [['Platform', '{.platform}']]),
   extension: type(
     'ExtensionStatuses.runtime.talos.dev',
     'runtime',

@@ -97,7 +97,7 @@ function whyMissing({ fleet }: Boot, image: string): string | undefined {
 }
 
 function isInstaller(image: string): boolean {
-  return /\/([\w-]+-)?installer(-secureboot)?\/|\/siderolabs\/installer:/.test(image);
+  return /\/([\w-]+-)?installer(-secureboot)?\/|\/siderolabs\/installer:|\/own\//.test(image);
 }
 
 function partsOf(image: string): { registry: string; repository: string; tag: string } {

@@ -1,4 +1,5 @@
 import { preflight } from '../factory/preflight.js';
+import { afterUpgrade } from '../kernel-args.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { RpcError, failedPrecondition, invalidArgument } from './status.js';
 
@@ -38,7 +39,8 @@ async function install(
   send: (progress: object) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { fleet, disk, system } = guest.boot!;
+  const boot = guest.boot!;
+  const { fleet, disk, system } = boot;
   const target = preflight(fleet.images, system.version, image);
   await send({ message: `running Talos installer ${'version' in target ? target.version : ''}` });
   if ('refused' in target) {
@@ -47,7 +49,7 @@ async function install(
     return send({ exit_code: REFUSED });
   }
   await fleet.world.clock.delay(fleet.world.durations.install, signal);
-  disk.installed = target;
+  disk.installed = afterUpgrade(boot, target);
   await send({ message: 'installation of the new system is complete' });
   await send({ exit_code: 0 });
 }

@@ -24,7 +24,8 @@ export function stalenessOf(
     const differs = [
       ...differing('Talos', now?.talos, node.release.talos),
       ...differing('kubelet', now?.kubelet, node.release.kubernetes),
-      ...differingSchematic(installed[node.name], wanted[node.variant]),
+      // An adopted machine keeps its image, although the next one may need other kernel arguments.
+      ...(node.found ? [] : differingSchematic(installed[node.name], wanted[node.variant])),
     ];
     return [node.name, differs] as const;
   });

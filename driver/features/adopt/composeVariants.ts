@@ -1,6 +1,7 @@
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
 import { groupedBy } from '../../run/format';
+import { withSameNames } from './keepNicNames';
 import { at, strings } from './liveCluster';
 import type { Pair } from './pairing';
 import { numbered } from './properties';
@@ -27,12 +28,14 @@ export function composeVariants(pairs: Pair[]): Variants {
   return variants;
 }
 
-function templateOf({ node: { extensions, kernelArgs }, options, documents }: Pair) {
+function templateOf(pair: Pair) {
+  const { node, options, documents } = pair;
+  const { extensions, kernelArgs } = node;
   // No installer runs on a new VM, so its arguments must be in the image.
   const installed = strings(at(mainDocument(documents), 'machine', 'install', 'extraKernelArgs'));
   return {
     extensions,
-    kernelArgs: [...new Set([...kernelArgs, ...installed])],
+    kernelArgs: withSameNames([...new Set([...kernelArgs, ...installed])], pair),
     // Nodes without a GPU may have these drivers, too.
     hasGpu: numbered(options, 'hostpci').length > 0 && extensions.some((one) => /nvidia|\/(i915|xe$|amdgpu)/.test(one)),
     isVirtio: options['system']?.['interface'] === 'virtio0',

@@ -1,6 +1,7 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
+import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { familyOf } from '../../../config/ip';
 import { valueAt, type Mapping } from '../../../config/reading/values';
@@ -14,6 +15,10 @@ export interface LiveNode extends LiveImage {
   address: string;
   /** Addresses of all interfaces in CIDR notation. */
   addresses: string[];
+  links?: Link[];
+  /** Its boot loader takes the kernel arguments from the image. */
+  bootedWithUki?: boolean;
+  secureBoot?: boolean;
   /** Lower case. */
   uuid: string;
   ready: boolean;
@@ -48,13 +53,15 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
       if (error instanceof TalosError && error.trouble !== 'unreachable') return [];
       throw error;
     });
-  const [version, image, configuration, addresses, routes, resolvers] = await Promise.all([
+  const [version, image, configuration, addresses, routes, resolvers, links, [security]] = await Promise.all([
     talos.version(address),
     readImage(talos, address),
     talos.machineConfiguration(address),
     talos.linkAddresses(address),
     inUse('routes'),
     inUse('resolvers'),
+    talos.links(address),
+    talos.specs(address, 'securitystates'),
   ]);
   const documents = documentsOf(configuration);
   return {
@@ -62,6 +69,9 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     role: at(mainDocument(documents), 'machine', 'type') === 'worker' ? 'worker' : 'controlplane',
     address,
     addresses: addresses.map((found) => found.address),
+    links,
+    bootedWithUki: security?.['bootedWithUKI'] === true,
+    secureBoot: security?.['secureBoot'] === true,
     uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '',
     ready: status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false,
     cordoned: spec?.unschedulable === true,

@@ -19,7 +19,8 @@ export function expectedCluster(
   const { certificates, authorities } = credentials(access);
   return {
     nodes: nodes.map((node) => {
-      const schematic = schematics[node.variant];
+      // An adopted machine keeps the image that it was found with.
+      const schematic = node.found ? undefined : schematics[node.variant];
       return {
         ...node,
         extensions: extensionsOf(config, node.variant),

@@ -3,7 +3,7 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { planCluster } from '../../../config/plan';
-import { proxmoxToken } from '../../engine/access';
+import { connectKubernetes, proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
@@ -13,6 +13,7 @@ import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../settings';
 import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
+import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 
 /** A setting that the rollout changes. It has no secret. */
@@ -52,7 +53,7 @@ export async function machineReport(
   const report: MachineReport = { differences: [], findings: [] };
   if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;
   const { nodes, lease } = snapshot.kubernetes.value;
-  let sources: Sources | undefined;
+  let sources: (Sources & NicSources) | undefined;
   // One at a time, because each starts three talosctl processes.
   for (const planned of planCluster(config).nodes) {
     const node = planned.name;
@@ -85,9 +86,19 @@ export async function machineReport(
       );
       report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
     }
+    const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
+    report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
     if (compared.unread !== undefined) report.findings.push(unread(node, compared.unread));
   }
   return secrets.clean(report);
+}
+
+function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
+  const changed = entries.flatMap(({ settings }) => settings?.vm ?? []);
+  return {
+    image: gets === 'vm' ? 'disk' : gets === 'image' ? 'installer' : undefined,
+    devices: gets === 'vm' || changed.includes('machine') || changed.includes('networkDevices'),
+  };
 }
 
 /** No blocker: a replacement is the cure for a machine that does not answer. */
@@ -108,7 +119,7 @@ async function sourcesOf(
   stack: ReadableStack,
   { prepare }: ComparedPlan,
   { config, state }: RolloutContext,
-): Promise<Sources> {
+): Promise<Sources & NicSources> {
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
   const render = configurationsOf(stack, config, state, plaintexts);
@@ -117,5 +128,6 @@ async function sourcesOf(
     return render(name, isNew ? { schematic: NEW_SCHEMATIC } : {});
   };
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
-  return { config, state, proxmox, talos, nextConfiguration, encrypted: [...plaintexts.values()] };
+  const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
+  return { config, state, proxmox, talos, kubernetes, nextConfiguration, encrypted: [...plaintexts.values()] };
 }

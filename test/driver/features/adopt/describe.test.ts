@@ -27,6 +27,10 @@ const HOSTS = ['baldar', 'odin'].map((name) => ({
   })),
 }));
 
+function macOf(option = ''): string {
+  return /=([\w:]+)/.exec(option)?.[1]?.toLowerCase() ?? '';
+}
+
 describe('adopt: the patches and VM arguments of home labs, rendered by talosctl', () => {
   const environment = process.env;
   let root: string;
@@ -61,6 +65,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
         cordoned: false,
       },
       ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [], configuration: '' },
+      links: [{ name: node.platform ? 'ens18' : 'eth0', type: 'ether', mac: macOf(node.options['net0']), up: true }],
       documents: documentsOf(read(`${node.name}.yaml`)),
     }));
     const vms = nodes.map(({ vmid: vmId, name, host, uuid, options }) => {
@@ -97,6 +102,22 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const { dhcp, vlan, endpoint } = config.cluster;
     assert.deepEqual([lost, dhcp, vlan, endpoint], [[], true, 40, 'https://127.20.67.1:6443']);
     assert.equal(config.roles.controlplane.vm?.machine, 'pc');
+  });
+
+  it('keeps the names and the order of the NICs of a machine from the metal image', async () => {
+    const metalLab: typeof dhcpLab = (network) => {
+      const spec = dhcpLab(network);
+      const [node] = spec.nodes;
+      const further = {
+        net1: 'virtio=02:00:00:00:01:01,bridge=vmbr0',
+        net2: 'virtio=02:00:00:00:01:02,bridge=vmbr0,tag=62',
+        ipconfig2: 'ip=198.51.100.4/24',
+      };
+      return { ...spec, nodes: [{ ...node, platform: 'metal', options: { ...node.options, ...further } }] };
+    };
+    const { lost, config } = await adopted(metalLab);
+    assert.deepEqual([lost, config.talos.kernelArgs], [[], { standard: ['-net.ifnames'] }]);
+    assert.match(JSON.stringify(config.talos.patches), /"install":\{"extraKernelArgs":\["-net\.ifnames"\]/);
   });
 
   it('keeps IPv6, disks and devices, and names the one that has no key', async () => {

@@ -1,0 +1,38 @@
+import semver from 'semver';
+import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/nicNames';
+import { mapping, withValueAt } from '../../../config/reading/values';
+import { mainDocument } from '../../plan/machines/documents';
+import { at, strings } from './liveCluster';
+import type { Pair } from './pairing';
+
+/** Undefined if Talos has no NIC of the VM. */
+function namesBySlot({ node: { links = [] }, options }: Pair): boolean | undefined {
+  const own = options['net0']?.['macaddr']?.toLowerCase();
+  const names = links.filter(({ mac }) => mac === own).map(({ name }) => name);
+  return names.length === 0 ? undefined : names.some(isPredictableName);
+}
+
+/** The kernel arguments with which an image of prox-ops names the NICs as the machine does now. */
+export function withSameNames(kernelArgs: string[], pair: Pair): string[] {
+  const bySlot = namesBySlot(pair);
+  if (bySlot === undefined || bySlot === hasPredictableNames(kernelArgs)) return kernelArgs;
+  return [...kernelArgs.filter((one) => !/^-?net\.ifnames\b/.test(one)), ...(bySlot ? [PREDICTABLE_NAMES] : [])];
+}
+
+/**
+ * The pair with the configuration that its next VM needs, so that an upgrade in place does not rename the NICs. By default, the
+ * installer gives GRUB the kernel arguments of the platform, and not those of its image.
+ */
+export function withNamesAfterUpgrade(pair: Pair): Pair {
+  const main = mainDocument(pair.documents);
+  const { grubUseUKICmdline, extraKernelArgs } = mapping(at(main, 'machine', 'install'));
+  const extra = strings(extraKernelArgs);
+  const isSafe = pair.node.bootedWithUki === true || grubUseUKICmdline === true || hasPredictableNames(extra);
+  if (namesBySlot(pair) !== true || isSafe || at(main, 'machine', 'install') === undefined) return pair;
+  // Talos knows the first setting since 1.12, and refuses it next to the second one.
+  const canUseImage = semver.minor(pair.node.talos) >= 12 && grubUseUKICmdline === undefined && extra.length === 0;
+  const changed = canUseImage
+    ? withValueAt(main, ['machine', 'install', 'grubUseUKICmdline'], true)
+    : withValueAt(main, ['machine', 'install', 'extraKernelArgs'], [...extra, PREDICTABLE_NAMES]);
+  return { ...pair, documents: pair.documents.map((one) => (one === main ? mapping(changed) : one)) };
+}

@@ -1,0 +1,170 @@
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { fullName, type KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
+import { listIfAllowed } from '@prox-ops/operations/clients/listIfAllowed';
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { listed, onError } from '@prox-ops/operations/runtime/errors';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { howToAccept } from '@prox-ops/operations/runtime/remedy';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { subjectOn } from '@prox-ops/operations/workloads/accepted';
+import semver from 'semver';
+import { patchesOf } from '../../../config/bootConfiguration';
+import { hasPredictableNames, isPredictableName, namesNic, PREDICTABLE_NAMES } from '../../../config/nicNames';
+import { listOf } from '../../../config/patches/layers';
+import type { NodePlan } from '../../../config/plan';
+import { mapping, valueAt } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { VM_TYPE, type StackState } from '../../engine/state';
+import { macsOf } from './compare';
+import { mainDocument } from './documents';
+
+export interface NicSources {
+  config: StackConfig;
+  state: Pick<StackState, 'ofNode'>;
+  proxmox: Pick<ProxmoxClient, 'vm'>;
+  talos: Pick<TalosCli, 'links' | 'specs' | 'version' | 'machineConfiguration'>;
+  /** Called only if a NIC gets another name. */
+  kubernetes: () => Promise<Kubernetes>;
+}
+
+/** What a rollout does to a node that may rename its NICs. */
+export interface NicChange {
+  /** How it gets another Talos, if it does. */
+  image: 'disk' | 'installer' | undefined;
+  /** Its VM gets the NICs and the machine type of the stack file. */
+  devices: boolean;
+}
+
+/** Why a name is gone, and what keeps it. */
+interface Cause {
+  because: string;
+  toKeep: string;
+}
+
+/**
+ * Blocks a change after which a NIC has another name, if a patch or a NetworkAttachmentDefinition uses its current one.
+ * A machine or a VM that does not answer has its own finding.
+ */
+export async function renamedNics(sources: NicSources, node: NodePlan, change: NicChange): Promise<Finding[]> {
+  if (change.image === undefined && !change.devices) return [];
+  const gone = await goneNames(sources, node, change).catch(
+    onError([TalosError, UnexpectedOutput, ProxmoxError], () => new Map<string, Cause>()),
+  );
+  if (gone.size === 0) return [];
+  const texts = await textsOf(sources, node, change);
+  return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {
+    const users = listed([...texts].filter(([, text]) => namesNic(text, name)).map(([user]) => user));
+    if (users === '') return [];
+    const subject = subjectOn(node.name, name);
+    const isAccepted = sources.config.rollout.acceptMissing.includes(subject);
+    return [
+      {
+        severity: isAccepted ? 'warning' : 'blocker',
+        topic: 'node',
+        node: node.name,
+        object: `NIC ${name}`,
+        expected: 'the NIC to keep its name',
+        found: `${because}; used by ${users}`,
+        message: `The NIC ${name} of ${node.name} will lose its name, because ${because}. That breaks ${users}.`,
+        remedy: isAccepted
+          ? 'nothing to do: rollout.acceptMissing lets it go'
+          : `to keep the name, ${toKeep}. To let it go: ${howToAccept([subject])}`,
+      },
+    ];
+  });
+}
+
+async function goneNames(sources: NicSources, node: NodePlan, change: NicChange): Promise<Map<string, Cause>> {
+  const known = sources.state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
+  const vm = known && (await sources.proxmox.vm(Number(known.inputs['vmId'])));
+  if (!vm?.config) return new Map();
+  const options = liveOptions(vm.config, vm.vmid);
+  const macs = macsOf(options);
+  // A VLAN, a bond and a bridge have the MAC of their NIC.
+  const nics = (await sources.talos.links(node.address)).filter(
+    ({ name, mac }) => macs.includes(mac) && /^(eth\d+|en[opsx]\w+)$/.test(name),
+  );
+  const isPredictable = nics.some(({ name }) => isPredictableName(name));
+  const ofImage = nics.length > 0 && change.image ? await otherScheme(sources, node, change, isPredictable) : undefined;
+  return new Map(
+    nics.flatMap(({ name, mac }) => {
+      const cause = ofImage ?? (change.devices ? otherPlace(node, options, name, mac) : undefined);
+      return cause ? [[name, cause] as const] : [];
+    }),
+  );
+}
+
+async function otherScheme(
+  { config, talos }: NicSources,
+  { name, address, variant }: NodePlan,
+  { image }: NicChange,
+  isPredictable: boolean,
+): Promise<Cause | undefined> {
+  const key = `talos.kernelArgs.${variant}`;
+  const fromImage: Cause | undefined =
+    hasPredictableNames(config.talos.kernelArgs[variant] ?? []) === isPredictable
+      ? undefined
+      : isPredictable
+        ? { because: 'its next image calls NICs eth0, eth1 and so on', toKeep: `add ${PREDICTABLE_NAMES} to ${key}` }
+        : { because: 'its next image names NICs after their PCI slots', toKeep: `remove net.ifnames from ${key}` };
+  if (image === 'disk' || (!fromImage && !isPredictable)) return fromImage;
+  const [security] = await talos.specs(address, 'securitystates');
+  const documents = documentsOf(await talos.machineConfiguration(address));
+  const install = mapping(valueAt(mainDocument(documents), ['machine', 'install']));
+  const isUnattended = documents.some(({ kind }) => kind === 'UnattendedInstallConfig');
+  if (security?.['bootedWithUKI'] === true || install['grubUseUKICmdline'] === true || isUnattended) return fromImage;
+  // For GRUB, the installer ignores the arguments in its image. It takes those of the platform, and keeps net.ifnames=0.
+  if (!isPredictable) return undefined;
+  const [[metadata], version] = await Promise.all([talos.specs(address, 'platformmetadatas'), talos.version(address)]);
+  // From Talos 1.13 on, an upgrade does not pass them on.
+  const extra = semver.minor(version) < 13 ? listOf(install['extraKernelArgs']).map(String) : [];
+  if (hasPredictableNames(extra, String(metadata?.['platform']))) return undefined;
+  const setting =
+    semver.minor(version) < 12
+      ? `${PREDICTABLE_NAMES} in machine.install.extraKernelArgs`
+      : 'machine.install.grubUseUKICmdline: true, and no extraKernelArgs';
+  return {
+    because: 'an upgrade in place gives GRUB the argument net.ifnames=0',
+    toKeep: `give ${name} a patch with ${setting}, and roll that out before the release. Or use --strategy replace`,
+  };
+}
+
+function otherPlace({ name: node, nics, vm }: NodePlan, live: VmOptions, name: string, mac: string): Cause | undefined {
+  const [macs, next] = [macsOf(live), nics.map((nic) => nic.mac.toLowerCase())];
+  const slot = macs.indexOf(mac);
+  // eth0, eth1 and so on leave no gap for an empty slot.
+  const place = isPredictableName(name) ? slot : macs.filter(Boolean).indexOf(mac);
+  const successor = next[place];
+  const staysInPlace =
+    successor === mac || (successor !== undefined && !next.includes(mac) && !macs.includes(successor));
+  if (!staysInPlace && !next.includes(mac))
+    return { because: 'the stack file does not have that NIC', toKeep: `describe it in nodes.${node}` };
+  if (name.startsWith('enx')) return undefined;
+  if (!staysInPlace)
+    return {
+      because: `it moves from net${slot} to net${next.indexOf(mac)}`,
+      toKeep: `list the NICs in their current order in nodes.${node}.nicOrder`,
+    };
+  const [type, nextType] = [live['machine']?.[''] ?? 'pc', vm.machine ?? 'q35'];
+  const [was, will] = [type, nextType].map((text) => text.replace(/,.*/, ''));
+  // Today's machine types agree about the slot, as in ens18, but not about the bus, as in enp6s18.
+  const isSame = was === will || (name.startsWith('ens') && (will === 'pc' || will === 'q35'));
+  if (isSame || !isPredictableName(name)) return undefined;
+  return { because: `the machine type changes to ${will}`, toKeep: `set nodes.${node}.vm.machine: ${type}` };
+}
+
+/** What may name a NIC, by its description. */
+async function textsOf(sources: NicSources, node: NodePlan, { image }: NicChange): Promise<Map<string, string>> {
+  const path = '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions';
+  const attachments = await listIfAllowed<KubeObject<{ config?: string }>>(await sources.kubernetes(), path);
+  const texts = new Map([['its patches', JSON.stringify(patchesOf(sources.config, node))]]);
+  // An adopted machine boots the new Talos with the configuration that it has.
+  if (image !== 'disk' && sources.config.adopted.nodes[node.name]?.keepConfiguration === true)
+    texts.set('its current machine configuration', await sources.talos.machineConfiguration(node.address));
+  for (const one of attachments) texts.set(`the NetworkAttachmentDefinition ${fullName(one)}`, one.spec?.config ?? '');
+  return texts;
+}

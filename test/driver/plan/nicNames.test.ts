@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { stringify } from 'yaml';
+import { hasPredictableNames } from '../../../config/nicNames';
+import { planCluster } from '../../../config/plan';
+import { validate } from '../../../config/validate';
+import { VM_TYPE } from '../../../driver/engine/state';
+import { renamedNics, type NicChange, type NicSources } from '../../../driver/plan/machines/nicNames';
+import { smallStack } from '../../support/small-stack';
+
+const MACS = ['02:00:00:00:00:01', '02:00:00:00:00:02', '02:00:00:00:00:03'];
+const BY_SLOT = { kernelArgs: { standard: ['-net.ifnames'] } };
+const REPLACEMENT: NicChange = { image: 'disk', devices: true };
+const UPGRADE: NicChange = { image: 'installer', devices: false };
+
+interface Case {
+  names?: string[];
+  talos?: object;
+  node?: object;
+  master?: string;
+  accept?: string[];
+  /** Of the live machine. */
+  install?: object;
+  version?: string;
+  platform?: string;
+  uki?: boolean;
+}
+
+function raw({ talos = {}, node = {}, accept = [] }: Case) {
+  const nics = {
+    mac: MACS[0],
+    macs: { iot: MACS[1], trunk: MACS[2] },
+    networks: { iot: '198.51.100.4/24' },
+    trunk: {},
+  };
+  return smallStack({
+    talos,
+    node: { ...nics, trunkBridge: 'vmbr0', ...node },
+    networks: { iot: { vlan: 62, subnet: '198.51.100.0/24' } },
+    rollout: { acceptMissing: accept },
+  });
+}
+
+async function findings(change: NicChange, given: Case): Promise<string> {
+  const { names = ['ens18', 'ens19', 'ens20'], master = 'ens19.30', install = {} } = given;
+  const config = validate(raw(given));
+  const attachment = { metadata: { name: 'iot', namespace: 'home' }, spec: { config: JSON.stringify({ master }) } };
+  const nics = Object.fromEntries(MACS.map((mac, index) => [`net${index}`, `virtio=${mac},bridge=vmbr0`]));
+  const sources: NicSources = {
+    config,
+    state: { ofNode: () => [{ urn: '', type: VM_TYPE, inputs: { vmId: 101 } }] },
+    proxmox: {
+      vm: (vmid) => Promise.resolve({ vmid, name: 'c1', host: '', uuid: '', config: { machine: 'q35', ...nics } }),
+    },
+    talos: {
+      links: () => Promise.resolve(names.map((name, index) => ({ name, mac: MACS[index]!, type: 'ether', up: true }))),
+      specs: () => Promise.resolve([{ bootedWithUKI: given.uki, platform: given.platform ?? 'nocloud' }]),
+      version: () => Promise.resolve(given.version ?? 'v1.12.4'),
+      machineConfiguration: () => Promise.resolve(stringify({ machine: { install } })),
+    },
+    kubernetes: () => Promise.resolve({ list: () => Promise.resolve([attachment]) } as unknown as Kubernetes),
+  };
+  const found = await renamedNics(sources, planCluster(config).first, change);
+  return found.map(({ severity, message, remedy }) => `${severity}: ${message} ${remedy}`).join('\n');
+}
+
+describe('the names of NICs', () => {
+  const patch = { machine: { network: { interfaces: [{ interface: 'ens20', vlans: [{ vlanId: 30 }] }] } } };
+
+  it('follow the kernel arguments in the order in which Talos applies them', () => {
+    const cases: [string[], boolean][] = [
+      [[], false],
+      [['-net.ifnames'], true],
+      [['net.ifnames=1'], true],
+      [['-net.ifnames=0'], true],
+      [['net.ifnames=0', '-net.ifnames'], true],
+      [['-net.ifnames', 'net.ifnames=0'], false],
+      [['net.ifnames=1', '-net.ifnames', 'net.ifnames=0'], true],
+    ];
+    for (const [args, expected] of cases) assert.equal(hasPredictableNames(args), expected, args.join(' '));
+  });
+
+  it('block a new VM without the name that an attachment or a patch uses, until that is accepted', async () => {
+    assert.match(
+      await findings(REPLACEMENT, {}),
+      /^blocker: The NIC ens19 of c1 .* NetworkAttachmentDefinition home\/iot\. .*add -net\.ifnames to talos\.kernelArgs\.standard.*=c1:ens19[^\n]*$/,
+    );
+    assert.match(await findings(REPLACEMENT, { master: 'br0', node: { patches: [patch] } }), /ens20 .* its patches/);
+    assert.match(await findings(REPLACEMENT, { accept: ['c1:ens19'] }), /^warning/);
+  });
+
+  it('do not block if they stay, or if nothing uses them', async () => {
+    assert.equal(await findings(REPLACEMENT, { talos: BY_SLOT }), '');
+    assert.equal(await findings(REPLACEMENT, { master: 'ens190' }), '');
+    for (const change of [REPLACEMENT, UPGRADE])
+      assert.equal(await findings(change, { names: ['eth0', 'eth1', 'eth2'], master: 'eth1' }), '');
+  });
+
+  it('block if a name goes to another NIC, or depends on a machine type that changes', async () => {
+    const other = { talos: BY_SLOT, node: { vm: { machine: 'pc' } } };
+    const byBus = { ...other, names: ['enp6s18', 'enp6s19'], master: 'enp6s19' };
+    assert.match(await findings(REPLACEMENT, byBus), /set nodes\.c1\.vm\.machine: q35/);
+    assert.equal(await findings(REPLACEMENT, other), '');
+  });
+
+  it('block an upgrade in place after which GRUB would have net.ifnames=0', async () => {
+    const upgrade = (more: Case) => findings(UPGRADE, { talos: BY_SLOT, ...more });
+    const install = { extraKernelArgs: ['-net.ifnames'] };
+    assert.match(await upgrade({ version: 'v1.11.3' }), /^blocker: .*in machine\.install\.extraKernelArgs/);
+    assert.match(await upgrade({ version: 'v1.13.0', install }), /^blocker: .*grubUseUKICmdline: true/);
+    for (const safe of [{ install }, { install: { grubUseUKICmdline: true } }, { uki: true }, { platform: 'metal' }])
+      assert.equal(await upgrade(safe), '');
+    assert.match(await findings(UPGRADE, { uki: true, platform: 'metal' }), /^blocker: .*add -net\.ifnames/);
+  });
+});

@@ -1,8 +1,10 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { subjectOn } from '../workloads/accepted.js';
+import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { isChecked, skipped, verdict, type Check } from '../cluster/check.js';
 
 const RESOURCE = 'nvidia.com/gpu';
+const DRA_DRIVER = 'gpu.nvidia.com';
 /** Labels set by NVIDIA's feature discovery or by hand. Any of them means that the machine has a GPU. */
 const LABELS = ['nvidia.com/gpu.present', 'feature.node.kubernetes.io/pci-10de.present', 'nvidia.com/gpu'];
 
@@ -15,7 +17,10 @@ export const gpuCheck: Check = {
     const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
     const nodes = all.filter((node) => hasGpu(node) && isChecked(ctx, node.metadata.name));
     if (nodes.length === 0) return skipped('no node with a GPU');
+    const slices = (await readSlices(ctx.session.kubernetes)) ?? [];
     const problems = nodes.flatMap(({ metadata, status }) => {
+      // The DRA driver replaces the device plugin.
+      if (DRA_DRIVER in claimableOn(metadata.name, slices)) return [];
       const offered = Number(status?.allocatable?.[RESOURCE] ?? 0);
       const built = Math.max(1, Number(status?.capacity?.[RESOURCE] ?? 0));
       const text = `${metadata.name}: ${offered} of ${built} GPUs allocatable`;

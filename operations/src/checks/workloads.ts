@@ -1,3 +1,4 @@
+import { missingLinks } from '../node/attachedLinks.js';
 import { whyUnusable } from '../node/usable.js';
 import { isAccepted } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
@@ -25,10 +26,12 @@ function withUsableNodes(check: Check, records: readonly Served[]): Check {
 function workloadsCheck(records: readonly Served[]): Check {
   return {
     id: 'workloads',
-    describe: 'the workloads, devices and CSI drivers that the node served are back',
-    how: 'Kubernetes: Pods and their controllers, allocatable of the Node, its CSINode',
+    describe: 'the workloads, devices, networks and CSI drivers that the node served are back',
+    how: 'Kubernetes: Pods and their controllers, allocatable of the Node, its CSINode and ResourceSlices; Talos: its links',
     run: async ({ session, clock }) => {
-      const missing = missingOf(records, await readServing(session.kubernetes, records), clock.now());
+      const cluster = await readServing(session.kubernetes, records);
+      const links = await Promise.all(records.map((served) => missingLinks(session, served, cluster.nodes)));
+      const missing = [...links.flat(), ...missingOf(records, cluster, clock.now())];
       return verdict(missing, 'everything that the node served', 'all are back');
     },
   };

@@ -105,7 +105,10 @@ const TABLE = [
   ['cluster', '/apis/cilium.io/v2alpha1', 'ciliuml2announcementpolicies', 'list'],
   // Health: whether a new kubelet has its serving certificate.
   ['cluster', '/apis/certificates.k8s.io/v1', 'certificatesigningrequests', 'list'],
-  // Verify: network links that pods use (Multus).
+  // Health: devices that nodes offer through resource claims. Before Kubernetes 1.34, the API is beta.
+  ['cluster', '/apis/resource.k8s.io/v1', 'resourceslices', 'list'],
+  ['cluster', '/apis/resource.k8s.io/v1beta1', 'resourceslices', 'list'],
+  // Health, verify: network links that pods use (Multus).
   ['everywhere', '/apis/k8s.cni.cncf.io/v1', 'network-attachment-definitions', 'list'],
   // Plan: objects that Kubernetes 1.32 no longer serves.
   ['everywhere', '/apis/resource.k8s.io/v1alpha3', 'podschedulingcontexts', 'list'],

@@ -14,7 +14,8 @@ import { TalosCli, type Talos } from './talos.js';
 export interface Session {
   kubernetes: Kubernetes;
   apiServers: ApiServers;
-  talos: Talos;
+  /** `links` is needed only in a cluster with Multus. */
+  talos: Talos & Partial<Pick<TalosCli, 'links'>>;
   proxmox: Proxmox;
   /** Absent: the cluster has no LINSTOR. */
   linstor?: Linstor;

@@ -1,10 +1,12 @@
-import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
+import { holds, type CsiNode, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { textOf } from '../cluster/check.js';
 import { cordonedByUs } from '../cluster/nodes.js';
+import { usableAttachments } from './attachedLinks.js';
 import { describeUsable } from './usable.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
 import { missingOf, readServing, type Missing } from '../workloads/missing.js';
+import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { isEmpty, servedBy, withoutAccepted, type Served } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
 
@@ -23,13 +25,27 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
   // Only the first member of a batch waits: after its drain, pods are on their way.
   if (record.inProgress.length === 1 && (await waitedForEarlier(step, node))) return false;
   const { kubernetes } = step.session;
-  const [pods = [], csiNodes = []] = await Promise.all([
-    kubernetes.list<Pod>('/api/v1/pods'),
-    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
-  ]);
-  const served = servedBy(node, { pods, csiNodes }, step.ctx.clock.now());
+  const pods = (await kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+  const served = await readServed(step, node, pods);
   await recordProgress(step, { served: { ...served, machine: await describeUsable(kubernetes, node, pods) } });
   return true;
+}
+
+/** Everything that the node serves now. */
+export async function readServed({ session, ctx }: Step, node: Node, pods: Pod[]): Promise<Served> {
+  const { kubernetes } = session;
+  const isReady = holds(node, 'Ready');
+  const [csiNodes = [], slices = [], attachments] = await Promise.all([
+    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    isReady ? readSlices(kubernetes) : [],
+    isReady ? usableAttachments(session, node) : [],
+  ]);
+  const claimable = claimableOn(node.metadata.name, slices);
+  return {
+    ...servedBy(node, { pods, csiNodes }, ctx.clock.now()),
+    ...(Object.keys(claimable).length > 0 && { claimable }),
+    ...(attachments.length > 0 && { attachments }),
+  };
 }
 
 /** @throws PreconditionFailed if something stays missing. */

@@ -27,6 +27,7 @@ import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataD
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { workloadOf } from '../workloads/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
+import { slicesFor, type Serving } from '../workloads/missing.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
 
@@ -38,6 +39,7 @@ export interface KubernetesState extends SceneObjects {
   controllers: Controllers;
   attachments: VolumeAttachment[];
   exposed?: Exposed;
+  slices?: Serving['slices'];
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks. */
   storage: StorageSnapshot;
@@ -166,6 +168,7 @@ async function readKubernetes(source: StorageSource, leaseNamespace: string): Pr
     controllers,
     attachments,
     exposed,
+    slices: await slicesFor(kubernetes, lease?.earlier ?? []),
     storage: await readStorage(source, cluster),
     namespaces: namespaces ?? [],
     classes: classes ?? [],

@@ -1,12 +1,14 @@
 import type { Symptom } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
-import type { CsiNode, Node, Pod, Volume } from '../clients/kubernetesObjects.js';
+import { fullName, type CsiNode, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing, isTerminating } from '../clients/podLife.js';
 import { subjectOf, subjectOn } from './accepted.js';
 import { wantedInstances } from './cloudNativePg.js';
 import { readControllers, type Controllers } from './controllers.js';
+import { lackedNetworks } from './networks.js';
 import { hasJustCrashed, whyNotReady } from './podState.js';
 import { byWorkload } from './replicas.js';
+import { claimableOn, readSlices, type ResourceSlice } from './resourceSlices.js';
 import { devicesOf, driversOf, isUsed, type Served } from './served.js';
 
 /** What shows whether the things that a node served are back. */
@@ -16,6 +18,8 @@ export interface Serving {
   csiNodes: CsiNode[];
   volumes: Volume[];
   controllers: Controllers;
+  /** Absent: not needed, or not known. */
+  slices?: ResourceSlice[] | undefined;
 }
 
 export type Missing = Symptom & { subject: string };
@@ -31,7 +35,12 @@ export async function readServing(kubernetes: Kubernetes, records: readonly Serv
       records.flatMap(({ workloads }) => Object.keys(workloads)),
     ),
   ]);
-  return { nodes, pods, csiNodes, volumes, controllers };
+  return { nodes, pods, csiNodes, volumes, controllers, slices: await slicesFor(kubernetes, records) };
+}
+
+/** Asks only if one of the nodes offered devices through resource claims. */
+export async function slicesFor(kubernetes: Kubernetes, records: readonly Served[]): Promise<Serving['slices']> {
+  return records.some(({ claimable }) => claimable) ? readSlices(kubernetes) : undefined;
 }
 
 /** What the nodes served, is still wanted, and is not back. Devices and drivers come first: pods may wait for them. */
@@ -43,10 +52,12 @@ export function missingOf(records: readonly Served[], cluster: Serving, now: num
     const node = cluster.nodes.find(({ metadata }) => metadata.name === served.node);
     return [
       ...(node ? [...missingDevices(served, node, cluster), ...missingDrivers(served, cluster)] : []),
+      ...(node ? missingClaimable(served, cluster) : []),
       ...(node ? served.daemons : []).flatMap((name) => missingDaemon(name, served.node, daemons.get(name) ?? [], now)),
       ...Object.entries(served.workloads).flatMap(([name, before]) =>
         missingPods(name, before, living.get(name) ?? [], cluster.controllers, now),
       ),
+      ...(served.networked ?? []).flatMap((name) => missingNetworks(name, served, living.get(name) ?? [])),
     ];
   });
   return [...new Map(all.map((missing) => [missing.key, missing])).values()];
@@ -101,6 +112,23 @@ function missingDevices({ node: name, devices }: Served, node: Node, { pods }: S
     const isRetired = used && node.status?.allocatable?.[device] === undefined && !isUsed(device, pods);
     return found >= count || isRetired ? [] : ofNode(name, device, `${name} offers ${found} of ${count} ${device}`);
   });
+}
+
+function missingClaimable({ node, claimable = {} }: Served, { slices }: Serving): Missing[] {
+  if (!slices) return [];
+  const offered = claimableOn(node, slices);
+  return Object.entries(claimable).flatMap(([driver, count]) => {
+    const found = offered[driver] ?? 0;
+    return found >= count ? [] : ofNode(node, driver, `${node} offers ${found} of ${count} devices of ${driver}`);
+  });
+}
+
+function missingNetworks(name: string, { node, workloads, daemons }: Served, pods: Pod[]): Missing[] {
+  const counts = (pod: Pod): boolean => name in workloads || (daemons.includes(name) && nodeOfDaemon(pod) === node);
+  const pod = pods.find((one) => counts(one) && isServing(one) && lackedNetworks(one).length > 0);
+  if (!pod) return [];
+  const text = `the pod ${fullName(pod)} runs without its network ${lackedNetworks(pod).join(', ')}. Delete it once Multus works on ${pod.spec?.nodeName}`;
+  return [{ key: `${name} networks`, subject: subjectOf(name), text }];
 }
 
 function missingDrivers({ node, drivers }: Served, { csiNodes, volumes }: Serving): Missing[] {

@@ -5,6 +5,7 @@ import type { Settings } from '../runtime/contract.js';
 import { amounts, requestsOf } from '../scheduler/requests.js';
 import { ownerOf, workloadOf } from './objects.js';
 import { isAccepted, subjectOf, subjectOn } from './accepted.js';
+import { lackedNetworks, requestedNetworks } from './networks.js';
 import { keepsCrashing } from './podState.js';
 import { byWorkload, isReplica } from './replicas.js';
 
@@ -21,6 +22,12 @@ export interface Served {
   devices: Record<string, { count: number; used: boolean }>;
   /** Its CSI drivers. */
   drivers: string[];
+  /** The devices that it offers through resource claims, by driver. Absent: none. */
+  claimable?: Record<string, number>;
+  /** The attachments of Multus whose links it has, as NAMESPACE/NAME. Absent: none. */
+  attachments?: string[];
+  /** Those of `workloads` and `daemons` whose pods have the networks that they ask Multus for. Absent: none. */
+  networked?: string[];
   /** Only while the node is in progress. Absent in a lease of an earlier release. */
   machine?: UsableMachine;
 }
@@ -46,12 +53,16 @@ export function servedBy(node: Node, { pods, csiNodes }: { pods: Pod[]; csiNodes
   const working = pods.filter((pod) => isWorking(pod, now));
   const workloads = [...byWorkload(working.filter(isReplica))].filter(([, own]) => own.some(isHere));
   const devices = Object.entries(devicesOf(node));
+  const networked = [...byWorkload(working.filter((pod) => requestedNetworks(pod).length > 0))]
+    .filter(([, own]) => own.some(isHere) && own.every((pod) => lackedNetworks(pod).length === 0))
+    .map(([workload]) => workload);
   return {
     ...identity,
     workloads: Object.fromEntries(workloads.map(([workload, own]) => [workload, own.length])),
     daemons: working.filter((pod) => isHere(pod) && ownerOf(pod)?.kind === 'DaemonSet').map(workloadOf),
     devices: Object.fromEntries(devices.map(([device, count]) => [device, { count, used: isUsed(device, pods) }])),
     drivers: csiNodes.filter(({ metadata }) => metadata.name === name).flatMap(driversOf),
+    ...(networked.length > 0 && { networked }),
   };
 }
 
@@ -78,16 +89,19 @@ export function driversOf({ spec }: CsiNode): string[] {
   return (spec?.drivers ?? []).map(({ name }) => name);
 }
 
-export function isEmpty({ workloads, daemons, devices, drivers }: Served): boolean {
-  return [workloads, daemons, devices, drivers].every((part) => Object.keys(part).length === 0);
+export function isEmpty({ workloads, daemons, devices, drivers, claimable = {}, attachments = [] }: Served): boolean {
+  return [workloads, daemons, devices, drivers, claimable, attachments].every((part) => Object.keys(part).length === 0);
 }
 
 /** The record without what `rollout.acceptMissing` names. */
 export function withoutAccepted<T extends Served>(served: T, settings: Settings): T {
   const counts = (workload: string): boolean => !isAccepted(subjectOf(workload), settings);
   const countsHere = (name: string): boolean => !isAccepted(subjectOn(served.node, name), settings);
+  const { claimable, attachments } = served;
   return {
     ...served,
+    ...(claimable && { claimable: Object.fromEntries(Object.entries(claimable).filter(([name]) => countsHere(name))) }),
+    ...(attachments && { attachments: attachments.filter(countsHere) }),
     workloads: Object.fromEntries(Object.entries(served.workloads).filter(([name]) => counts(name))),
     daemons: served.daemons.filter(counts),
     devices: Object.fromEntries(Object.entries(served.devices).filter(([name]) => countsHere(name))),

@@ -7,11 +7,11 @@ import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
 import { CHECKS, runChecks } from '../../checks/runner.js';
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
-import type { CsiNode, Pod } from '../../clients/kubernetesObjects.js';
+import type { Pod } from '../../clients/kubernetesObjects.js';
 import { readNode } from '../../node/cordon.js';
+import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract.js';
 import type { Step } from '../../step/step.js';
-import { servedBy } from '../../workloads/served.js';
 
 /**
  * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
@@ -27,15 +27,14 @@ export class ClusterChecks {
 
   /** Call before the change, with the lease. @param pullsImage whether the network probe must get its image from the registry. */
   static async record(step: Step, pullsImage: boolean): Promise<ClusterChecks> {
-    const { session, settings, deps, ctx } = step;
+    const { session, settings, deps } = step;
     const context = contextOf(step, pullsImage);
     const before = CHECKS.map((check) => (check === podsCheck ? podsBeforeCheck : check));
-    const [health, own, node, pods = [], csiNodes = []] = await Promise.all([
+    const [health, own, node, pods = []] = await Promise.all([
       runChecks(context, before),
       runChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
       readNode(step),
       session.kubernetes.list<Pod>('/api/v1/pods'),
-      session.kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
     ]);
     // A check that fails without naming its problems could not show a new one.
     const usable = CHECKS.flatMap((check, index) => {
@@ -44,7 +43,7 @@ export class ClusterChecks {
       return [{ check: { ...check, excusable: true as const }, result }];
     });
     if (!health.ok) step.report(`already failing before this change, ignored: ${health.summary}`);
-    const served = node ? [servedBy(node, { pods, csiNodes }, ctx.clock.now())] : [];
+    const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
     return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage);
   }

@@ -1,0 +1,45 @@
+import type { Node } from '../clients/kubernetesObjects.js';
+import type { Session } from '../clients/session.js';
+import { TalosError } from '../clients/talos.js';
+import { UnexpectedOutput } from '../clients/talosOutput.js';
+import { messageOf, onError } from '../runtime/errors.js';
+import { subjectOn } from '../workloads/accepted.js';
+import type { Missing } from '../workloads/missing.js';
+import { readMasters } from '../workloads/networks.js';
+import type { Served } from '../workloads/served.js';
+
+/** The attachments of Multus whose links the node has. None if Talos does not answer: the change may be its repair. */
+export async function usableAttachments({ kubernetes, talos }: Session, node: Node): Promise<string[]> {
+  const masters = [...(await readMasters(kubernetes))].filter(([, links]) => links.length > 0);
+  if (masters.length === 0) return [];
+  const present = await linksOf(talos, node).catch(onError([TalosError, UnexpectedOutput], (): string[] => []));
+  return masters.filter(([, links]) => links.every((link) => present.includes(link))).map(([name]) => name);
+}
+
+/** The drain has moved the pods that would show a lost link, so without this every node could lose it in turn. */
+export async function missingLinks(
+  { kubernetes, talos }: Session,
+  { node: name, attachments = [] }: Served,
+  nodes: Node[],
+): Promise<Missing[]> {
+  const node = nodes.find(({ metadata }) => metadata.name === name);
+  if (!node || attachments.length === 0) return [];
+  const [masters, present] = await Promise.all([readMasters(kubernetes), linksOf(talos, node).catch(messageOf)]);
+  return attachments.flatMap((attachment): Missing[] => {
+    const subject = subjectOn(name, attachment);
+    // Without `node`: what is not known must not cause a rollback.
+    if (typeof present === 'string')
+      return [{ key: subject, subject, text: `could not check the network ${attachment} on ${name}: ${present}` }];
+    const lost = (masters.get(attachment) ?? []).filter((link) => !present.includes(link));
+    const text = `pods on ${name} cannot use the network ${attachment}, because the link ${lost.join(', ')} is missing`;
+    return lost.length > 0 ? [{ key: subject, subject, node: name, text }] : [];
+  });
+}
+
+async function linksOf(talos: Session['talos'], { metadata, status }: Node): Promise<string[]> {
+  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? metadata.name;
+  const links = (await talos.links?.(address)) ?? [];
+  // Every machine has some. If a node fails, talosctl may print nothing.
+  if (links.length === 0) throw new UnexpectedOutput(`expected the links of ${address} from talosctl, found none`);
+  return links.map((link) => link.name);
+}

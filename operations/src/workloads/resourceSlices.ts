@@ -1,0 +1,37 @@
+import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
+import type { KubeObject } from '../clients/kubernetesObjects.js';
+
+/** Devices that a driver offers through resource claims (DRA). */
+export type ResourceSlice = KubeObject<{
+  driver: string;
+  nodeName?: string;
+  pool: { name: string; generation: number };
+  devices?: unknown[];
+}>;
+
+/** Undefined if the credentials may not list them: the role of an earlier release must not stop a rollout. */
+export async function readSlices(kubernetes: Kubernetes): Promise<ResourceSlice[] | undefined> {
+  try {
+    return (
+      (await kubernetes.list<ResourceSlice>('/apis/resource.k8s.io/v1/resourceslices')) ??
+      (await kubernetes.list<ResourceSlice>('/apis/resource.k8s.io/v1beta1/resourceslices')) ??
+      []
+    );
+  } catch (error) {
+    if (error instanceof KubernetesError && error.status === 403) return undefined;
+    throw error;
+  }
+}
+
+/** How many devices each driver offers on the node. Only the newest generation of a pool counts. */
+export function claimableOn(node: string, slices: readonly ResourceSlice[]): Record<string, number> {
+  const here = slices.flatMap(({ spec }) => (spec?.nodeName === node ? [spec] : []));
+  const counts: Record<string, number> = {};
+  for (const { driver, pool, devices = [] } of here) {
+    const isOutdated = here.some(
+      (other) => other.driver === driver && other.pool.name === pool.name && other.pool.generation > pool.generation,
+    );
+    if (!isOutdated && devices.length > 0) counts[driver] = (counts[driver] ?? 0) + devices.length;
+  }
+  return counts;
+}

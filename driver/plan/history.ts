@@ -6,7 +6,7 @@ import { ALL_PHASES, type Phase } from '../run/phases';
 import { reportOf } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
 import type { Recorded } from '../run/events';
-import { bytesText } from '../run/format';
+import { bytesText, duration } from '../run/format';
 
 const MEASURED = ['replaced', 'upgraded', 'updated', 'configured', 'rebooted', 'restarted'] as const;
 export type MeasuredOutcome = (typeof MEASURED)[number];
@@ -20,6 +20,8 @@ export interface MeasuredReplacement {
   phases: Partial<Record<Phase, number>>;
   /** Bytes of the replicas that it moved. Undefined when unknown. */
   bytes?: number;
+  /** Seconds that it was watched. They are a part of its phases. */
+  watch?: number;
 }
 
 export interface ExpectedDuration {
@@ -39,6 +41,7 @@ const sharedShape = z.array(
     outcome: z.enum(MEASURED),
     phases: z.partialRecord(z.enum(ALL_PHASES), z.number()),
     bytes: z.number().exactOptional(),
+    watch: z.number().exactOptional(),
   }),
 );
 
@@ -97,20 +100,27 @@ function measured(events: Recorded[], stack: string): MeasuredReplacement[] {
   const report = reportOf(events);
   if (report.stack !== stack) return [];
   const preflight = events.find((event) => event.type === 'preflight');
+  const planned = events.find((event) => event.type === 'run.started')?.nodes;
   return report.nodes.flatMap(({ name, role, phases, outcome }) => {
     const kind = MEASURED.find((measured) => measured === outcome);
     if (kind === undefined) return [];
     const bytes = preflight?.replicas[name]?.bytes;
-    return [{ run: report.run, role, outcome: kind, phases, ...(bytes !== undefined && { bytes }) }];
+    const watch = planned?.find((node) => node.name === name)?.watch;
+    const known = { ...(bytes !== undefined && { bytes }), ...(watch !== undefined && { watch }) };
+    return [{ run: report.run, role, outcome: kind, phases, ...known }];
   });
 }
 
-/** Estimates a node's replacement or in-place update from earlier ones of nodes with the same role. */
+/**
+ * Estimates a node's replacement or in-place update from earlier ones of nodes with the same role.
+ * @param watch seconds that this node is watched. They replace those of the earlier nodes.
+ */
 export function expectedDuration(
   role: string,
   replicas: Replicas | undefined,
   history: MeasuredReplacement[],
   kind: MeasuredOutcome = 'replaced',
+  watch = 0,
 ): ExpectedDuration {
   const moving =
     replicas && replicas.bytes > 0 ? `${replicas.count} replica(s), ${bytesText(replicas.bytes)} to move` : undefined;
@@ -120,15 +130,17 @@ export function expectedDuration(
   const rate = syncRate(history);
   const byBytes = replicas !== undefined && rate !== undefined;
   const phases = ALL_PHASES.filter((phase) => !(byBytes && phase === 'evacuate'));
-  const fixed = phases.reduce(
+  const measuredMs = phases.reduce(
     (sum, phase) => sum + median(earlier.flatMap(({ phases: took }) => took[phase] ?? [])),
     0,
   );
+  const fixed = Math.max(0, measuredMs - median(earlier.map((one) => one.watch ?? 0)) * 1000) + watch * 1000;
   const runs = new Set(earlier.map(({ run }) => run)).size;
   const basis = [
     `median of ${earlier.length} ${role} ${kind === 'replaced' ? 'replacement(s)' : 'in-place update(s)'} in ${runs} run(s)`,
   ];
   if (byBytes && moving !== undefined) basis.push(`${moving} at the ${bytesText(rate)}/s measured`);
+  if (watch > 0) basis.push(`with ${duration(watch * 1000)} to watch it`);
   return { ms: Math.round(fixed + (byBytes ? (replicas.bytes / rate) * 1000 : 0)), basis: basis.join('; ') };
 }
 

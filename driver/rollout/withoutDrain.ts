@@ -88,12 +88,13 @@ export async function applyWithoutDrain(
   if (nodes.length === 0) return;
   const conditions = await Promise.all(nodes.map(({ name }) => conditionOfNode(options, name)));
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
-  const planned = ordered.map(({ name, role, from, to }) => ({ name, role, from, to }));
+  const watched = withWatchTimes(ordered, config);
+  const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));
   log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
   const targets = plan.prepare.filter(isOnlyDeleted).map(({ urn }) => urn);
   const early = { targets, run: { onlyNodes: [] }, message: 'prox-ops up: prepare', signal: options.signal };
   if (targets.length > 0) await applyUpdate(options, early);
-  for (const [index, node] of withWatchTimes(ordered, config).entries()) {
+  for (const [index, node] of watched.entries()) {
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: npx prox-ops up`, ExitCode.interrupted);
     const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);

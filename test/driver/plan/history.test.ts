@@ -7,8 +7,8 @@ import { expectedDuration, readHistory } from '../../../driver/plan/history';
 const MIB = 2 ** 20;
 
 /** A run log with the replacement of one worker. */
-function log(run: string, stack: string, evacuate: number, outcome = 'replaced'): string {
-  const nodes = [{ name: 'w1', role: 'worker', from: 'v1', to: 'v2' }];
+function log(run: string, stack: string, evacuate: number, outcome = 'replaced', watch?: number): string {
+  const nodes = [{ name: 'w1', role: 'worker', from: 'v1', to: 'v2', watch }];
   const events = [
     { type: 'preflight', blockers: [], warnings: [], replicas: { w1: { count: 2, bytes: 100 * MIB } } },
     { type: 'run.started', runId: run, command: 'roll', stack, holder: 'a@b:1', nodes },
@@ -44,6 +44,14 @@ describe('driver/plan/history: how long a replacement will take', () => {
       basis: 'no history yet: 3 replica(s), 2.0 GiB to move',
     });
     assert.deepEqual(expectedDuration('worker', undefined, history), { basis: 'no history yet' });
+  });
+
+  it('counts the time to watch this node, and not that of earlier runs', async () => {
+    write('20260101T000000-a', log('a', 'prod', 40_000, 'replaced', 30));
+    const history = await readHistory(project, 'prod');
+    const { ms, basis } = expectedDuration('worker', undefined, history, 'replaced', 300);
+    assert.equal(ms, 60_000 - 30_000 + 300_000);
+    assert.match(basis, /with 5m00s to watch it$/);
   });
 
   it('uses the measured transfer rate and the median of other phases, only from the same stack and role', async () => {

@@ -16,13 +16,18 @@ export function probeDuringJoin(step: Step, pullsImage = false): NetworkProbe {
 }
 
 /**
- * Probes the network on request, from a worker in service. @throws PreconditionFailed before its first write if the API
+ * Probes the network on request, from this node or a worker in service. @throws PreconditionFailed before its first write if the API
  * is another cluster's.
  */
-export function probeOnRequest(session: Session, access: ClusterAccess, signal: AbortSignal): NetworkProbe {
+export function probeOnRequest(
+  session: Session,
+  access: ClusterAccess,
+  signal: AbortSignal,
+  node?: string,
+): NetworkProbe {
   const write = async <T>(act: () => Promise<T>): Promise<T> => {
     await ownNodes(session, access);
     return act();
   };
-  return new NetworkProbe({ write, signal });
+  return new NetworkProbe({ write, signal, ...(node !== undefined && { node }) });
 }

@@ -1,17 +1,19 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
-import { verdict, type Check } from '../cluster/check.js';
+import { isChecked, verdict, type Check } from '../cluster/check.js';
 
 /** Talos reports a machine as ready without its user volumes. A rollout asks only the node that it has changed. */
 export const userVolumesCheck: Check = {
   id: 'volumes',
   describe: 'Talos has mounted every user volume',
   how: 'Talos: volumestatuses and mountstatuses of every node that is Ready',
-  run: async ({ session: { kubernetes, talos } }) => {
+  run: async (ctx) => {
+    const { kubernetes, talos } = ctx.session;
     const nodes = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).flatMap((node) => {
       const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-      return address !== undefined && holds(node, 'Ready') ? [{ name: node.metadata.name, address }] : [];
+      const { name } = node.metadata;
+      return address !== undefined && holds(node, 'Ready') && isChecked(ctx, name) ? [{ name, address }] : [];
     });
     const answers = [...(await askNodes(nodes, ({ address }) => talos.volumes(address)))];
     const problems = answers.flatMap(([name, answer]) =>

@@ -15,10 +15,13 @@ export interface CheckContext {
   excused?: readonly string[];
   /** Those of them that are in the same batch. They return with their replicas, and are checked then. */
   away?: readonly string[];
+  /** Of all nodes and pods, only this node and its pods are checked. What the whole cluster shares still is. */
+  only?: string;
 }
 
 /** Whether problems of this node count. */
-export function isChecked({ excused = [] }: CheckContext, node: string | undefined): boolean {
+export function isChecked({ excused = [], only }: CheckContext, node: string | undefined): boolean {
+  if (only !== undefined) return node === only;
   return node === undefined || !excused.includes(node);
 }
 

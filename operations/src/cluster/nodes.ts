@@ -43,12 +43,14 @@ async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Symp
     const { name } = node.metadata;
     const wrong = (text: string): Symptom[] => [{ key: text, text, node: name }];
     if (!holds(node, 'Ready')) return wrong(`${name} is not Ready`);
-    const cordoned = cordonedByUs(node) ? ['cordoned by prox-ops'] : [];
+    // A person may keep a node cordoned in a healthy cluster. But that node is not in service.
+    const byHand = ctx.only !== undefined && node.spec?.unschedulable === true ? ['cordoned'] : [];
+    const cordoned = cordonedByUs(node) ? ['cordoned by prox-ops'] : byHand;
     const why = [...pressuresOn(node), ...cordoned];
     return why.length > 0 ? wrong(`${name}: ${why.join(', ')}`) : [];
   });
-  if (nodes.length === 0) problems.push('Kubernetes has no nodes');
-  return { problems, good: `${nodes.length} nodes Ready` };
+  if (nodes.length === 0) problems.push(`Kubernetes has no ${ctx.only === undefined ? 'nodes' : `node ${ctx.only}`}`);
+  return { problems, good: `${ctx.only ?? `${nodes.length} nodes`} Ready` };
 }
 
 /** Set to the run's id when prox-ops cordons a node. Nodes without it were cordoned by a person and stay cordoned. */

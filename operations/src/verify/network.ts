@@ -1,7 +1,8 @@
-import { type KubeObject, fullName } from '../clients/kubernetesObjects.js';
+import { fullName } from '../clients/kubernetesObjects.js';
 import type { ProxmoxClient } from '../clients/proxmox/client.js';
 import { optionParts } from '../clients/proxmox/options.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
+import { mastersOf, type Attachment } from '../workloads/networks.js';
 import type { ExpectedCluster, ExpectedNic, ExpectedNode } from './expected.js';
 import { nodeProblems, type MachineFacts, type Machines } from './machines.js';
 import { askNodes } from '../clients/askNodes.js';
@@ -91,8 +92,6 @@ function netOf(text: string): { mac?: string; bridge?: string; vlan?: number; tr
   };
 }
 
-type Attachment = KubeObject<{ config?: string }>;
-
 export function multusCheck({ nodes }: ExpectedCluster, machines: Machines): Check {
   return {
     id: 'multus',
@@ -113,15 +112,4 @@ export function multusCheck({ nodes }: ExpectedCluster, machines: Machines): Che
       return verdict(problems, 'all master links on every worker', `${found.length} attachments`);
     },
   };
-}
-
-/** Master links of one plugin or a list of plugins; none if the configuration is on the node's disk. */
-function mastersOf({ spec }: Attachment): string[] {
-  type Plugin = { master?: string };
-  try {
-    const { master, plugins = [] } = JSON.parse(spec?.config ?? '{}') as Plugin & { plugins?: Plugin[] };
-    return [master, ...plugins.map((plugin) => plugin.master)].filter((link) => link !== undefined);
-  } catch {
-    return [];
-  }
 }

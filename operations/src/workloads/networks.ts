@@ -4,7 +4,7 @@ import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A NetworkAttachmentDefinition of Multus. */
-type Attachment = KubeObject<{ config?: string }>;
+export type Attachment = KubeObject<{ config?: string }>;
 type Named = { name?: string; namespace?: string };
 
 const REQUESTED = 'k8s.v1.cni.cncf.io/networks';
@@ -17,7 +17,7 @@ export async function readMasters(kubernetes: Kubernetes): Promise<Map<string, s
 }
 
 /** Master links of one plugin or a list of plugins; none if the configuration is on the node's disk. */
-function mastersOf({ spec }: Attachment): string[] {
+export function mastersOf({ spec }: Attachment): string[] {
   type Plugin = { master?: string };
   const masters = orUndefined(() => {
     const { master, plugins = [] } = JSON.parse(spec?.config ?? '{}') as Plugin & { plugins?: Plugin[] };

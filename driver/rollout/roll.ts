@@ -247,10 +247,10 @@ function logStart(
   nodes: PlannedNode[],
   expected: Record<string, ExpectedDuration>,
 ): void {
-  const planned = nodes.map(({ name, role, from, to, kubernetes }) => {
+  const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
     const ms = expected[name]?.ms;
     const versions = kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } };
-    return { name, role, from, to, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
+    return { name, role, from, to, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
   });
   // A node may have several changes. The last one has its final release.
   const unique = [...new Map(planned.map((node) => [node.name, node])).values()];

@@ -38,12 +38,19 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['rollback k8s-work-1 --clear', 'follow the active release again'],
   ],
   unlock: [['unlock', 'remove the lock of a run that has ended']],
+  inspect: [
+    ['inspect', 'check the cluster that kubectl and talosctl use now'],
+    ['inspect --talos v1.14 --kubernetes v1.36', 'also check the path to these releases'],
+  ],
   plan: [
     ['plan', 'show what roll would do'],
     ['plan --out plan.md', 'write it to a file as well'],
   ],
   status: [['status', 'show all nodes']],
-  health: [['health --wait', 'wait until all checks pass']],
+  health: [
+    ['health --wait', 'wait until all checks pass'],
+    ['health k8s-work-1', 'check one node'],
+  ],
   verify: [['verify', 'compare the cluster with the stack file']],
   versions: [['versions --offline', 'show pinned and configured versions']],
   check: [['check --out check.sarif', 'write the result to a file as well']],

@@ -186,6 +186,17 @@ function rollouts(program: Command): void {
 }
 
 function inspect(program: Command): void {
+  program
+    .command('inspect')
+    .description('show blockers, data at risk and downtime of an upgrade of any Talos cluster; needs no project')
+    .option('--kubeconfig <file>', 'one that may only read is enough (default: KUBECONFIG, or ~/.kube/config)')
+    .option('--context <name>', 'context of the kubeconfig (default: its current one)')
+    .option('--talosconfig <file>', 'talosconfig of that cluster (default: TALOSCONFIG, or ~/.talos/config)')
+    .option('--talos-context <name>', 'context of the talosconfig (default: its current one)')
+    .option('--talos <version>', 'also check the path to this Talos release')
+    .option('--kubernetes <version>', 'also check the path to this Kubernetes version')
+    .option('--json', 'machine-readable output')
+    .action(run(async () => (await import('./commands/inspect.js')).inspectCommand));
   withStrategy(common(program.command('plan')))
     .description('show what roll would do, how long it takes and what blocks it')
     .option('--nodes <names...>', 'only these nodes', names)
@@ -197,6 +208,7 @@ function inspect(program: Command): void {
     .action(run(async () => (await import('./commands/status.js')).statusCommand));
   common(program.command('health'))
     .description('run the health checks; exit code 2 if one fails')
+    .argument('[node]', 'check only this node, and show the last log lines of what fails there')
     .option('--wait', 'wait until they pass, at most rollout.healthTimeout')
     .action(run(async () => (await import('./commands/health.js')).healthCommand));
   common(program.command('verify'))

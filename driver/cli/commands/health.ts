@@ -1,12 +1,17 @@
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
+import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/operations/checks/runner';
 import { connect } from '@prox-ops/operations/clients/session';
+import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
+import { planCluster } from '../../../config/plan';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
-import { ExitCode } from '../../run/exit';
+import { CommandError, ExitCode } from '../../run/exit';
+import { printable } from '../../run/format';
+import { secrets } from '../../run/secretFilter';
 import { watchInterrupts } from '../../run/interrupts';
 import { readableStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
@@ -17,12 +22,16 @@ import { projectFrom, type CommonOptions } from './options';
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
  * Job that tests the network, which is deleted at the end, also after Ctrl-C.
  */
-export async function healthCommand(options: CommonOptions & { wait?: boolean }): Promise<ExitCode> {
+export async function healthCommand(
+  node: string | undefined,
+  options: CommonOptions & { wait?: boolean },
+): Promise<ExitCode> {
   const stack = readableStack(projectFrom(options));
   return interruptible(async (signal) => {
-    const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal });
+    const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal, node });
     if (signal.aborted) return ExitCode.interrupted;
-    process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report)}\n`);
+    const text = [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
+    process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : text}\n`);
     return report.ok ? ExitCode.ok : ExitCode.blocked;
   });
 }
@@ -33,11 +42,20 @@ export interface HealthOptions {
   /** Also test the network of one worker with a Job. */
   probe?: boolean;
   signal?: AbortSignal;
+  /** Leave out the other nodes and their pods. */
+  node?: string | undefined;
 }
 
-export async function healthOf(stack: ReadableStack, options: HealthOptions = {}): Promise<HealthReport> {
-  const { wait = false, probe = false, signal = new AbortController().signal } = options;
+/** `node` and `logs` are only in the report of one node. */
+type Report = HealthReport & { node?: string; logs?: LogEnd[] };
+
+export async function healthOf(stack: ReadableStack, options: HealthOptions = {}): Promise<Report> {
+  const { node, wait = false, probe = false, signal = new AbortController().signal } = options;
   const config = await stackConfig(stack);
+  const { nodes } = planCluster(config);
+  const planned = nodes.find(({ name }) => name === node);
+  if (node !== undefined && !planned)
+    throw new CommandError(`The stack file has no node ${node}. It has ${nodes.map(({ name }) => name).join(', ')}.`);
   const access = await clusterAccess(stack, config);
   const session = await connect(access, realClock);
   const context = {
@@ -45,11 +63,27 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
     access,
     settings: settingsOfSteps(stack, config),
     clock: realClock,
-    ...(probe && { probe: probeOnRequest(session, access, signal) }),
+    ...(probe && { probe: probeOnRequest(session, access, signal, node) }),
+    ...(node !== undefined && { only: node }),
   };
-  const checks = [...CHECKS, userVolumesCheck, ...ownChecks(context.settings)];
-  if (!wait) return runChecks(context, checks);
-  return awaitHealthy(context, { signal, checks, report: (message) => void process.stderr.write(`${message}\n`) });
+  // A worker has no part in etcd.
+  const builtIn = CHECKS.map((check) =>
+    check === nodesCheck && planned?.role === 'worker' ? kubernetesNodesCheck : check,
+  );
+  const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
+  const progress = (message: string): void => void process.stderr.write(`${message}\n`);
+  const report = await (wait
+    ? awaitHealthy(context, { signal, checks, report: progress })
+    : runChecks(context, checks));
+  if (!planned) return report;
+  const logs = report.ok ? [] : secrets.clean(await failingLogs(context, planned.name, planned.address));
+  return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };
+}
+
+function logText({ source, lines, trouble }: LogEnd): string {
+  if (trouble !== undefined) return `Could not read the log of ${source}: ${trouble}`;
+  if (lines.length === 0) return `The log of ${source} is empty.`;
+  return [`Last lines of ${source}:`, ...lines.map((line) => `  ${printable(line)}`)].join('\n');
 }
 
 /** After the first Ctrl-C, cleans up and stops. The second one stops at once. */

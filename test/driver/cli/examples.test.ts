@@ -31,7 +31,8 @@ describe('the examples in the help', () => {
 
 describe('--yes', () => {
   /** They change nothing in the cluster, the stack file or the state, or run only in workflows. */
-  const WITHOUT = /^(config|ci) |^(plan|status|health|verify|versions|check|report|snapshot|templates|completion)$/;
+  const WITHOUT =
+    /^(config|ci) |^(inspect|plan|status|health|verify|versions|check|report|snapshot|templates|completion)$/;
   const FILES_ONLY = /^(backup|kubeconfig|talosconfig|secrets (ages|check))$/;
 
   it('is accepted by every command that changes something', () => {

@@ -68,7 +68,7 @@ export function apiServerArguments({ pki, files, timing, address, ports, audit }
     `--proxy-client-key-file=${files.frontProxy.key}`,
     `--default-not-ready-toleration-seconds=${timing.toleration}`,
     `--default-unreachable-toleration-seconds=${timing.toleration}`,
-    '--kubelet-preferred-address-types=InternalIP',
+    '--kubelet-preferred-address-types=InternalDNS,InternalIP',
     // The lab has no Service network, and the API server refuses endpoints on loopback.
     '--endpoint-reconciler-type=none',
     '--profiling=false',

@@ -9,7 +9,7 @@ import { HeldPods } from './held-pods.js';
 import { IngressAddress } from './ingress.js';
 import { KubeletProxies } from './kubelet-proxies.js';
 import { isReady, Kubelets } from './kubelets.js';
-import { clientKubeconfig } from './pki.js';
+import { endpointHost, clientKubeconfig } from './pki.js';
 import { Session } from './session.js';
 import { timing, type Timing } from './timing.js';
 import { applyBudgetFault } from './tight-budget.js';
@@ -184,7 +184,7 @@ export class KubernetesCluster implements Kubernetes {
     this.current = cluster;
     // Machines may have booted while the API server started.
     for (const { address } of this.deps.machines().running().filter(isControlPlane)) this.serveAt(address);
-    this.endpoints.open(controlPlane.apiServer, new URL(pki.endpoint).hostname);
+    this.endpoints.open(controlPlane.apiServer, endpointHost(pki));
     this.kubelets.reconnect();
     await applyTalosManifests(controlPlane.connection, pki);
     return cluster;

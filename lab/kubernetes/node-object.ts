@@ -96,10 +96,15 @@ export function gpuCount(machine: Machine, inventory: Inventory): number {
 }
 
 function identity(machine: Machine): object {
+  const { kubeletAddresses: own = [machine.address] } = machine;
   return {
     addresses: [
-      { type: 'InternalIP', address: machine.address },
+      ...own.map((address) => ({ type: 'InternalIP', address })),
+      // The API server prefers this one, because the lab cannot listen on a node's IPv6 address.
+      ...(own[0] === machine.address ? [] : [{ type: 'InternalDNS', address: machine.address }]),
       { type: 'Hostname', address: machine.node },
+      // As the kubelet does it: a merge would keep only one address of each type.
+      { $patch: 'replace' },
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: KUBELET_PORT } },
     nodeInfo: {

@@ -89,10 +89,15 @@ export async function servingCertificate(pki: ClusterPki, addresses: string[]): 
   return issue(await loadAuthority(pki.ca.crt, pki.ca.key), serving(pki, addresses));
 }
 
+/** An IPv6 address has no brackets. */
+export function endpointHost({ endpoint }: ClusterPki): string {
+  return new URL(endpoint).hostname.replace(/^\[|\]$/g, '');
+}
+
 function serving(pki: ClusterPki, addresses: string[]): IssueOptions {
   const names = new Set([
     ...['kubernetes', 'kubernetes.default', 'kubernetes.default.svc', 'kubernetes.default.svc.cluster.local'],
-    ...['localhost', '127.0.0.1', new URL(pki.endpoint).hostname, ...pki.certSans, ...addresses],
+    ...['localhost', '127.0.0.1', endpointHost(pki), ...pki.certSans, ...addresses],
     ...pki.serviceSubnets.filter((subnet) => isIP(subnet.split('/')[0]!) === 4).map(firstAddress),
   ]);
   return {

@@ -19,6 +19,7 @@ import { ResourceStore } from './resources/store.js';
 import { ServiceTable, type Service } from './services.js';
 import { machineStatus, type MachineStatus, type Stage } from './status.js';
 import { forever, isAbort } from './waiting.js';
+import { kubeletAddresses } from './own-addresses.js';
 
 /** One boot of a machine, until it reboots or powers off. */
 export class EmulatedBoot implements Boot {
@@ -193,6 +194,7 @@ export class EmulatedBoot implements Boot {
       generation: guest.generation,
       node: guest.node,
       address: guest.address,
+      kubeletAddresses: kubeletAddresses(configuration, guest.address),
       role: configuration?.role ?? 'worker',
       stage: this.currentStage,
       talosVersion: this.system.version,

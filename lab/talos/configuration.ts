@@ -32,7 +32,12 @@ interface V1Alpha1 {
     ca?: Keys;
     certSANs?: string[];
     install?: { grubUseUKICmdline?: boolean; extraKernelArgs?: string[] };
-    kubelet?: { image?: string; extraArgs?: object; extraConfig?: Pick<Machine, 'registerWithTaints'> };
+    kubelet?: {
+      image?: string;
+      nodeIP?: { validSubnets?: string[] };
+      extraArgs?: object;
+      extraConfig?: Pick<Machine, 'registerWithTaints'>;
+    };
     sysctls?: Record<string, string>;
     registries?: { mirrors?: Record<string, Mirror> };
     nodeLabels?: Record<string, string>;
@@ -53,7 +58,7 @@ interface V1Alpha1 {
     aggregatorCA?: Keys;
     serviceAccount?: { key?: string };
     apiServer?: { image?: string; certSANs?: string[] };
-    etcd?: { ca?: Keys };
+    etcd?: { ca?: Keys; advertisedSubnets?: string[] };
     allowSchedulingOnControlPlanes?: boolean;
   };
 }
@@ -111,6 +116,15 @@ export class MachineConfiguration {
 
   get interfaces(): Link[] {
     return this.v1alpha1.machine?.network?.interfaces ?? [];
+  }
+
+  /** The fixed addresses of all links, also of those that are no NIC. Without their prefix. */
+  get linkAddresses(): string[] {
+    const listed = this.documents.flatMap(({ addresses }) => (addresses ?? []) as { address?: string }[]);
+    return [
+      ...this.interfaces.flatMap(({ addresses = [] }) => addresses),
+      ...listed.flatMap(({ address }) => address ?? []),
+    ].map((cidr) => cidr.split('/')[0]!);
   }
 
   get nameservers(): string[] {

@@ -8,6 +8,7 @@ import { StaticPods } from './static-pods.js';
 import type { Readiness } from './status.js';
 import { until } from './waiting.js';
 import { isSystemDisk } from '../world/world.js';
+import { etcdAddresses } from './own-addresses.js';
 
 /** Milliseconds between checks whether the machine's Node is Ready. */
 const NODE_POLL_INTERVAL = 250;
@@ -143,7 +144,7 @@ export class NodeServices {
   private startEtcd(configuration: MachineConfiguration): void {
     const { boot } = this;
     const { fleet, guest, disk } = boot;
-    const peer = { name: guest.node, address: guest.address };
+    const peer = { name: guest.node, address: guest.address, advertised: etcdAddresses(configuration, guest.address) };
     const etcd = new EtcdService(fleet.world, fleet.etcd, { talosCluster: configuration.clusterId, peer, disk });
     boot.etcd = etcd;
     etcd.onChange(() => {

@@ -89,6 +89,8 @@ export interface Machine {
   /** Host name from the machine configuration; the VM's name until there is one. */
   node: string;
   address: string;
+  /** Those of the Node object, in their order. Default: `address`. */
+  kubeletAddresses?: string[];
   role: 'controlplane' | 'worker';
   stage: string;
   talosVersion: string;

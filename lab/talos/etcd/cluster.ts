@@ -20,8 +20,8 @@ export interface Member {
   name: string;
   /** Name of its machine. */
   readonly node: string;
-  readonly peerUrl: string;
-  readonly clientUrl: string;
+  readonly peerUrls: string[];
+  readonly clientUrls: string[];
   learner: boolean;
   /** Whether the member is running. */
   live: boolean;
@@ -32,6 +32,8 @@ export interface Member {
 export interface Peer {
   name: string;
   address: string;
+  /** Instead of `address`. */
+  advertised?: string[];
   /** Minor version of its etcd; 3.6 by default. */
   version?: string;
 }
@@ -80,7 +82,8 @@ export class EtcdCluster {
     this.requireLeader();
     const own = this.list().find(({ name }) => name === peer.name);
     if (own) this.remove(own.id);
-    if (this.list().some(({ peerUrl }) => peerUrl === peerUrlOf(peer))) throw new EtcdError(PEER_URL_EXISTS);
+    const used = this.list().flatMap(({ peerUrls }) => peerUrls);
+    if (urlsOf(peer, 2380).some((url) => used.includes(url))) throw new EtcdError(PEER_URL_EXISTS);
     if (this.list().some(({ learner }) => learner)) throw new EtcdError(TOO_MANY_LEARNERS);
     if (this.voters().some(({ live }) => !live)) throw new EtcdError(UNHEALTHY);
     const member = this.createMember(peer, true);
@@ -142,7 +145,7 @@ export class EtcdCluster {
 
   /** All members, in etcd's order. */
   list(): Member[] {
-    return [...this.members.values()].sort((a, b) => (a.peerUrl < b.peerUrl ? -1 : 1));
+    return [...this.members.values()].sort((a, b) => (a.peerUrls.join() < b.peerUrls.join() ? -1 : 1));
   }
 
   member(id: string): Member | undefined {
@@ -183,9 +186,10 @@ export class EtcdCluster {
     return () => this.listeners.delete(listener);
   }
 
-  private createMember({ name, address, version = '3.6' }: Peer, learner: boolean): Member {
+  private createMember(peer: Peer, learner: boolean): Member {
+    const { name, version = '3.6' } = peer;
     const id = randomBytes(8).readBigUInt64BE().toString();
-    const urls = { peerUrl: peerUrlOf({ address }), clientUrl: `https://${address}:2379` };
+    const urls = { peerUrls: urlsOf(peer, 2380), clientUrls: urlsOf(peer, 2379) };
     const member: Member = { id, name: '', node: name, ...urls, learner, live: false, version };
     this.members.set(id, member);
     return member;
@@ -254,6 +258,7 @@ export function hex(id: string): string {
   return BigInt(id).toString(16).padStart(16, '0');
 }
 
-function peerUrlOf({ address }: { address: string }): string {
-  return `https://${address}:2380`;
+/** etcd sorts them. */
+function urlsOf({ address, advertised = [address] }: Peer, port: number): string[] {
+  return advertised.map((one) => `https://${one.includes(':') ? `[${one}]` : one}:${port}`).sort();
 }

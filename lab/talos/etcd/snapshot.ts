@@ -98,14 +98,20 @@ function readVarint(bytes: Buffer, start: number): [number: number, next: number
   }
 }
 
-function describe(member: { id: string; name: string; peerUrl: string; clientUrl: string; learner: boolean }): string {
-  const { id, name, peerUrl, clientUrl, learner } = member;
+function describe(member: {
+  id: string;
+  name: string;
+  peerUrls: string[];
+  clientUrls: string[];
+  learner: boolean;
+}): string {
+  const { id, name, peerUrls, clientUrls, learner } = member;
   const parts = [
     `"id":${id}`,
-    `"peerURLs":["${peerUrl}"]`,
+    `"peerURLs":${JSON.stringify(peerUrls)}`,
     ...(learner ? ['"isLearner":true'] : []),
     `"name":"${name}"`,
-    `"clientURLs":["${clientUrl}"]`,
+    `"clientURLs":${JSON.stringify(clientUrls)}`,
   ];
   return `{${parts.join(',')}}`;
 }

@@ -84,11 +84,11 @@ function memberList(guest: Guest, { query_local: local }: { query_local: boolean
   if (!cluster || (local && !service.member)) throw notListening();
   if (local && service.member!.learner) throw unknown(NOT_FOR_LEARNERS);
   attempt('', () => cluster.requireLeader());
-  const members = cluster.list().map(({ id, name, peerUrl, clientUrl, learner }) => ({
+  const members = cluster.list().map(({ id, name, peerUrls, clientUrls, learner }) => ({
     id,
     hostname: name,
-    peer_urls: [peerUrl],
-    client_urls: name === '' ? [] : [clientUrl],
+    peer_urls: peerUrls,
+    client_urls: name === '' ? [] : clientUrls,
     is_learner: learner,
   }));
   return { messages: [{ legacy_members: members.map(({ hostname }) => hostname), members }] };

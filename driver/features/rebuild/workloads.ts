@@ -1,10 +1,10 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { followFlux } from '@prox-ops/operations/checks/flux';
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
-import { awaitHealthy } from '@prox-ops/operations/checks/runner';
+import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { storageReport, type NewDisks, type StorageReport } from '@prox-ops/operations/checks/storageReport';
 import { connect } from '@prox-ops/operations/clients/session';
-import type { Talos } from '@prox-ops/operations/clients/talos';
+import { TalosCli, type Talos } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
@@ -16,8 +16,8 @@ import { messageOf } from '../../run/exit';
 import type { RebuildRecord } from './record';
 
 /**
- * Waits until Flux and the operators have restored the workloads. Runs the same health checks as after a replacement
- * and logs the progress of Flux. @returns whether all checks pass.
+ * Waits until Flux and the operators have restored the workloads. Runs the same health checks as after a replacement,
+ * follows the restores of VolSync, and logs the progress of Flux. @returns whether all checks pass.
  */
 export async function awaitWorkloads(access: ClusterAccess, config: StackConfig, session: Session): Promise<boolean> {
   const { log, signal } = session;
@@ -32,7 +32,12 @@ export async function awaitWorkloads(access: ClusterAccess, config: StackConfig,
   const probe = probeOnRequest(cluster, access, signal);
   const context = { session: cluster, access, settings: stepSettings(config), clock: realClock, probe };
   try {
-    const health = await awaitHealthy(context, { signal, report: log.progress });
+    const health = await awaitRestored(context, {
+      signal,
+      report: log.progress,
+      talos: new TalosCli(access.talosconfig),
+      expectsFlux: config.gitops?.tool === 'flux',
+    });
     log.emit({ type: health.ok ? 'progress' : 'notice', subject: 'health', message: health.summary });
     return health.ok;
   } finally {

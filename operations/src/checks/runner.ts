@@ -112,6 +112,8 @@ interface HealthWait {
   baseline?: Baseline | undefined;
   /** Measures progress that no check sees. */
   left?: () => Promise<Left>;
+  /** Whether data is copied that all problems may be waiting for. They then get the time of recovering storage. */
+  isRecovering?: () => boolean;
   /** Called in each round while storage recovers. It may throw. */
   onRecovering?: (waiting: string) => void;
 }
@@ -166,7 +168,8 @@ class Rounds {
   recovers(): boolean {
     const problems = this.problems();
     const isStuck = this.ctx.clock.elapsed() - this.progress.since >= STUCK_AFTER;
-    return problems.length > 0 && problems.every(({ recovering }) => recovering) && !isStuck;
+    const waits = this.options.isRecovering?.() === true || problems.every(({ recovering }) => recovering);
+    return problems.length > 0 && waits && !isStuck;
   }
 
   /** A check that has failed itself counts as one. */

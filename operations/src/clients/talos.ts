@@ -3,6 +3,7 @@ import { messageOf } from '../runtime/errors.js';
 import { startProgram } from '../runtime/startProgram.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
+import { withSecretPipe } from './secretPipes.js';
 import * as output from './talosOutput.js';
 
 export const TALOS_PORT = 50_000;
@@ -44,7 +45,7 @@ const KILL_AFTER = 2_000;
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
   TalosCli,
-  'clientOf' | 'discovered' | 'linkAddresses' | 'links' | 'recoverEtcd' | 'secretsOf' | 'specs'
+  'clientOf' | 'discovered' | 'linkAddresses' | 'links' | 'recoverEtcd' | 'secretsOf' | 'specs' | 'usedBytes'
 >;
 
 /** The part of the Talos API that starts etcd from a snapshot. */
@@ -109,6 +110,11 @@ export class TalosCli {
   async downloadedBytes(address: string): Promise<number> {
     const text = await this.run(address, ['usage', '/var/lib/containerd/io.containerd.content.v1.content'], QUICK);
     return answered(output.parseUsage(text), address, 'disk usage');
+  }
+
+  /** The size of all files below a directory of the machine. */
+  async usedBytes(address: string, directory: string): Promise<number> {
+    return answered(output.parseUsage(await this.run(address, ['usage', directory], SLOW)), address, 'disk usage');
   }
 
   /** The running Talos version, e.g. v1.13.0. */
@@ -198,7 +204,7 @@ export class TalosCli {
    */
   async applyConfiguration(address: string, text: string, mode: ApplyMode, seconds?: number): Promise<void> {
     const timeout = seconds === undefined ? [] : ['--timeout', `${seconds}s`];
-    await withSecretFile('machine.yaml', text, (path) =>
+    await withSecretPipe(text, (path) =>
       this.run(address, ['apply-config', '--mode', mode, ...timeout, '--file', path], SLOW),
     );
   }
@@ -266,14 +272,14 @@ export class TalosCli {
 
   /** Creates secrets.yaml from a control plane's machine configuration. Does not connect to a machine. */
   async secretsOf(configuration: string): Promise<string> {
-    return withSecretFile('controlplane.yaml', configuration, (path) =>
+    return withSecretPipe(configuration, (path) =>
       this.spawn(['gen', 'secrets', '--from-controlplane-config', path, '-o', '-'], QUICK),
     );
   }
 
   /** Creates an administrator's talosconfig (YAML) with a new certificate. Does not connect to a machine. */
   async clientOf(secretsYaml: string): Promise<string> {
-    return withSecretFile('secrets.yaml', secretsYaml, (path) => {
+    return withSecretPipe(secretsYaml, (path) => {
       const command = ['gen', 'config', 'client', 'https://127.0.0.1:6443', '--with-secrets', path];
       return this.spawn([...command, '--output-types', 'talosconfig', '-o', '-'], QUICK);
     });

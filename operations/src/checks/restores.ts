@@ -1,0 +1,144 @@
+import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
+import { fullName, type KubeObject, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
+import { TalosError, type TalosCli } from '../clients/talos.js';
+import { UnexpectedOutput } from '../clients/talosOutput.js';
+import { skipped, verdict, type Check, type CheckContext } from '../cluster/check.js';
+import { onError } from '../runtime/errors.js';
+import type { Left } from '../runtime/waiting.js';
+import { fluxObjects } from './flux.js';
+import { awaitHealthy, CHECKS, type HealthReport } from './runner.js';
+
+type Destination = KubeObject<{ paused?: boolean; trigger?: { manual?: string } }, { lastManualSync?: string }>;
+
+const MIB = 2 ** 20;
+/** Milliseconds. Talos reads the size of every file in the volume. */
+const MEASURE_EVERY = 60_000;
+/** The Job that VolSync starts to fill a volume. */
+const MOVER = /^volsync-(\w+-)?dst-/;
+
+interface RestoreWait {
+  signal: AbortSignal;
+  report: (message: string) => void;
+  talos: Pick<TalosCli, 'usedBytes'>;
+  /** Flux was just installed. Before it has read its repository, an empty cluster would pass every check. */
+  expectsFlux: boolean;
+  checks?: readonly Check[];
+}
+
+/** Waits until a rebuilt cluster is healthy and VolSync has restored its volumes, for as long as anything advances. */
+export function awaitRestored(ctx: CheckContext, options: RestoreWait): Promise<HealthReport> {
+  const { signal, report, talos, expectsFlux, checks = CHECKS } = options;
+  const restores = new Restores(ctx, talos);
+  return awaitHealthy(ctx, {
+    signal,
+    report,
+    checks: [restoresCheck, ...(expectsFlux ? [repositoryCheck] : []), ...checks],
+    left: () => restores.left(),
+    isRecovering: () => restores.isCopying,
+  });
+}
+
+const restoresCheck: Check = {
+  id: 'restores',
+  describe: 'VolSync has finished every restore',
+  how: 'Kubernetes: lastManualSync of every ReplicationDestination with a manual trigger',
+  run: async (ctx) => {
+    const all = await restoresIn(ctx);
+    if (all.length === 0) return skipped('no restore of VolSync');
+    const problems = all.filter((one) => !isDone(one)).map((one) => `${fullName(one)} is not restored yet`);
+    return verdict(problems, 'all volumes restored', `${all.length} restored`);
+  },
+};
+
+const repositoryCheck: Check = {
+  id: 'repository',
+  describe: 'Flux has begun to install the repository',
+  how: 'Kubernetes: Kustomizations and HelmReleases',
+  run: async ({ session }) => {
+    const problems = (await fluxObjects(session.kubernetes)).length > 0 ? [] : ['Flux has no Kustomization yet'];
+    return verdict(problems, 'a Kustomization', 'Flux has begun');
+  },
+};
+
+/** A destination without a manual trigger is a replica that is copied again and again. */
+async function restoresIn({ session }: CheckContext): Promise<Destination[]> {
+  const all = await session.kubernetes.list<Destination>('/apis/volsync.backube/v1alpha1/replicationdestinations');
+  return (all ?? []).filter(({ spec }) => spec?.trigger?.manual !== undefined && spec.paused !== true);
+}
+
+function isDone({ spec, status }: Destination): boolean {
+  return status?.lastManualSync === spec?.trigger?.manual;
+}
+
+/** Measures the restores. VolSync reports nothing between the start and the end of one, which can take an hour. */
+class Restores {
+  /** Whether VolSync runs a pod that fills a volume. */
+  isCopying = false;
+  /** The largest size of each volume so far. A restore that starts again advances only once it gets further. */
+  private readonly sizes = new Map<string, number>();
+  private totals: Left = { restores: 0, 'restored data': 0, 'Flux objects': 0 };
+  private due = 0;
+
+  constructor(
+    private readonly ctx: CheckContext,
+    private readonly talos: RestoreWait['talos'],
+  ) {}
+
+  /** Negative totals of what is done, because the work is not known: Flux creates each restore when its turn comes. */
+  async left(): Promise<Left> {
+    this.totals = await this.measure().catch(onError([KubernetesError, KubernetesUnreachable], () => this.totals));
+    return this.totals;
+  }
+
+  private async measure(): Promise<Left> {
+    const { session, clock } = this.ctx;
+    const [restores, flux] = await Promise.all([restoresIn(this.ctx), fluxObjects(session.kubernetes)]);
+    if (restores.every(isDone)) this.isCopying = false;
+    else if (clock.elapsed() >= this.due) {
+      await this.measureVolumes();
+      this.due = clock.elapsed() + MEASURE_EVERY;
+    }
+    return {
+      restores: -restores.filter(isDone).length,
+      'restored data': -Math.floor([...this.sizes.values()].reduce((sum, size) => sum + size, 0) / MIB),
+      'Flux objects': -flux.filter(({ ready }) => ready).length,
+    };
+  }
+
+  private async measureVolumes(): Promise<void> {
+    const { kubernetes } = this.ctx.session;
+    const [pods = [], volumes = [], nodes = []] = await Promise.all([
+      kubernetes.list<Pod>('/api/v1/pods'),
+      kubernetes.list<Volume>('/api/v1/persistentvolumes'),
+      kubernetes.list<Node>('/api/v1/nodes'),
+    ]);
+    const movers = pods.filter(({ metadata, status }) => MOVER.test(metadata.name) && status?.phase === 'Running');
+    this.isCopying = movers.length > 0;
+    const measured = movers.map(async (pod) => {
+      const node = nodes.find(({ metadata }) => metadata.name === pod.spec?.nodeName);
+      const address = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+      const volume = volumeOf(pod, volumes);
+      const path = volume && pathOf(volume, pod);
+      if (!volume || address === undefined || path === undefined) return;
+      const size = await this.talos.usedBytes(address, path).catch(onError([TalosError, UnexpectedOutput], () => 0));
+      const claim = `${pod.metadata.namespace ?? ''}/${volume.spec?.claimRef?.name ?? ''}`;
+      this.sizes.set(claim, Math.max(size, this.sizes.get(claim) ?? 0));
+    });
+    await Promise.all(measured);
+  }
+}
+
+/** The pod's other volumes are its cache and the repository. */
+function volumeOf({ metadata, spec }: Pod, volumes: Volume[]): Volume | undefined {
+  const claim = spec?.volumes?.find(({ name }) => name === 'data')?.persistentVolumeClaim?.claimName;
+  return volumes.find(({ spec: { claimRef } = {}, status }) => {
+    return status?.phase === 'Bound' && claimRef?.namespace === metadata.namespace && claimRef?.name === claim;
+  });
+}
+
+/** Where the files of a volume are on the node of its pod. */
+function pathOf({ metadata: { name }, spec }: Volume, pod: Pod): string | undefined {
+  const plugin = spec?.csi ? 'csi' : spec?.nfs ? 'nfs' : undefined;
+  if (plugin === undefined) return (spec?.hostPath ?? spec?.local)?.path;
+  return `/var/lib/kubelet/pods/${pod.metadata.uid ?? ''}/volumes/kubernetes.io~${plugin}/${name}`;
+}

@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict';
+import { awaitRestored } from '../../../operations/src/checks/restores';
+import { TalosError } from '../../../operations/src/clients/talos';
+import { verdict, type Check } from '../../../operations/src/cluster/check';
+import { World } from '../support/world';
+
+const MINUTE = 60_000;
+const DESTINATIONS = '/apis/volsync.backube/v1alpha1/namespaces/media/replicationdestinations';
+const MOVER = '/api/v1/namespaces/media/pods/volsync-dst-plex-abcde';
+
+describe('the wait of a rebuild', () => {
+  let world: World;
+  let paths: Set<string>;
+
+  beforeEach(() => void ([world, paths] = [new World(), new Set()]));
+
+  const destination = (name: string, isDone: boolean, spec: object = { trigger: { manual: 'once' } }): void =>
+    world.kubernetes.put(`${DESTINATIONS}/${name}`, {
+      metadata: { namespace: 'media' },
+      spec,
+      status: isDone ? { lastManualSync: 'once' } : {},
+    });
+
+  function startMover(): void {
+    const volumes = ['cache', 'data'].map((name) => ({ name, persistentVolumeClaim: { claimName: `plex-${name}` } }));
+    const metadata = { namespace: 'media', uid: 'uid-1' };
+    world.kubernetes.put(MOVER, { metadata, spec: { nodeName: 'w1', volumes }, status: { phase: 'Running' } });
+    for (const name of ['cache', 'data'])
+      world.kubernetes.put(`/api/v1/persistentvolumes/pv-${name}`, {
+        spec: { csi: { driver: 'rbd' }, claimRef: { namespace: 'media', name: `plex-${name}` } },
+        status: { phase: 'Bound' },
+      });
+  }
+
+  /** @param megabytes of the restored volume after some minutes. @param pending whether a pod waits for its volume. */
+  async function wait(
+    megabytes: (minutes: number) => number,
+    { expectsFlux = false, pending = (): boolean => false } = {},
+  ) {
+    const { kubernetes, talos, proxmox, clock } = world;
+    const { settings, access } = world.inputs('w1');
+    const context = { session: { apiServers: talos.apiServers, kubernetes, talos, proxmox }, access, settings, clock };
+    const usedBytes = async (_address: string, path: string): Promise<number> => {
+      paths.add(path);
+      return Promise.resolve(megabytes(clock.elapsed() / MINUTE) * 2 ** 20);
+    };
+    const pods: Check = {
+      id: 'pods',
+      describe: '',
+      how: '',
+      run: () => Promise.resolve(verdict(pending() ? ['Pending'] : [], '', '')),
+    };
+    const options = {
+      signal: new AbortController().signal,
+      report: () => undefined,
+      talos: { usedBytes },
+      expectsFlux,
+      checks: [pods],
+    };
+    const { ok, summary } = await clock.run(awaitRestored(context, options));
+    return { ok, summary, minutes: Math.round(clock.elapsed() / MINUTE) };
+  }
+
+  it('follows one restore for 90 minutes while its volume grows', async () => {
+    destination('plex', false);
+    startMover();
+    world.clock.after(90 * MINUTE, () => destination('plex', true));
+    const { ok, minutes } = await wait((time) => time * 100, { pending: () => world.clock.elapsed() < 91 * MINUTE });
+    assert.deepEqual([ok, minutes], [true, 91]);
+    assert.deepEqual([...paths], ['/var/lib/kubelet/pods/uid-1/volumes/kubernetes.io~csi/pv-data']);
+  });
+
+  it('ends 30 minutes after a restore last got further, also if it starts again and again', async () => {
+    destination('plex', false);
+    startMover();
+    const { ok, summary, minutes } = await wait((time) => Math.floor(time) % 11);
+    assert.equal(ok, false);
+    assert.match(summary, /restores: media\/plex is not restored yet/);
+    assert.ok(minutes >= 40 && minutes <= 47, `${minutes}`);
+  });
+
+  it('follows restores that Flux creates one after the other, also if Talos cannot measure them', async () => {
+    startMover();
+    destination('app-0', false);
+    for (const app of [0, 1, 2])
+      world.clock.after((app + 1) * 25 * MINUTE, () => {
+        destination(`app-${app}`, true);
+        if (app < 2) destination(`app-${app + 1}`, false);
+      });
+    const { ok, minutes } = await wait(() => {
+      throw new TalosError('other', 'no answer');
+    });
+    assert.deepEqual([ok, minutes], [true, 75]);
+  });
+
+  it('ends after the health timeout if no pod works on a restore', async () => {
+    destination('plex', false);
+    const { ok, minutes } = await wait(() => 0);
+    assert.deepEqual([ok, minutes], [false, 5]);
+  });
+
+  it('does not wait for a replica or a paused restore', async () => {
+    destination('replica', false, { trigger: { schedule: '0 * * * *' } });
+    destination('paused', false, { trigger: { manual: 'once' }, paused: true });
+    assert.equal((await wait(() => 0)).ok, true);
+  });
+
+  it('does not take a cluster for complete in which Flux has not begun', async () => {
+    const path = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps';
+    world.clock.after(3 * MINUTE, () => world.kubernetes.put(path, {}));
+    const { ok, minutes } = await wait(() => 0, { expectsFlux: true });
+    assert.deepEqual([ok, minutes], [true, 3]);
+  });
+});

@@ -12,6 +12,15 @@ WORKDIR /opt/prox-ops
 COPY . .
 # The same script as in CI (.ci/run).
 RUN bash .ci/install /opt/bin
+# For files that sops has encrypted.
+ARG SOPS_VERSION=v3.13.1
+RUN release="https://github.com/getsops/sops/releases/download/$SOPS_VERSION" \
+  && file="sops-$SOPS_VERSION.linux.$(dpkg --print-architecture)" \
+  && cd /tmp \
+  && curl --fail --silent --show-error --location --remote-name "$release/$file" \
+  && curl --fail --silent --show-error --location "$release/sops-$SOPS_VERSION.checksums.txt" \
+    | sha256sum --check --ignore-missing \
+  && install "$file" /opt/bin/sops
 # The engine, in the pinned version, and the provider plugins. With a read-only root, they cannot be installed
 # later.
 RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: '/opt/pulumi', \

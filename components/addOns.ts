@@ -6,9 +6,11 @@ import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import { Automation, driverAccounts } from './automation';
+import { Bootstrap } from './bootstrap';
 import { DriverAccess } from './driverAccess';
 import { installOnce } from './firstRelease';
 import { GitOps } from './gitops';
+import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
 import { ownedBy } from './ownedObjects';
 import { hasNvidiaGpu } from '../config/variants';
@@ -56,13 +58,30 @@ export class AddOns extends Component<AddOnsArgs> {
     this.registerOutputs({});
   }
 
-  /** @param nodes the tool is installed once they run, because it needs a network. */
-  installGitOps(nodes: pulumi.Resource[]): void {
+  /**
+   * @param nodes the tool is installed once they run, because it needs a network.
+   * @param firstBuild only if `prox-ops:bootstrap` has entries, which come before the tool.
+   */
+  installGitOps(nodes: pulumi.Resource[], firstBuild?: FirstBuild): void {
     const { config, plan, gitopsKey: key } = this.args;
+    const prepared = firstBuild && this.createBootstrap(nodes, firstBuild).done;
     if (!plan.addons.gitops || !config.gitops) return;
     const hooks = this.guards.gitops(config.gitops.tool);
-    const args = { config: config.gitops, key, object: this.object, hooks, nodes };
+    const args = { config: config.gitops, key, object: this.object, hooks, nodes, prepared };
     new GitOps(`${this.prefix}-gitops`, args, { parent: this });
+  }
+
+  private createBootstrap(nodes: pulumi.Resource[], firstBuild: FirstBuild): Bootstrap {
+    const { bootstrap: entries = [], rollout } = this.args.config;
+    const args = {
+      entries,
+      firstBuild,
+      nodes,
+      guards: this.guards,
+      object: this.object,
+      timeout: rollout.nodeReadyTimeout,
+    };
+    return new Bootstrap(`${this.prefix}-bootstrap`, args, { parent: this });
   }
 
   private createProvider(name: string): k8s.Provider {

@@ -9,6 +9,7 @@ import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import type { AddOns } from './addOns';
 import { bootWait } from './lifecycle/bootWait';
+import { FirstBuild } from './lifecycle/firstBuild';
 import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
 import { ControlPlane, type Bootstrapped } from './controlPlane';
 import { NodeTemplates } from './nodeTemplates';
@@ -110,10 +111,11 @@ export class Cluster extends Component<ClusterArgs> {
     const first = nodes.get(plan.first.name);
     if (!first)
       throw new Error(`the plan names ${plan.first.name} as the first control plane, and no such node exists`);
-    const bootstrapped = controlPlane.bootstrap(first.configured);
+    const firstBuild = plan.addons.bootstrap ? new FirstBuild() : undefined;
+    const bootstrapped = controlPlane.bootstrap(first.configured, firstBuild);
     const addOns = wantsAddOns(plan) ? this.createAddOns(name, bootstrapped) : undefined;
     const joined = [...nodes.values()].map((node) => node.guard(controlPlane, addOns?.cni));
-    addOns?.installGitOps(joined);
+    addOns?.installGitOps(joined, firstBuild);
     this.running = { bootstrap: bootstrapped.bootstrap, joined };
     return bootstrapped.kubeconfig;
   }

@@ -2,6 +2,7 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
 import { Component } from './component';
+import type { FirstBuild } from './lifecycle/firstBuild';
 import type { TalosSecrets } from './talosSecrets';
 
 type ControlPlaneArgs = { plan: ClusterPlan; secrets: TalosSecrets; provider: talos.Provider };
@@ -21,12 +22,13 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
   }
 
   /** @param configured the applied configuration of the first control plane, which etcd needs. */
-  bootstrap(configured: pulumi.Resource): Bootstrapped {
-    const bootstrap = this.createBootstrap(configured);
+  bootstrap(configured: pulumi.Resource, firstBuild?: FirstBuild): Bootstrapped {
+    const bootstrap = this.createBootstrap(configured, firstBuild?.hooks);
+    firstBuild?.follow(bootstrap);
     return { bootstrap, kubeconfig: this.createKubeconfig(bootstrap) };
   }
 
-  private createBootstrap(configured: pulumi.Resource): talos.machine.Bootstrap {
+  private createBootstrap(configured: pulumi.Resource, hooks?: pulumi.ResourceHookBinding): talos.machine.Bootstrap {
     const { plan, secrets, provider } = this.args;
     return new talos.machine.Bootstrap(
       `${this.prefix}-bootstrap`,
@@ -41,6 +43,7 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
         provider,
         dependsOn: [configured],
         ignoreChanges: ['node', 'endpoint', 'clientConfiguration', 'timeouts'],
+        ...(hooks && { hooks }),
       },
     );
   }

@@ -6,7 +6,7 @@ import type * as pulumi from '@pulumi/pulumi';
 export interface Chart {
   chart: string;
   version?: string;
-  values?: Record<string, unknown>;
+  values?: pulumi.Input<Record<string, unknown>>;
 }
 
 /**
@@ -18,11 +18,12 @@ export function installOnce(
   { name: release, namespace }: FirstRelease,
   chart: Chart,
   options: pulumi.CustomResourceOptions,
+  settings: Pick<k8s.helm.v3.ReleaseArgs, 'createNamespace' | 'skipAwait' | 'timeout'> = {},
 ): k8s.helm.v3.Release {
   return new k8s.helm.v3.Release(
     name,
     // The nodes are not Ready before Cilium runs. Helm would stop waiting after five minutes.
-    { ...chart, name: release, namespace, description: UNCHANGED, skipAwait: true },
-    { ...options, retainOnDelete: true, ignoreChanges: ['chart', 'version', 'values'] },
+    { ...chart, name: release, namespace, description: UNCHANGED, skipAwait: true, ...settings },
+    { ...options, retainOnDelete: true, ignoreChanges: ['chart', 'version', 'values', ...Object.keys(settings)] },
   );
 }

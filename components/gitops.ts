@@ -5,7 +5,7 @@ import type * as pulumi from '@pulumi/pulumi';
 import { pinnedChart } from '../config/pins';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
-import { after } from './after';
+import { after, resolved } from './after';
 import { installOnce, type Chart } from './firstRelease';
 import { type OwnedArgs, ownedBy } from './ownedObjects';
 
@@ -18,6 +18,8 @@ export interface GitOpsArgs extends OwnedArgs {
   hooks: pulumi.ResourceHookBinding;
   /** The installation waits for them. */
   nodes: pulumi.Resource[];
+  /** It also waits for this: the entries of `prox-ops:bootstrap`. */
+  prepared?: pulumi.Output<unknown> | undefined;
 }
 
 /** What a tool needs to install a repository. */
@@ -38,7 +40,7 @@ export class GitOps extends Component<GitOpsArgs> {
 
   constructor(name: string, args: GitOpsArgs, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:addons:GitOps', name, args, opts);
-    const { config, key, object, hooks, nodes } = args;
+    const { config, key, object, hooks, nodes, prepared } = args;
     this.first = FIRST_GITOPS[config.tool];
     // Facts about the cluster (automation.flux) may be in the same namespace, so it does not wait for the nodes.
     const home = new k8s.core.v1.Namespace(
@@ -46,7 +48,12 @@ export class GitOps extends Component<GitOpsArgs> {
       { metadata: { ...ownedBy(), name: this.first.namespace } },
       this.options([]),
     );
-    const options = { ...object, parent: this, hooks, dependsOn: after(nodes, [home]) };
+    const options = {
+      ...object,
+      parent: this,
+      hooks,
+      dependsOn: after(nodes, prepared ? [home, resolved(prepared)] : [home]),
+    };
     const { chart, credentials, source } = INSTALLATIONS[config.tool](config, key !== undefined);
     const tool = installOnce(`${name}-tool`, this.first, chart, options);
     const secret = key && this.createSecret(name, credentials, key, tool);

@@ -5,6 +5,7 @@ import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import { contractOf } from '../config/contract';
 import { installerImage, type NodePlan } from '../config/plan';
+import { withoutDecrypted } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
 import { machinePatches } from '../config/machinePatches';
 import type { NodeTemplates } from './nodeTemplates';
@@ -84,7 +85,7 @@ function invalid(node: string, error: unknown): pulumi.RunError {
     .replace(/\n\s*\n/g, '\n')
     .trim();
   return new pulumi.RunError(
-    `${node}: expected a valid machine configuration, found: ${reason}\n` +
+    `${node}: expected a valid machine configuration, found: ${withoutDecrypted(reason)}\n` +
       `Next: correct the patches of the stack file (prox-ops:talos: patches, or prox-ops:nodes: ${node}: patches).`,
   );
 }

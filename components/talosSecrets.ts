@@ -1,6 +1,9 @@
+import { resolve } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import type { ClusterPlan } from '../config/plan';
+import { isSopsFile } from '../config/reading/sops';
 
 export interface TalosSecretsArgs {
   clusterName: string;
@@ -31,7 +34,7 @@ export class TalosSecrets extends pulumi.ComponentResource {
         protect: true,
         retainOnDelete: true,
         ignoreChanges: ['talosVersion'],
-        ...(args.importFrom !== undefined && { import: args.importFrom }),
+        ...(args.importFrom !== undefined && importOptions(args.importFrom)),
       },
     );
     this.machineSecrets = pulumi.secret(secrets.machineSecrets);
@@ -52,4 +55,16 @@ export class TalosSecrets extends pulumi.ComponentResource {
     );
     return pulumi.secret(rendered.talosConfig);
   }
+}
+
+/** The provider cannot read a file of sops, so `prox-ops` imports it. New secrets must never take its place. */
+function importOptions(file: string): pulumi.CustomResourceOptions {
+  if (!isSopsFile(resolve(pulumi.getRootDirectory(), file))) return { import: file };
+  const refuse = new pulumi.ResourceHook('secrets-are-imported', () => {
+    throw new Error(
+      `The Talos secrets in ${file} are not imported yet, because Pulumi cannot decrypt that file. ` +
+        `Run ${proxOps(`secrets import ${file}`)} first.`,
+    );
+  });
+  return { hooks: { beforeCreate: [refuse] } };
 }

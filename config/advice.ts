@@ -2,6 +2,7 @@ import { installedAutomation } from './automation/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
 import { unconfiguredExtensions } from './patches/extensionSettings';
 import { appendedLists } from './patches/appended';
+import { missingDns } from './patches/clusterDns';
 import { repeatedInterfaces } from './patches/interfaces';
 import { loadBalancerLabel } from './patches/loadBalancerLabel';
 import { overwrittenSettings } from './patches/overwritten';
@@ -27,6 +28,7 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...appendedLists(config),
     ...repeatedInterfaces(config),
     ...loadBalancerLabel(config),
+    ...missingDns(config),
     ...shutdownTime(config),
     ...tooFewDriverHosts(config),
     ...unconfiguredExtensions(config),

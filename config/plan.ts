@@ -114,6 +114,8 @@ export interface AddonsPlan {
   cilium: boolean;
   /** The first build installs Flux or Argo CD. */
   gitops: boolean;
+  /** The first build installs the entries of `prox-ops:bootstrap`. */
+  bootstrap?: true;
 }
 
 /** What the lifecycle steps need to know about a node. */
@@ -128,8 +130,18 @@ export function targetOf(node: NodePlan): NodeTarget {
 
 /** Whether there are any add-ons. Without them there is no Kubernetes provider either, which connects to the API at once. */
 export function wantsAddOns({ addons }: Pick<ClusterPlan, 'addons'>): boolean {
-  const { driverAccess, nvidiaRuntimeClass, linstorHostDevices, automation, cilium, gitops } = addons;
-  return driverAccess || nvidiaRuntimeClass || automation || cilium || gitops || linstorHostDevices.length > 0;
+  const {
+    driverAccess,
+    nvidiaRuntimeClass,
+    linstorHostDevices,
+    automation,
+    cilium,
+    gitops,
+    bootstrap = false,
+  } = addons;
+  return (
+    driverAccess || nvidiaRuntimeClass || automation || cilium || gitops || bootstrap || linstorHostDevices.length > 0
+  );
 }
 
 export interface ClusterPlan {
@@ -221,12 +233,18 @@ function planStartup({ role, startup }: NodeConfig): StartupPlan {
 }
 
 function planAddons(config: StackConfig): AddonsPlan {
-  const { addons, automation, cluster, gitops, nodes } = config;
+  const { addons, automation, bootstrap = [], cluster, gitops, nodes } = config;
   const nvidiaRuntimeClass =
     addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node));
   const automated = Object.keys(installedAutomation(automation)).length > 0;
   const first = { cilium: cluster.cni === 'cilium', gitops: gitops !== undefined };
-  return { ...addons, nvidiaRuntimeClass, automation: automated, ...first };
+  return {
+    ...addons,
+    nvidiaRuntimeClass,
+    automation: automated,
+    ...first,
+    ...(bootstrap.length > 0 && { bootstrap: true }),
+  };
 }
 
 /** The seed of a node's UUID and MACs. It has the cluster's name, so that two clusters on one Proxmox VE do not share any. */

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { adopted } from './shapes/adopted';
 import { automation } from './shapes/automation';
 import { backup } from './shapes/backup';
+import { bootstrap } from './shapes/bootstrap';
 import { cilium } from './shapes/cilium';
 import { addons, cluster, networks } from './shapes/cluster';
 import { gitops } from './shapes/gitops';
@@ -17,6 +18,7 @@ import { releases, talos } from './shapes/talos';
 export const stackShape = z.strictObject({
   cluster,
   cilium: cilium.optional(),
+  bootstrap: bootstrap.optional(),
   gitops: gitops.optional(),
   proxmox,
   talos,

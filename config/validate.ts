@@ -4,7 +4,8 @@ import { ConfigError, Problem } from './problem';
 import { expandPatches, type Expanded } from './patches/expand';
 import { cleanStack } from './reading/cleanStack';
 import { addDefaults } from './reading/defaults';
-import { isMapping, mapping } from './reading/values';
+import { decryptedValues } from './reading/sops';
+import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type StackConfig } from './schema';
 import { secretShape } from './secretShapes';
@@ -24,6 +25,8 @@ interface Inspected {
 interface Options {
   /** Pulumi has decrypted the values, so a secret in a patch does not mean that the file has it in plain text. */
   decrypted?: boolean;
+  /** Whether sops decrypts patch files. If not, the encrypted ones are left out. Default: `decrypted`. */
+  runsSops?: boolean;
 }
 
 /**
@@ -32,17 +35,21 @@ interface Options {
  * @throws ConfigError with all problems.
  */
 export function validate(raw: Raw, directory?: string, options?: Options): StackConfig {
-  const { config, problems } = inspect(raw, directory, options);
+  const { config, problems, undecrypted } = inspect(raw, directory, options);
   if (!config || problems.length > 0) throw new ConfigError(problems);
+  // The other files usually lack the same.
+  if (undecrypted.length > 0) throw new ConfigError(undecrypted.slice(0, 1));
   return config;
 }
 
 /** All problems, and the configuration if its shape is right. If not, the rules check the valid parts. */
-export function inspect(typed: Raw, directory?: string, { decrypted }: Options = {}): Inspected & Expanded {
+export function inspect(typed: Raw, directory?: string, options: Options = {}): Inspected & Expanded {
+  const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
   const isCopy = addDefaults(raw);
-  const patches = expandPatches(raw, directory);
-  const secrets = plainSecrets(raw, []).filter(({ at }) => decrypted !== true || !at.includes('patches'));
+  const patches = expandPatches(raw, directory, runsSops);
+  const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));
+  const secrets = plainSecrets(raw, []).filter(({ at }) => !at.includes('patches') || !wasEncrypted(at));
   const found = inspectClean(raw, secrets);
   const problems = found.problems.filter((problem) => !isCopy(problem, found.problems)).map(patches.asWritten);
   return { ...patches, ...found, problems: [...patches.problems, ...problems] };

@@ -1,6 +1,9 @@
-import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import { awaitReadyNode, type GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
+import { adminRequests, applyManifest, type ManifestObject } from '@prox-ops/operations/addOns/firstManifest';
 import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
+import { messageOf } from '@prox-ops/operations/runtime/errors';
 import * as pulumi from '@pulumi/pulumi';
+import { withoutDecrypted } from '../../config/reading/sops';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {
@@ -10,6 +13,10 @@ export interface KubernetesGuards {
   cni: pulumi.ResourceHookBinding;
   /** For the Helm release of the GitOps tool. */
   gitops: (tool: GitOpsTool) => pulumi.ResourceHookBinding;
+  /** For a chart of `prox-ops:bootstrap`. @param check throws if it must not be installed. */
+  chart: (id: string, release: FirstRelease, check: () => void) => pulumi.ResourceHookBinding;
+  /** Applies a manifest of `prox-ops:bootstrap` before the resource is created that stands for it. */
+  manifest: (id: string, objects: () => ManifestObject[]) => pulumi.ResourceHookBinding;
 }
 
 /**
@@ -27,13 +34,17 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
     const { awaitApi, readinessOf, realClock } = operations();
     await awaitApi(readinessOf(await plain(), realClock), { clock: realClock, timeout, report });
   });
+  // The entry may be the CNI.
+  let hasInstalledEntry = false;
   return {
     provider: { beforeCreate: [isReady] },
     cni: releaseGuards('cni', ({ FIRST_CNI }) => FIRST_CNI, plain, isKnown),
     gitops: (tool) => {
       const isNew = new pulumi.ResourceHook('gitops-is-new', async () => {
-        const { clusterContents, prepareFirstGitOps } = operations();
-        await prepareFirstGitOps(tool, clusterContents(await plain()));
+        const { clusterContents, prepareFirstGitOps, realClock } = operations();
+        const contents = clusterContents(await plain());
+        if (hasInstalledEntry) await awaitReadyNode(contents, realClock, timeout);
+        await prepareFirstGitOps(tool, contents);
       });
       const { beforeCreate = [], ...others } = releaseGuards(
         'gitops',
@@ -42,6 +53,27 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
         isKnown,
       );
       return { beforeCreate: [isNew, ...beforeCreate], ...others };
+    },
+    chart: (id, release, check) => {
+      const isUsable = new pulumi.ResourceHook(`${id}-is-usable`, () => {
+        check();
+        hasInstalledEntry = true;
+        report(`installing the chart ${release.name}`);
+      });
+      const { beforeCreate = [], ...others } = releaseGuards(id, () => release, plain, isKnown);
+      return { beforeCreate: [isUsable, ...beforeCreate], ...others };
+    },
+    manifest: (id, objects) => {
+      const apply = new pulumi.ResourceHook(`${id}-is-applied`, async () => {
+        const [all, send] = [objects(), await adminRequests(await plain())];
+        await applyManifest(send, all, { clock: operations().realClock, timeout }).catch((error: unknown) => {
+          throw new Error(
+            `${withoutDecrypted(messageOf(error))}. Correct the manifest, then run the same command again.`,
+          );
+        });
+        hasInstalledEntry = true;
+      });
+      return { beforeCreate: [apply] };
     },
   };
 }

@@ -1,4 +1,5 @@
-import { Problem } from '../problem';
+import { Advice, Problem } from '../problem';
+import { CannotDecrypt, decryptedText, isSopsText, withoutDecrypted } from '../reading/sops';
 import { Unreadable } from '../reading/textFile';
 import { isMapping, mapping, valueAt, type Mapping } from '../reading/values';
 import { fileNamedBy, isInProject, readPatchFile } from './patchFiles';
@@ -8,6 +9,10 @@ export interface Expanded {
   problems: Problem[];
   /** Patch files, relative to the stack file. Sorted. */
   files: string[];
+  /** Those of them that sops has encrypted. */
+  encryptedFiles: string[];
+  /** The encrypted patches that were left out, because this machine lacks sops or the key. */
+  undecrypted: Problem[];
   /** Moves a problem of an expanded patch to the entry that it came from. */
   asWritten: (problem: Problem) => Problem;
 }
@@ -23,10 +28,20 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
 /**
  * Replaces files and texts in the lists of patches by one mapping for each document.
  * @param directory of the stack file. Without it, patch files are left out.
+ * @param decrypts whether to run sops. If not, encrypted files are left out.
  */
-export function expandPatches(stack: Mapping, directory: string | undefined): Expanded {
+export function expandPatches(stack: Mapping, directory: string | undefined, decrypts = false): Expanded {
   const problems: Problem[] = [];
+  const undecrypted: Problem[] = [];
   const files = new Set<string>();
+  const encrypted = new Set<string>();
+  const read = (file: string): string => {
+    if (directory === undefined) return '';
+    const text = readPatchFile(directory, file);
+    if (!isSopsText(text)) return text;
+    encrypted.add(file);
+    return decrypts ? decryptedText(text, file, directory) : '';
+  };
   const origins = new Map<string, { index: number; file: string | undefined }>();
   for (const at of patchLists(stack)) {
     const entries = valueAt(stack, at);
@@ -36,14 +51,16 @@ export function expandPatches(stack: Mapping, directory: string | undefined): Ex
       const file = fileNamedBy(entry);
       if (file !== undefined && isInProject(file)) files.add(file);
       try {
-        const content = file === undefined ? entry : directory === undefined ? '' : readPatchFile(directory, file);
+        const content = file === undefined ? entry : read(file);
         for (const document of typeof content === 'string' ? documentsIn(content) : [content]) {
           origins.set([...at, patches.length].join(' '), { index, file });
           patches.push(patchFrom(document));
         }
       } catch (error) {
-        if (!(error instanceof Unreadable)) throw error;
-        problems.push(new Problem([...at, index], error.expected, withFile(error.found, file)));
+        if (error instanceof CannotDecrypt) undecrypted.push(notDecrypted([...at, index], error));
+        else if (error instanceof Unreadable)
+          problems.push(new Problem([...at, index], error.expected, withFile(error.found, file)));
+        else throw error;
       }
     }
     mapping(valueAt(stack, at.slice(0, 2)))[at[2] ?? ''] = patches;
@@ -51,9 +68,16 @@ export function expandPatches(stack: Mapping, directory: string | undefined): Ex
   const asWritten = (problem: Problem): Problem => {
     const { at, expected, found } = problem;
     const origin = origins.get(at.slice(0, 4).join(' '));
-    return origin ? new Problem(at.with(3, origin.index), expected, withFile(found, origin.file)) : problem;
+    if (!origin) return problem;
+    const shown = (text: string): string => (encrypted.has(origin.file ?? '') ? withoutDecrypted(text) : text);
+    const parts = [at.with(3, origin.index), shown(expected), withFile(shown(found), origin.file)] as const;
+    return problem instanceof Advice ? new Advice(...parts, shown(problem.message)) : new Problem(...parts);
   };
-  return { problems, files: [...files].sort(), asWritten };
+  return { problems, files: [...files].sort(), encryptedFiles: [...encrypted].sort(), undecrypted, asWritten };
+}
+
+export function notDecrypted(at: PropertyKey[], { message }: CannotDecrypt): Problem {
+  return new Advice(at, 'sops and the key of an encrypted file', 'not both', message);
 }
 
 function withFile(found: string, file: string | undefined): string {

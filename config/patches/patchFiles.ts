@@ -19,9 +19,9 @@ export function isInProject(file: string): boolean {
 }
 
 /** @param directory of the stack file. @throws Unreadable */
-export function readPatchFile(directory: string, file: string): string {
+export function readPatchFile(directory: string, file: string, what = 'a patch file'): string {
   const path = join(directory, file);
   if (!isInProject(file) || (existsSync(path) && !isInProject(relative(realpathSync(directory), realpathSync(path)))))
     throw new Unreadable('a relative path within the folder of the stack file', 'a path or link that leaves it');
-  return readTextFile(path, 'a patch file', LARGEST);
+  return readTextFile(path, what, LARGEST);
 }

@@ -1,7 +1,12 @@
+import { normalize } from 'node:path';
+import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
+import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
+import { isInProject } from '../patches/patchFiles';
 import { Problem } from '../problem';
-import { rule, type Rule } from './rule';
+import type { BootstrapEntry } from '../shapes/bootstrap';
+import { claimedTwice, rule, type Rule } from './rule';
 
-/** The first CNI and the first GitOps tool. */
+/** The first CNI, the first GitOps tool, and what is installed between them. */
 export const ADD_ON_RULES: Rule[] = [
   // Chart of the first Cilium.
   rule(['cluster', 'cilium'], ({ cluster, cilium }) => {
@@ -31,4 +36,40 @@ export const ADD_ON_RULES: Rule[] = [
     const command = `ssh-keyscan ${port === '' ? '' : `-p ${port} `}${hostname}`;
     return [new Problem(at, `the output of \`${command}\`, because the repository uses ssh`, 'none')];
   }),
+
+  rule(['bootstrap'], ({ bootstrap = [] }) =>
+    bootstrap.flatMap((entry, index) => entryProblems(entry, ['bootstrap', index])),
+  ),
+
+  rule(['bootstrap', 'cluster', 'gitops'], ({ bootstrap = [], cluster, gitops }) => {
+    const own = [
+      ...(cluster.cni === 'cilium' ? [{ ...FIRST_CNI, by: 'cluster.cni' }] : []),
+      ...(gitops ? [{ ...FIRST_GITOPS[gitops.tool], by: 'prox-ops:gitops' }] : []),
+    ];
+    return claimedTwice('manifest or Helm release', [
+      ...own.map(({ namespace, name, by }) => ({ at: [], value: `${namespace}/${name}`, owner: by })),
+      ...bootstrap.flatMap(({ manifest, namespace = '', name }, index) => {
+        const value = manifest ?? (name && `${namespace}/${name}`);
+        return value === undefined ? [] : { at: ['bootstrap', index], value, owner: `entry ${index}` };
+      }),
+    ]);
+  }),
 ];
+
+function entryProblems(entry: BootstrapEntry, at: PropertyKey[]): Problem[] {
+  const { manifest, chart } = entry;
+  if ((manifest === undefined) === (chart === undefined))
+    return [new Problem(at, 'either manifest or chart', chart === undefined ? 'neither' : 'both')];
+  const outside = (['manifest', 'values'] as const)
+    .filter((key) => !isInProject(normalize(entry[key] ?? '')))
+    .map((key) => new Problem([...at, key], 'a relative path within the folder of the stack file', String(entry[key])));
+  const others = Object.keys(entry).filter((key) => key !== 'manifest');
+  if (manifest !== undefined)
+    return others.length === 0
+      ? outside
+      : [new Problem(at, 'no settings of a chart with a manifest', others.join(', '))];
+  const missing = (['name', 'namespace', 'version'] as const).filter((key) => entry[key] === undefined);
+  return missing.length === 0
+    ? outside
+    : [new Problem(at, 'name, namespace and version with a chart', `no ${missing.join(', ')}`)];
+}

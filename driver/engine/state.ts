@@ -185,11 +185,13 @@ export class StackState {
     return gone;
   }
 
-  /** Removes a Cilium whose installation failed: the engine would repeat it with its old chart and values. */
+  /** Removes a Cilium or a chart of `bootstrap` whose installation failed: the engine would repeat it with its old values. */
   forgetFailedCni(): boolean {
     const failed = this.resources().filter(
-      ({ type, inputs, initErrors = [] }) =>
-        type === 'kubernetes:helm.sh/v3:Release' && inputs.name === FIRST_CNI.name && initErrors.length > 0,
+      ({ urn, type, inputs, initErrors = [] }) =>
+        type === 'kubernetes:helm.sh/v3:Release' &&
+        (inputs.name === FIRST_CNI.name || urn.includes('$prox-ops:addons:Bootstrap$')) &&
+        initErrors.length > 0,
     );
     this.forget(failed);
     return failed.length > 0;

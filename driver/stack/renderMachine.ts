@@ -1,9 +1,8 @@
-import { secretFile } from '@prox-ops/operations/clients/secretFile';
-import { readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { withSecretPipe, withSecretPipes } from '@prox-ops/operations/clients/secretPipes';
 import { contractOf } from '../../config/contract';
 import { patchText } from '../../config/patches/patchText';
 import { planCluster, type NodePlan } from '../../config/plan';
+import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
 import { redactSecretShapes } from '../../config/secretShapes';
 import { run } from '../../tools/process';
@@ -13,7 +12,7 @@ export class TalosRefusal extends Error {}
 
 /** A secrets.yaml of no cluster. */
 export function newSecrets(): Promise<string> {
-  return talosctl(['gen', 'secrets', '-o', '-'], '.');
+  return talosctl(['gen', 'secrets', '-o', '-']);
 }
 
 /**
@@ -27,29 +26,24 @@ export async function renderMachine(
   patches: object[],
   { validate = false }: { validate?: boolean } = {},
 ): Promise<string> {
-  const file = await secretFile('secrets.yaml', secrets);
-  const folder = dirname(file.path);
-  try {
-    await Promise.all(patches.map((patch, index) => writeFile(join(folder, `${index}.yaml`), patchText(patch))));
-    // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
-    const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
-    const generation = [
-      ...['gen', 'config', config.cluster.name, planCluster(config).endpoint, '--with-secrets', file.path],
+  // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
+  const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
+  const rendered = await withSecretPipes([secrets, ...patches.map(patchText)], ([bundle = '', ...paths]) =>
+    talosctl([
+      ...['gen', 'config', config.cluster.name, planCluster(config).endpoint, '--with-secrets', bundle],
       ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
-      ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', 'machine.yaml'],
-      ...patches.flatMap((_, index) => [patchFlag, `@${index}.yaml`]),
-    ];
-    await talosctl(generation, folder);
-    if (validate) await talosctl(['validate', '--mode', 'cloud', '--config', 'machine.yaml'], folder);
-    return await readFile(join(folder, 'machine.yaml'), 'utf8');
-  } finally {
-    file.remove();
-  }
+      ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
+      ...paths.flatMap((path) => [patchFlag, `@${path}`]),
+    ]),
+  );
+  if (validate) await withSecretPipe(rendered, (path) => talosctl(['validate', '--mode', 'cloud', '--config', path]));
+  return rendered;
 }
 
-async function talosctl(args: string[], cwd: string): Promise<string> {
+async function talosctl(args: string[]): Promise<string> {
   const program = process.env.PROX_OPS_TALOSCTL || 'talosctl';
-  const { code, stdout, stderr } = await run(program, args, { cwd, killAfterMs: 120_000 });
+  const { code, stdout, stderr } = await run(program, args, { killAfterMs: 120_000 });
   if (code === 0) return stdout;
-  throw code === undefined ? new Error('talosctl did not finish') : new TalosRefusal(redactSecretShapes(stderr));
+  if (code === undefined) throw new Error('talosctl did not finish');
+  throw new TalosRefusal(withoutDecrypted(redactSecretShapes(stderr)));
 }

@@ -33,6 +33,10 @@ export interface CheckedStack {
   warnings: FileProblem[];
   /** Relative to the stack file. */
   patchFiles: string[];
+  /** Those of them that sops has encrypted. */
+  encryptedFiles: string[];
+  /** The encrypted patches that `config` lacks, because this machine lacks sops or the key. */
+  undecrypted: FileProblem[];
   /** Finds a problem of `config` in the file. */
   locate: (problem: Problem) => FileProblem;
 }
@@ -40,12 +44,13 @@ export interface CheckedStack {
 /**
  * Parses and checks a stack file. Returns its problems instead of throwing.
  * @param directory of the stack file. Without it, files that the stack file refers to are not checked.
+ * @param runsSops whether sops decrypts patch files. If not, the encrypted ones are left out.
  */
-export function checkStackText(text: string, directory?: string): CheckedStack {
+export function checkStackText(text: string, directory?: string, runsSops = false): CheckedStack {
   const lines = new LineCounter();
   const { document, respelled } = readYaml(text, lines);
   const placed = (problem: Problem): FileProblem => inFile(problem, document, lines);
-  const unread = { document, warnings: [], patchFiles: [], locate: placed };
+  const unread = { document, warnings: [], patchFiles: [], encryptedFiles: [], undecrypted: [], locate: placed };
   const unreadable = unreadableText(text, document);
   if (unreadable) {
     const { offset, ...problem } = unreadable;
@@ -56,7 +61,12 @@ export function checkStackText(text: string, directory?: string): CheckedStack {
   if (document.errors.some(({ code }) => code !== 'DUPLICATE_KEY')) return { ...unread, problems: syntax };
   const content = resolved(document, lines);
   if ('problem' in content) return { ...unread, problems: [...syntax, content.problem] };
-  const { config, problems, files, asWritten } = contentProblems(content.value, directory);
+  const inspected = contentProblems(content.value, directory, runsSops);
+  const { config, problems, files, encryptedFiles, undecrypted, asWritten } = inspected;
+  const withText = (problem: Problem): FileProblem => ({
+    ...placed(fromTop(problem)),
+    ...(problem instanceof Advice && { message: problem.message }),
+  });
   const disputed = disputedValues(respelled);
   const located = [...problems.map((problem) => withCause(problem, disputed)), ...changedTexts(respelled, config)];
   return {
@@ -67,10 +77,9 @@ export function checkStackText(text: string, directory?: string): CheckedStack {
     ),
     warnings: disputed.map(placed),
     patchFiles: files,
-    locate: (problem) => ({
-      ...placed(fromTop(asWritten(problem))),
-      ...(problem instanceof Advice && { message: problem.message }),
-    }),
+    encryptedFiles,
+    undecrypted: undecrypted.map(withText),
+    locate: (problem) => withText(asWritten(problem)),
   };
 }
 
@@ -124,7 +133,11 @@ function syntaxProblems(document: Document, text: string, lines: LineCounter): F
 }
 
 /** Checks the values. Paths of problems start at the top of the file. */
-function contentProblems(content: unknown, directory: string | undefined): ReturnType<typeof inspect> {
+function contentProblems(
+  content: unknown,
+  directory: string | undefined,
+  runsSops: boolean,
+): ReturnType<typeof inspect> {
   const top = mapping(content);
   const settings = mapping(top.config);
   const raw: Record<string, unknown> = {};
@@ -139,7 +152,7 @@ function contentProblems(content: unknown, directory: string | undefined): Retur
     else if (name in SECRET_KEYS) problems.push(...secretProblems(key, value));
     else raw[name] = value;
   }
-  const inspected = inspect(raw, directory);
+  const inspected = inspect(raw, directory, { runsSops });
   const { config, problems: inside } = inspected;
   const named = config && inside.length === 0 && directory !== undefined ? ciliumFileProblems(config, directory) : [];
   return { ...inspected, problems: [...problems, ...[...inside, ...named].map(fromTop)] };
@@ -160,7 +173,7 @@ function foreignKeyProblems(key: string, namespace: string, value: unknown): Pro
 /** Checks that a secret is encrypted (`secure: v1:...`). Its value is never part of a message. */
 function secretProblems(key: string, value: unknown): Problem[] {
   if (typeof mapping(value).secure === 'string') return [];
-  const expected = `a secret, as \`prox-ops secrets set ${key.replace(`${NAMESPACE}:`, '')}\` writes it`;
+  const expected = `a secret, as \`npx prox-ops secrets set ${key.replace(`${NAMESPACE}:`, '')}\` writes it`;
   return [new Problem(['config', key], expected, typeof value === 'string' ? 'plain text' : 'none')];
 }
 

@@ -10,6 +10,7 @@ import { withSettings, withSlots } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import { CommandError } from '../run/exit';
+import { hideDecrypted } from './encryptedFiles';
 import { settingsOf, slotsOf, type StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
 import { readStackText } from './stackText';
@@ -20,10 +21,17 @@ import { portsOr } from './ports';
 const lastRead = new Map<string, { source: string; checked: CheckedStack }>();
 const warnedOf = new Set<string>();
 
+export interface Reading {
+  /** Without it, encrypted patches are left out. That needs no key, but nothing may then be decided about a machine. */
+  runsSops?: boolean;
+}
+
 /** Reads a stack file. @throws CommandError that lists all problems, or if the file cannot be read. */
-export async function readStackFile(path: string): Promise<StackConfig> {
-  const checked = await checkStackFile(path);
+export async function readStackFile(path: string, reading: Reading = {}): Promise<StackConfig> {
+  const checked = await checkStackFile(path, reading);
   const config = requireValid(checked, path);
+  const [undecrypted] = checked.undecrypted;
+  if (undecrypted) throw new CommandError(mismatchText(undecrypted));
   if (!warnedOf.has(path))
     for (const warning of checked.warnings) process.stderr.write(`Warning: ${path}, ${problemLine(warning)}\n`);
   warnedOf.add(path);
@@ -32,8 +40,8 @@ export async function readStackFile(path: string): Promise<StackConfig> {
 }
 
 /** Reads a stack file and returns its problems. @throws CommandError if the file cannot be read. */
-export function checkStackFile(path: string): Promise<CheckedStack> {
-  return Promise.resolve(path).then(current);
+export function checkStackFile(path: string, { runsSops = false }: Reading = {}): Promise<CheckedStack> {
+  return Promise.resolve().then(() => current(path, runsSops && encryptedFilesOf(path).length > 0));
 }
 
 /** The patch files that a stack file names, relative to its folder. @throws CommandError if it cannot be read. */
@@ -41,16 +49,24 @@ export function patchFilesOf(path: string): string[] {
   return current(path).patchFiles;
 }
 
-function current(path: string): CheckedStack {
+/** The patch files that sops has encrypted. */
+export function encryptedFilesOf(path: string): string[] {
+  return current(path).encryptedFiles;
+}
+
+function current(path: string, runsSops = false): CheckedStack {
   const text = readStackText(path);
   const sourceOf = ({ patchFiles }: CheckedStack): string => {
     const found = patchFiles.map((file) => statSync(join(dirname(path), file), { throwIfNoEntry: false }));
     return [text, ...found.flatMap((file) => [file?.size, file?.ctimeMs])].join('\0');
   };
-  const last = lastRead.get(path);
+  const key = `${runsSops} ${path}`;
+  const last = lastRead.get(key);
   if (last && last.source === sourceOf(last.checked)) return last.checked;
-  const checked = checkStackText(text, dirname(path));
-  if (checked.problems.length === 0) lastRead.set(path, { source: sourceOf(checked), checked });
+  const checked = checkStackText(text, dirname(path), runsSops);
+  if (runsSops) hideDecrypted(Object.keys(checked.config?.nodes ?? {}));
+  if (checked.problems.length + checked.undecrypted.length === 0)
+    lastRead.set(key, { source: sourceOf(checked), checked });
   return checked;
 }
 
@@ -58,8 +74,8 @@ export const filePorts = portsOr({ readStackFile, setNodeSlot, forgetAdopted });
 export type FilePorts = ReturnType<typeof filePorts>;
 
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
-export async function stackConfig(stack: StackPlace): Promise<StackConfig> {
-  const config = await filePorts(stack).readStackFile(stackFileOf(stack));
+export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {
+  const config = await filePorts(stack).readStackFile(stackFileOf(stack), reading);
   try {
     return withSlots(withSettings(config, settingsOf(stack)), slotsOf(stack));
   } catch (error) {

@@ -4,7 +4,7 @@ import { configuredKey, saveBackup, savedText } from '../../features/backup/save
 import { folderAt, placeAt } from '../../features/backup/store';
 import { openStack } from '../../engine/project';
 import { CommandError, ExitCode } from '../../run/exit';
-import { readStackFile } from '../../stack/stackFile';
+import { encryptedFilesOf, readStackFile } from '../../stack/stackFile';
 import { answerTo, secretFrom } from '../ask';
 import { type CommonOptions, projectFrom } from './options';
 
@@ -31,6 +31,7 @@ export async function backupCommand(file: string | undefined, options: BackupOpt
     savedText(saved),
     `It has the state, the access, the Talos secrets, etcd, and ${saved.files.join(', ')}.`,
     'It does not have the data of volumes. Keep it and its key away from this machine.',
+    ...(encryptedFilesOf(project.stackFile).length > 0 ? ['A restore also needs your key for sops.'] : []),
   ];
   process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : text.join('\n')}\n`);
   return ExitCode.ok;

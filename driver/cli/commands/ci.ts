@@ -26,7 +26,7 @@ import { tryReadLease } from '../../rollout/lease';
 import { openStack } from '../../engine/project';
 import { hasOwnPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
-import { checkStackFile, readStackFile, requireValid } from '../../stack/stackFile';
+import { checkStackFile, encryptedFilesOf, readStackFile, requireValid } from '../../stack/stackFile';
 import { markdownText } from '../../show/markdown';
 import { abortCommand } from './abort';
 import { projectFrom, type CommonOptions, type RunOptions } from './options';
@@ -142,7 +142,11 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
       `${proposed} was not planned, because its changes could send credentials elsewhere:\n` +
         `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: npx prox-ops plan`,
     );
-  await writeFile(project.stackFile, await takePatchFiles(await textOf(proposed), directory, project.directory));
+  const encrypted = encryptedFilesOf(project.stackFile);
+  await writeFile(
+    project.stackFile,
+    await takePatchFiles(await textOf(proposed), directory, project.directory, encrypted),
+  );
   const hasPins = hasOwnPins(project.directory);
   if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
   process.stdout.write(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.\n`);

@@ -11,6 +11,7 @@ import { refuseMissingPrivileges } from '../../rollout/blockers';
 import type { SCHEMA_NAMES } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
+import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
 import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
 import { isEncrypted, refusedPatches } from '../../stack/talosCheck';
@@ -21,13 +22,27 @@ import { projectFrom, type CommonOptions } from './options';
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
   const project = projectFrom(options);
   const { stackFile } = project;
-  const checked = await withPatchesChecked(await checkStackFile(stackFile));
+  const checked = await withPatchesChecked(
+    withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project),
+  );
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
   const text = options.json === true ? checkJson(stackFile, checked) : checkText(stackFile, checked);
   process.stdout.write(`${text}\n`);
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
+}
+
+/** Adds the problems of the files that only a first build reads. A pull request has no key, so what it hides is only named. */
+function withFilesChecked(checked: CheckedStack, { directory }: Project): CheckedStack {
+  const { config, problems, warnings, undecrypted, locate } = checked;
+  if (!config || problems.length > 0) return checked;
+  const first = firstBuildProblems(config, directory);
+  const unchecked = [...undecrypted, ...first.undecrypted.map(locate)].map((one) => ({
+    ...one,
+    message: `Not checked: ${one.message ?? ''}`,
+  }));
+  return { ...checked, problems: first.problems.map(locate), warnings: [...warnings, ...unchecked] };
 }
 
 /** Adds what Talos refuses, and warns of the patches that it could not check. */
@@ -64,8 +79,11 @@ export function configSchemaCommand(of: keyof typeof SCHEMAS): ExitCode {
   return ExitCode.ok;
 }
 
-function adviceOf({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {
-  return config && problems.length === 0 ? [...warnings, ...adviceFor(config).map(locate)] : [];
+function adviceOf({ config, problems, warnings, undecrypted, locate }: CheckedStack): FileProblem[] {
+  if (!config || problems.length > 0) return [];
+  // The settings of an extension are usually what an encrypted patch has.
+  const isCertain = ({ path }: Problem): boolean => undecrypted.length === 0 || path !== 'talos.extensions';
+  return [...warnings, ...adviceFor(config).filter(isCertain).map(locate)];
 }
 
 function checkText(file: string, checked: CheckedStack): string {

@@ -47,7 +47,8 @@ async function logged(
 ): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
-  const config = await stackConfig(stack);
+  // In a power cut, the key of sops may be out of reach.
+  const config = await stackConfig(stack, { runsSops: false });
   secrets.addEnvironment(process.env);
   const [runId, started] = [newRunId(), Date.now()];
   const log = new RunLog(project.directory, runId);

@@ -11,6 +11,7 @@ import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { inSession } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
+import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame, readCopy, readIdentities } from '../../features/secrets/copy';
@@ -54,6 +55,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     `Rebuild ${missing.length} node(s) of cluster ${name} with the Talos secrets of OS authority ` +
     `${fingerprint(held.bundle)}, ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
   if (snapshot === undefined && !state.isBootstrapped()) {
+    requireBootstrapFiles(config, project.directory);
     const names = missing.map((node) => node.name);
     const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
     (options.json === true ? process.stderr : process.stdout).write(warning);

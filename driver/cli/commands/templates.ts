@@ -14,7 +14,7 @@ const YAML = { lineWidth: 0, version: '1.1', aliasDuplicateObjects: false } as c
  * watches them. Reads only the stack file.
  */
 export async function templatesCommand(options: CommonOptions & { namespace?: string }): Promise<ExitCode> {
-  const config = await readStackFile(projectFrom(options).stackFile);
+  const config = await readStackFile(projectFrom(options).stackFile, { runsSops: true });
   const { trigger } = config.automation;
   const namespace = options.namespace ?? trigger?.namespace ?? 'argo';
   const objects = [

@@ -11,10 +11,12 @@ import { contextOf } from '../../rollout/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
 import { openToChange } from '../../engine/project';
+import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
+import { importEncryptedSecrets } from '../../features/secrets/importing';
 import { inSession, reconcileFirst } from '../inSession';
 import type { Session } from '../../run/session';
 import { readState } from '../../engine/state';
@@ -33,9 +35,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
     const isNew = !(await readState(stack)).isBootstrapped();
     const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
+    if (isNew) requireBootstrapFiles(config, project.directory);
     await refuseMissingPrivileges(token, config);
     if (isNew) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);
+    if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };
     const { plan, changes } = await planUp(run, config);
     await refuseUsedAddresses(plan, config);
@@ -61,7 +65,13 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await new RunBackups(project, stack, session.log).after();
     for (const { name } of changes.filter(({ settings }) => settings?.grows))
       session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT} ${name}` });
-    if (withoutNetwork) session.log.emit({ type: 'notice', subject: 'cluster', message: NEXT_CNI });
+    // The GitOps tool is only installed once a node is Ready.
+    if (withoutNetwork && !installsGitOps)
+      session.log.emit({
+        type: 'notice',
+        subject: 'cluster',
+        message: config.bootstrap?.length ? NEXT_HEALTH : NEXT_CNI,
+      });
     else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: NEXT_USE });
     if (installsGitOps && config.gitops)
       session.log.emit({ type: 'notice', subject: 'applications', message: NEXT_APPLICATIONS[config.gitops.tool] });
@@ -79,6 +89,7 @@ const NEXT_APPLICATIONS = {
   argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
 };
 const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: npx prox-ops health`;
+const NEXT_HEALTH = 'no node is Ready until a CNI runs. If prox-ops:bootstrap has yours: npx prox-ops health --wait';
 
 /** Whether a node has joined without a network, which `cluster.cni: none` allows in a first build. */
 function awaitsCni({ resOutputsEvent }: EngineEvent): boolean {

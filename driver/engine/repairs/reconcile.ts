@@ -50,7 +50,7 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     if (spared > 0) report(`${spared} VM(s) corrected in the state: deleting them keeps disks that they do not use`);
     if (state.hadEarlierTypes) report('lifecycle resources got their current names in the state');
     const retried = state.forgetFailedCni();
-    if (retried) report('the installation of Cilium failed before: the next update repeats it');
+    if (retried) report('the installation of a Helm chart failed before: the next update repeats it');
     if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
     const lost = found ? await forgetLostHosts(state, found, report) : 0;
     const deleted = await noteDeletedVms(stack, state, report);

@@ -1,6 +1,6 @@
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { secretFile } from '@prox-ops/operations/clients/secretFile';
+import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
@@ -75,20 +75,13 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const stackFile = (known: Entry[], kept: string[]): string =>
     stackDocument({ ...live.raw, adopted: adopted(live, known, kept) });
   options.report('test run: the Pulumi providers read the existing machines');
-  const secrets = await secretFile('secrets.yaml', live.secrets);
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
   const scratch = await Scratch.open(options.project, stackFile(entries, []), live.plaintexts, environment);
   try {
     const { nodes, kubeconfig, plaintexts, differences } = live;
-    const trial = await tryOut({
-      scratch,
-      findings,
-      entries,
-      nodes,
-      kubeconfig,
-      secrets: secrets.path,
-      stackFile,
-    });
+    const trial = await withSecretPipe(live.secrets, (secrets) =>
+      tryOut({ scratch, findings, entries, nodes, kubeconfig, secrets, stackFile }),
+    );
     refuse(findings);
     const names = nodes.map(({ name }) => name);
     return {
@@ -101,7 +94,6 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
     };
   } finally {
     scratch.remove();
-    secrets.remove();
   }
 }
 

@@ -3,6 +3,7 @@ import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { parse } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mainDocument } from '../../plan/machines/documents';
+import { decryptedFile } from '../../stack/encryptedFiles';
 import type { Findings } from './findings';
 import { at, type LiveNode } from './liveCluster';
 
@@ -29,20 +30,17 @@ export async function readSecrets(
   const controlPlane = nodes.find(({ role }) => role === 'controlplane');
   if (!controlPlane) return '';
   if (file === undefined) return talos.secretsOf(controlPlane.configuration);
-  const text = await readFile(file, 'utf8').catch((error: Error) => {
+  const stored = await readFile(file, 'utf8').catch((error: Error) => {
     findings.problem(`--secrets: expected a readable file, found: ${error.message}`);
     return '';
   });
-  if (text !== '') checkSecrets(file, text, controlPlane, findings);
+  const text = decryptedFile(stored, file);
+  if (text !== '') checkSecrets(text, controlPlane, findings);
   return text;
 }
 
-function checkSecrets(file: string, content: string, controlPlane: LiveNode, findings: Findings): void {
+function checkSecrets(content: string, controlPlane: LiveNode, findings: Findings): void {
   const secrets = orUndefined((): unknown => parse(content));
-  if (at(secrets, 'sops') !== undefined) {
-    findings.problem(`--secrets: expected a decrypted secrets.yaml, found one encrypted by sops in ${file}`);
-    return;
-  }
   const main = mainDocument(controlPlane.documents);
   const differing = SAME.filter(([mine, theirs]) => at(secrets, ...mine.split('.')) !== at(main, ...theirs.split('.')));
   const wrong = differing.map(([mine]) => mine);

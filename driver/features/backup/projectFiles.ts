@@ -1,6 +1,8 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, isAbsolute, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
+import { bootstrapFiles } from '../../../config/bootstrap';
+import { isSopsFile } from '../../../config/reading/sops';
 import type { StackConfig } from '../../../config/schema';
 import { root } from '../../../tools/locations';
 import type { Project } from '../../engine/project';
@@ -15,10 +17,17 @@ const NEVER = /^(node_modules|\.git|\.prox-ops|.*\.tar\.gz\.age(\.partial)?)$/;
 /** The stack file, the files that it names, and the user's program. @throws Blocked if an included one is missing. */
 export function projectFiles({ directory, stackName, stackFile }: Project, config: StackConfig): ProjectFile[] {
   const exists = (path: string): boolean => existsSync(resolve(directory, path));
-  const { cilium, backup: { include = [] } = {} } = config;
+  const { cilium, talos, backup: { include = [] } = {} } = config;
   const missing = include.find((path) => !exists(path));
   if (missing !== undefined) throw new Blocked(`backup.include: expected a file or a folder, found no ${missing}`);
-  const optional = [`Pulumi.${stackName}.policies.json`, ...(cilium ? [cilium.values, cilium.chart] : [])];
+  const optional = [
+    `Pulumi.${stackName}.policies.json`,
+    ...(cilium ? [cilium.values, cilium.chart] : []),
+    ...bootstrapFiles(config),
+  ];
+  // Without this file, the program would try to import the secrets again.
+  if (talos.importSecrets !== undefined && isSopsFile(resolve(directory, talos.importSecrets)))
+    optional.push(talos.importSecrets);
   const paths = [stackFile, ...patchFilesOf(stackFile), ...optional.filter(exists), ...include, ...program(directory)];
   return [...new Set(paths.flatMap((path) => filesIn(resolve(directory, path))))].map((file) => ({
     path: relative(directory, file),

@@ -45,7 +45,7 @@ async function unitOf(
 ): Promise<{ method: ClusterPower; unit: Unit }> {
   const ports = clusterPorts(stack);
   const { clock } = ports;
-  const config = await stackConfig(stack);
+  const config = await stackConfig(stack, { runsSops: false });
   const { nodes } = planCluster(config);
   const method = new ClusterPower({
     nodes: nodes.map(targetOf),

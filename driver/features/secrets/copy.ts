@@ -4,9 +4,11 @@ import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { listed } from '@prox-ops/operations/runtime/errors';
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { isSopsFile, isSopsText } from '../../../config/reading/sops';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
+import { decryptedFile } from '../../stack/encryptedFiles';
 import { bundleText, differences, fingerprint, readBundle, type SecretsBundle } from './bundle';
 
 export interface CopyTarget {
@@ -55,22 +57,24 @@ function copyText(bundle: SecretsBundle, cluster: string): string {
 }
 
 /**
- * Reads a copy, or a secrets.yaml of talosctl.
- * @param identities AGE-SECRET-KEY-1..., for an encrypted copy.
+ * Reads a copy, or a secrets.yaml of talosctl, which sops may have encrypted.
+ * @param identities AGE-SECRET-KEY-1..., for an encrypted copy. @param directory where sops runs.
  * @throws CommandError with its problems, but without any secret values.
  */
-export async function readCopy(file: string, identities: string[]): Promise<SecretsBundle> {
-  const bundle = await bundleIn(file, identities);
-  keepOutOfGit(file);
+export async function readCopy(file: string, identities: string[], directory?: string): Promise<SecretsBundle> {
+  const bundle = await bundleIn(file, identities, directory);
+  // Such a file is meant to be in Git.
+  if (!isSopsFile(file)) keepOutOfGit(file);
   return bundle;
 }
 
-async function bundleIn(file: string, identities: string[]): Promise<SecretsBundle> {
+async function bundleIn(file: string, identities: string[], directory?: string): Promise<SecretsBundle> {
   const raw = await readFile(file, 'utf8').catch((error: unknown) => {
     throw new CommandError(`${file}: expected a copy of the Talos secrets, found: ${messageOf(error)}`);
   });
-  const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : raw;
-  const head = SUM.exec(text);
+  const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : decryptedFile(raw, file, directory);
+  // sops changes the layout, and has a checksum of its own.
+  const head = isSopsText(raw) ? null : SUM.exec(text);
   if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
     throw refused(file, 'a complete copy, found a wrong checksum: it was truncated or changed');
   const read = readBundle(text);

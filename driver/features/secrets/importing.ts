@@ -1,34 +1,37 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
+import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { isSopsFile } from '../../../config/reading/sops';
+import type { StackConfig } from '../../../config/schema';
 import { SECRETS_TYPE } from '../../engine/stateEntries';
 import { update } from '../../engine/engine';
 import { stackConfig } from '../../stack/stackFile';
 import { bundleText, type SecretsBundle } from './bundle';
+import { readCopy } from './copy';
+import { heldSecrets } from './held';
 
-/**
- * Imports the Talos secrets into a state that has none, with an update that changes nothing else. The engine reads them
- * from a temporary file.
- */
+/** Imports the Talos secrets into a state that has none, with an update that changes nothing else. */
 export async function importSecrets(
   stack: Stack,
   bundle: SecretsBundle,
   onReconciled: (what: string) => void,
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'prox-ops-import-'));
-  const file = join(folder, 'secrets.yaml');
-  try {
-    writeFileSync(file, bundleText(bundle), { mode: 0o600, flag: 'wx' });
-    const options = {
-      targets: await secretsUrns(stack),
-      run: { importSecrets: file, beforeKubernetes: true },
-      message: 'prox-ops secrets import',
-    };
-    await update(stack, options, onReconciled);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  const targets = await secretsUrns(stack);
+  await withSecretPipe(bundleText(bundle), (path) => {
+    const run = { importSecrets: path, beforeKubernetes: true };
+    return update(stack, { targets, run, message: 'prox-ops secrets import' }, onReconciled);
+  });
+}
+
+/** Imports `talos.importSecrets` if sops has encrypted it and the state has no secrets. The program imports a plain file. */
+export async function importEncryptedSecrets(
+  stack: Stack,
+  { talos: { importSecrets: file } }: StackConfig,
+  onReconciled: (what: string) => void,
+): Promise<void> {
+  const { workDir } = stack.workspace;
+  if (file === undefined || !isSopsFile(resolve(workDir, file)) || (await heldSecrets(stack))) return;
+  await importSecrets(stack, await readCopy(resolve(workDir, file), [], workDir), onReconciled);
 }
 
 /** URNs of the secrets and their parent components (components/cluster.ts, talosSecrets.ts). */

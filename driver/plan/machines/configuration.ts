@@ -1,4 +1,5 @@
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { decryptedValues } from '../../../config/reading/sops';
 import { editsFor, isSame, onlyIn, patchesFrom, type SettingChange } from './settings';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
 
@@ -25,7 +26,7 @@ export function differenceOf(node: string, change: SettingChange, encrypted: str
   const texts = JSON.stringify([live, next]);
   // A text that was removed from the stack file may have been encrypted there.
   const wasRemoved = vanishes && isIntended && (next === undefined || (isList && onlyIn(next, live).length === 0));
-  const isEncrypted = encrypted.some((text) => texts.includes(JSON.stringify(text)));
+  const isEncrypted = encrypted.some((text) => texts.includes(JSON.stringify(text))) || hasDecrypted([live, next]);
   const shown = (value: unknown, hides: boolean): string | undefined => {
     if (value === undefined) return undefined;
     return hides ? HIDDEN : oneLine(withoutSecrets(value, path));
@@ -35,6 +36,11 @@ export function differenceOf(node: string, change: SettingChange, encrypted: str
     next: shown(next, isEncrypted),
   };
   return { setting, ...values, vanishes, isIntended, toKeep: toKeep(node, change, isEncrypted) };
+}
+
+function hasDecrypted(value: unknown): boolean {
+  if (typeof value === 'string' || typeof value === 'number') return decryptedValues().has(String(value));
+  return typeof value === 'object' && value !== null && Object.values(value).some(hasDecrypted);
 }
 
 function toKeep(node: string, change: SettingChange, isEncrypted: boolean): string {

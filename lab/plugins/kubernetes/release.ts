@@ -53,6 +53,9 @@ export class ReleaseResource implements Resource {
     await this.cluster().assertReachable();
     const [name, namespace] = [text(inputs['name']), text(inputs['namespace'])];
     if (await this.store.last(namespace, name)) throw new Error('cannot re-use a name that is still in use');
+    const home = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
+    if (inputs['createNamespace'] === true && !(await this.cluster().get(home)))
+      await this.cluster().apply(home, { fieldManager: 'helm' });
     const release = await this.install(inputs, 1, 'pending-install');
     return { id: `${namespace}/${name}`, properties: checkpoint(inputs, release) };
   }

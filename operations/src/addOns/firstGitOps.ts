@@ -1,6 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { packagePath } from '../runtime/packagePath';
 import type { V1Node } from '@kubernetes/client-node';
+import type { Clock } from '../runtime/contract.js';
+import { until } from '../runtime/waiting.js';
 import type { FirstRelease } from './firstRelease.js';
 
 export type GitOpsTool = 'flux' | 'argocd';
@@ -43,8 +45,6 @@ export interface ClusterContents {
  */
 export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterContents): Promise<void> {
   const { product } = FIRST_GITOPS[tool];
-  const isReady = ({ status }: V1Node): boolean =>
-    status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
   if (!(await contents.nodes()).some(isReady))
     throw new Error(
       `${product} needs a Ready node, and there is none. The cluster is built, but has no network yet: install your CNI ` +
@@ -56,6 +56,19 @@ export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterCont
     const found = `${kind.plural}.${kind.group} ${first}`;
     throw new Error(`${product} already runs in this cluster (${found}), and prox-ops does not change it. ${REMOVE}`);
   }
+}
+
+/** Gives a CNI that was just installed the time to start. @param timeout in seconds. After it, this returns, too. */
+export async function awaitReadyNode(contents: ClusterContents, clock: Clock, timeout: number): Promise<void> {
+  await until({
+    ...{ clock, signal: new AbortController().signal, timeout: timeout * 1000, every: 5000 },
+    look: async () => ((await contents.nodes()).some(isReady) ? { done: undefined } : { waiting: 'a Ready node' }),
+    onTimeout: () => undefined,
+  });
+}
+
+function isReady({ status }: V1Node): boolean {
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
 }
 
 /** One per second. */

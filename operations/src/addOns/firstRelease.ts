@@ -24,6 +24,12 @@ export const FIRST_CNI: FirstRelease = {
   remedy: 'Set `cni: none` in prox-ops:cluster. That changes no machine.',
 };
 
+/** A chart of `prox-ops:bootstrap`. */
+export function bootstrapRelease(name: string, namespace: string): FirstRelease {
+  const remedy = 'Remove its entry from prox-ops:bootstrap. That changes nothing in the cluster.';
+  return { name, namespace, product: name, owner: FIRST_CNI.owner, remedy };
+}
+
 /** Helm's description of a release that was not changed since. */
 export const UNCHANGED = 'installed by prox-ops';
 

@@ -48,6 +48,8 @@ it('a state forgets a Cilium whose installation failed, so that it is repeated w
   const failed = stateWith(release('cilium', ['failed']));
   assert.equal(failed.forgetFailedCni(), true);
   assert.deepEqual(failed.resources(), []);
+  const urn = 'urn:pulumi:lab::p::prox-ops:addons:AddOns$prox-ops:addons:Bootstrap$kubernetes:helm.sh/v3:Release::dns';
+  assert.equal(stateWith({ ...release('coredns', ['failed']), urn }).forgetFailedCni(), true);
 });
 
 describe('the state of a node', () => {

@@ -5,7 +5,7 @@ import { namedBackend, projectBackend, shownBackend } from '../../../engine/back
 import { stateLocation } from '../../../engine/locks/location';
 import type { Project } from '../../../engine/project';
 import { Blocked } from '../../../run/exit';
-import { patchFilesOf, readStackFile } from '../../../stack/stackFile';
+import { encryptedFilesOf, patchFilesOf, readStackFile } from '../../../stack/stackFile';
 import { git } from '../git';
 
 /** The certificate authority of an S3 server, if the user has put it there. */
@@ -23,6 +23,8 @@ export interface RepositoryFacts {
   stack: string;
   stackFile: string;
   patchFiles: string[];
+  /** The jobs need the key of sops. */
+  hasEncryptedPatches?: boolean;
 }
 
 /** With what the jobs of a private repository need to reach the cluster. */
@@ -92,6 +94,7 @@ export async function readRepository(project: Project): Promise<RepositoryFacts>
     stack: plain('stack', stackName),
     stackFile: posix.join(folder, `Pulumi.${stackName}.yaml`),
     patchFiles: patchFilesOf(project.stackFile).map((file) => posix.join(folder, file)),
+    hasEncryptedPatches: encryptedFilesOf(project.stackFile).length > 0,
   };
 }
 

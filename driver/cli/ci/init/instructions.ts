@@ -49,12 +49,16 @@ function privateSteps(facts: CiFacts, project: Project): string[] {
   ];
 }
 
-function secretsStep({ branch }: CiFacts, { directory, stackName }: Project): string {
+function secretsStep({ branch, hasEncryptedPatches }: CiFacts, { directory, stackName }: Project): string {
   const { passphrase, token } = savedAccess(directory, stackName);
   const from = (file: string): string => {
     const path = relative(process.cwd(), file);
     return existsSync(file) && !path.includes("'") ? ` < '${path}'` : '';
   };
+  const sops =
+    hasEncryptedPatches === true
+      ? '\n    gh secret set SOPS_AGE_KEY --env "$name" # the runner also needs the program sops'
+      : '';
   return `Create two environments that only ${branch} may use, and their secrets. With GitHub's CLI:
 
   for name in ${ENVIRONMENTS.join(' ')}; do
@@ -64,7 +68,7 @@ function secretsStep({ branch }: CiFacts, { directory, stackName }: Project): st
     gh secret set PULUMI_CONFIG_PASSPHRASE --env "$name"${from(passphrase)}
     gh secret set PROXMOX_VE_API_TOKEN --env "$name"${from(token)}
     gh secret set AWS_ACCESS_KEY_ID --env "$name"
-    gh secret set AWS_SECRET_ACCESS_KEY --env "$name"
+    gh secret set AWS_SECRET_ACCESS_KEY --env "$name"${sops}
   done
 
 Optional, in production: ${NOTIFICATIONS.join(', ')}.

@@ -117,7 +117,7 @@ export function sessionSeconds(jobMinutes: number): number {
 }
 
 /** The variables of a step that reaches the cluster. Only such steps get them, and `npm ci` does not. */
-export function credentials({ bucket, hasStateCa }: CiFacts, ...others: string[]): string {
+export function credentials({ bucket, hasStateCa, hasEncryptedPatches }: CiFacts, ...others: string[]): string {
   const secret = (name: string): string => `${name}: ${expression(`secrets.${name}`)}`;
   // The login has set these if there is a role.
   const key = (name: string): string =>
@@ -126,6 +126,7 @@ export function credentials({ bucket, hasStateCa }: CiFacts, ...others: string[]
   return lines(
     10,
     ...['PULUMI_CONFIG_PASSPHRASE', 'PROXMOX_VE_API_TOKEN', ...others].map(secret),
+    hasEncryptedPatches === true && secret('SOPS_AGE_KEY'),
     ...['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].map(key),
     bucket.region === undefined && `AWS_REGION: ${expression("vars.STATE_REGION || 'us-east-1'")}`,
     hasStateCa && `AWS_CA_BUNDLE: ${authority}`,

@@ -44,7 +44,7 @@ function clusterPatch({ cluster, talos }: StackConfig): object {
       time: { servers: cluster.timeServers },
       kubelet: {
         // Without it, the kubelet could choose an address on a VLAN.
-        nodeIP: { validSubnets: [cluster.subnet, ...(cluster.ipv6 ? [cluster.ipv6.subnet] : [])] },
+        nodeIP: { validSubnets: inOrder(cluster, [cluster.subnet], cluster.ipv6?.subnet) },
         ...(Object.keys(extraArgs).length > 0 && { extraArgs }),
       },
       ...(mirrors.length > 0 && { registries: { mirrors: Object.fromEntries(mirrors) as object } }),
@@ -54,21 +54,31 @@ function clusterPatch({ cluster, talos }: StackConfig): object {
       network: {
         // Talos can install only flannel.
         cni: { name: cluster.cni === 'flannel' ? 'flannel' : 'none' },
-        podSubnets: [...cluster.podSubnets, ...(cluster.ipv6 ? [cluster.ipv6.podSubnet] : [])],
-        serviceSubnets: [...cluster.serviceSubnets, ...(cluster.ipv6 ? [cluster.ipv6.serviceSubnet] : [])],
+        podSubnets: inOrder(cluster, cluster.podSubnets, cluster.ipv6?.podSubnet),
+        serviceSubnets: inOrder(cluster, cluster.serviceSubnets, cluster.ipv6?.serviceSubnet),
       },
       proxy: { disabled: cluster.cni !== 'flannel' },
     },
   };
 }
 
+/**
+ * The first subnet decides the family of a Service and the kubelet's first address. The API server advertises that address,
+ * and does not start unless the first service subnet has its family.
+ */
+function inOrder({ ipv6 }: StackConfig['cluster'], subnets: string[], ofIpv6: string | undefined): string[] {
+  if (ofIpv6 === undefined) return subnets;
+  return ipv6?.first === true ? [ofIpv6, ...subnets] : [...subnets, ofIpv6];
+}
+
 function rolePatch(config: StackConfig, node: NodePlan): object {
   if (node.role === 'worker') return {};
+  const { subnet, ipv6 } = config.cluster;
   return {
     cluster: {
       allowSchedulingOnControlPlanes: runsPodsOnControlPlanes(config),
       apiServer: { certSANs: apiNames(config) },
-      etcd: { advertisedSubnets: [config.cluster.subnet] },
+      etcd: { advertisedSubnets: ipv6?.first === true ? [ipv6.subnet, subnet] : [subnet] },
     },
   };
 }

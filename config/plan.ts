@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
 import { installedAutomation } from './automation/installed';
-import { familyOf, urlHost, withIpv4 } from './ip';
+import { urlHost } from './ip';
+import { etcdAddressesOf, ipv6Of } from './nodeAddresses';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
 import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, hardwareOf, placeOf, type DataDiskPlan } from './placement';
@@ -60,6 +61,8 @@ export interface NodePlan {
   vmId: number;
   host: string;
   address: string;
+  /** See `NodeTarget`. */
+  etcdAddresses?: string[];
   /** SMBIOS system UUID. */
   uuid: string;
   variant: Variant;
@@ -124,7 +127,11 @@ export function targetOf(node: NodePlan): NodeTarget {
   if (kept) return kept;
   const vmName = found?.vmName;
   const dataSlots = dataDiskSlots(node.dataDisks);
-  const optional = { ...(vmName !== undefined && { vmName }), ...(dataSlots && { dataSlots }) };
+  const optional = {
+    ...(vmName !== undefined && { vmName }),
+    ...(dataSlots && { dataSlots }),
+    ...(node.etcdAddresses && { etcdAddresses: node.etcdAddresses }),
+  };
   return { name, role, vmId, uuid, host, address, satellite, ...optional };
 }
 
@@ -179,6 +186,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   const identity = identityOf(config, name);
   const hardware = hardwareOf(config, node);
   const found = foundNode(config, name);
+  const etcdAddresses = etcdAddressesOf(config, node);
   const [vm, pool] = [vmArgumentsOf(config, node), node.pool ?? config.proxmox.pool];
   return {
     name,
@@ -186,6 +194,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     vmId: node.vmId,
     host: node.host,
     address: node.address,
+    ...(etcdAddresses.length > 0 && { etcdAddresses }),
     uuid: node.uuid ?? stableUuid(identity),
     variant: node.variant,
     slot,
@@ -269,13 +278,13 @@ export function planNics(
 ): NicPlan[] {
   const identity = identityOf(config, name);
   const bits = config.cluster.subnet.split('/')[1] ?? '24';
+  const ipv6 = ipv6Of(config, node);
   const cluster: NicPlan = {
     bridge: placeOf(config, node, 'bridge'),
     mac: node.mac ?? stableMac(`${identity}/cluster`),
     ...linkOf(config.cluster),
     address: `${node.address}/${bits}`,
-    ...(config.cluster.ipv6 &&
-      familyOf(node.address) === 4 && { ipv6: withIpv4(config.cluster.ipv6.subnet, node.address) }),
+    ...(ipv6 !== undefined && { ipv6: `${ipv6}/${config.cluster.ipv6?.subnet.split('/')[1]}` }),
   };
   const bridge = placeOf(config, node, 'trunkBridge') ?? cluster.bridge;
   const networks = Object.entries(config.networks).sort(

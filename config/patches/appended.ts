@@ -12,6 +12,8 @@ const KEYS: [setting: RegExp, key: string][] = [
   [/\.registries\.mirrors\./, 'talos.registryMirrors'],
 ];
 
+const DELETE_FIRST = ' To use only your entries, delete the list in an earlier patch with `$patch: delete`.';
+
 /** Talos replaces the subnets, and more names in a certificate do no harm. interfaces.ts examines the interfaces. */
 const NOT_EXAMINED = /\.(podSubnets|serviceSubnets|certSANs|interfaces)$/;
 
@@ -44,7 +46,7 @@ function joinedList(at: PropertyKey[], name: string, ours: unknown[], theirs: un
   const key = KEYS.find(([setting]) => setting.test(name))?.[1];
   const entries = ours.map(String).join(', ');
   const source = key === undefined ? 'prox-ops writes' : `comes from ${key}`;
-  const remedy = key === undefined || key === 'cluster.subnet' ? '' : ` Move your entries to ${key}.`;
+  const remedy = key === undefined ? '' : key === 'cluster.subnet' ? DELETE_FIRST : ` Move your entries to ${key}.`;
   const text = `The nodes use ${entries} first, because Talos adds this list to the one that ${source}.${remedy}`;
   return [new Advice(at, 'a list that prox-ops does not write', `one that Talos adds to ${entries}`, text)];
 }

@@ -30,9 +30,14 @@ function fromJson(section: unknown): unknown {
 function cleanAddresses({ cluster, networks, nodes, proxmox }: Mapping): void {
   const prefixOf = (network: unknown): string => /\/\d+$/.exec(String(mapping(network).subnet))?.[0] ?? '';
   const bare = (address: string): string => withoutPrefix(address, prefixOf(cluster));
-  for (const key of ['vip', 'gateway']) change(cluster, key, bare);
+  const { ipv6 } = mapping(cluster);
+  const bareIpv6 = (address: string): string => withoutPrefix(address, prefixOf(ipv6));
+  change(cluster, 'vip', (vip) => (ipv6 !== undefined && vip.includes(':') ? bareIpv6(vip) : bare(vip)));
+  change(cluster, 'gateway', bare);
+  change(ipv6, 'gateway', bareIpv6);
   for (const node of Object.values(mapping(nodes)).map(mapping)) {
     change(node, 'address', bare);
+    change(node, 'ipv6', bareIpv6);
     for (const [name, network] of Object.entries(mapping(networks)))
       change(node.networks, name, (address) => (isIP(address) === 0 ? address : address + prefixOf(network)));
   }

@@ -1,16 +1,53 @@
-import { contains, parseNetwork } from '../ip';
+import { contains, familyOf, parseNetwork } from '../ip';
+import { ipv6Of } from '../nodeAddresses';
 import { Problem } from '../problem';
-import { rule, type Rule } from './rule';
+import { hostAddress } from './networks';
+import { claimedTwice, nodesOf, rule, type Rule } from './rule';
 
 /** IPv6 in addition to IPv4. */
 export const DUAL_STACK_RULES: Rule[] = [
-  rule(['cluster'], ({ cluster: { ipv6, subnet } }) => {
+  rule(['cluster', 'nodes'], ({ cluster: { ipv6, subnet }, nodes }) => {
     if (!ipv6) return [];
     if (parseNetwork(subnet).family === 6)
       return [new Problem(['cluster', 'ipv6'], 'none, because cluster.subnet is IPv6 already', ipv6.subnet)];
     const { family, bits } = parseNetwork(ipv6.subnet);
-    // The other 64 bits are the IPv4 address.
-    return family === 6 && bits === 64 ? [] : [new Problem(['cluster', 'ipv6', 'subnet'], 'a /64', ipv6.subnet)];
+    // The other 64 bits of a derived address are the IPv4 address.
+    const fits = bits === 64 || Object.values(nodes).every((node) => node.ipv6 !== undefined);
+    return family === 6 && fits ? [] : [new Problem(['cluster', 'ipv6', 'subnet'], 'a /64', ipv6.subnet)];
+  }),
+
+  rule(['cluster', 'nodes'], (config) =>
+    nodesOf(config).flatMap(([name, { ipv6 }]) => {
+      if (ipv6 === undefined) return [];
+      const at = ['nodes', name, 'ipv6'];
+      if (config.cluster.ipv6) return hostAddress(at, ipv6, config.cluster.ipv6.subnet);
+      return [new Problem(at, 'none, because cluster.ipv6 is not set', ipv6)];
+    }),
+  ),
+
+  rule(['cluster', 'nodes'], (config) => {
+    const { ipv6, vip } = config.cluster;
+    const shared = [
+      { at: ['cluster', 'ipv6', 'gateway'], value: ipv6?.gateway, owner: 'the gateway' },
+      { at: ['cluster', 'vip'], value: vip, owner: "the cluster's VIP" },
+    ];
+    // Two derived addresses are equal only if their IPv4 addresses are, which has its own rule.
+    const derived = new Map(
+      nodesOf(config).flatMap(([name, node]) =>
+        node.ipv6 === undefined ? [[ipv6Of(config, node), name] as const] : [],
+      ),
+    );
+    const claims = [
+      ...shared,
+      ...[...derived].map(([value, name]) => ({ at: ['nodes', name, 'ipv6'], value, owner: name })),
+      ...nodesOf(config).map(([name, node]) => ({ at: ['nodes', name, 'ipv6'], value: node.ipv6, owner: name })),
+    ];
+    return claimedTwice(
+      'address',
+      claims.flatMap(({ value, ...claim }) =>
+        value !== undefined && familyOf(value) === 6 ? { ...claim, value } : [],
+      ),
+    );
   }),
 
   rule(['cluster'], ({ cluster: { ipv6 } }) => {

@@ -1,4 +1,5 @@
 import { hostOf } from '../ip';
+import { firstNicAddresses } from '../nodeAddresses';
 import { Problem } from '../problem';
 import { nodesOf, rule, type Rule } from './rule';
 
@@ -12,13 +13,14 @@ export const ENDPOINT_RULES: Rule[] = [
     return [new Problem(['cluster', 'vip'], expected, 'neither')];
   }),
 
-  rule(['cluster', 'nodes'], ({ cluster: { endpoint, vip }, nodes }) => {
+  rule(['cluster', 'nodes'], (config) => {
+    const { endpoint, vip } = config.cluster;
     if (endpoint === undefined) return [];
     const refuse = (expected: string, found: string): Problem[] => [
       new Problem(['cluster', 'endpoint'], expected, found),
     ];
     const host = hostOf(endpoint);
-    const [name, node] = nodesOf({ nodes }).find(([, { address }]) => address === host) ?? [];
+    const [name, node] = nodesOf(config).find(([, one]) => firstNicAddresses(config, one).includes(host)) ?? [];
     if (node?.role === 'worker') return refuse('an address of control planes', `that of the worker ${name}`);
     const isDirect = node !== undefined || host === vip;
     return isDirect && new URL(endpoint).port !== '6443' ? refuse('port 6443, where API servers listen', endpoint) : [];

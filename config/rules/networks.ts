@@ -1,5 +1,5 @@
 import { duplicates, hostAddressProblem, reservedAddresses } from '../conditions';
-import { contains, networkOf, overlap, parseNetwork } from '../ip';
+import { contains, familyOf, networkOf, overlap, parseNetwork } from '../ip';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
@@ -7,12 +7,14 @@ import { placeOf, usesTrunkBridge } from '../placement';
 
 /** Addresses, subnets and VLANs. */
 export const NETWORK_RULES: Rule[] = [
-  rule(['cluster'], ({ cluster: { subnet, gateway, vip } }) => [
+  rule(['cluster'], ({ cluster: { subnet, gateway, vip, ipv6 } }) => [
     // A router announces itself with its link-local address.
     ...(contains(parseNetwork('fe80::/10'), gateway) && parseNetwork(subnet).family === 6
       ? []
       : hostAddress(['cluster', 'gateway'], gateway, subnet)),
-    ...(vip === undefined ? [] : hostAddress(['cluster', 'vip'], vip, subnet)),
+    ...(vip === undefined
+      ? []
+      : hostAddress(['cluster', 'vip'], vip, ipv6 && familyOf(vip) !== familyOf(subnet) ? ipv6.subnet : subnet)),
   ]),
 
   rule(['cluster', 'nodes'], (config) =>
@@ -168,7 +170,7 @@ function kubernetesNetworks(
   ];
 }
 
-function hostAddress(at: PropertyKey[], address: string, subnet: string): Problem[] {
+export function hostAddress(at: PropertyKey[], address: string, subnet: string): Problem[] {
   const problem = hostAddressProblem(address, subnet);
   return problem ? [new Problem(at, problem.expected, problem.found)] : [];
 }

@@ -18,11 +18,16 @@ const endpoint = form(ENDPOINT_FORM, ENDPOINT).refine((value) => !ENDPOINT_FORM.
 
 const dualStack = z.strictObject({
   subnet: cidr.describe(
-    'Network of the first NIC. A node has the address that ends with its IPv4 address: fd00:1::10:0:0:5.',
+    'Network of the first NIC. A node without `nodes.<name>.ipv6` has the address that ends with its IPv4 address: fd00:1::10:0:0:5.',
   ),
   gateway: ip.optional().describe('Default gateway. Absent: from router advertisements.'),
   podSubnet: cidr.describe('Addresses of pods. A node gets a /64 of them.'),
   serviceSubnet: cidr.describe('Addresses of services, /108 or smaller.'),
+  first: flag
+    .optional()
+    .describe(
+      'IPv6 comes before IPv4 for pods, services, the kubelet, etcd and the API server. A running cluster keeps its order. Default: false.',
+    ),
 });
 
 export const cluster = z
@@ -30,7 +35,7 @@ export const cluster = z
     name: clusterName.describe(
       'Name of the cluster. Never change it: the UUIDs and MACs of its VMs are derived from it.',
     ),
-    vip: ip.optional().describe('Shared virtual address of the control planes.'),
+    vip: ip.optional().describe('Shared virtual address of the control planes, in `subnet` or `ipv6.subnet`.'),
     endpoint: endpoint
       .optional()
       .describe('URL of the Kubernetes API. Default: port 6443 of the VIP, or else of the only control plane.'),

@@ -85,6 +85,9 @@ export const nodeShape = z.strictObject({
   vmId: vmId.describe('VM id in Proxmox. It stays the same when the node is replaced.'),
   host: text.describe('Proxmox host, by name. A change replaces the node.'),
   address: ip.describe('Address of the first NIC, in cluster.subnet.'),
+  ipv6: ip
+    .optional()
+    .describe('IPv6 address of the first NIC, in cluster.ipv6.subnet. Default: derived from `address`.'),
   variant: variant.default('standard').describe('Image of the node: a key of talos.extensions.'),
   pci: z
     .array(text)

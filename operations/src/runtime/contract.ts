@@ -23,6 +23,8 @@ export interface NodeTarget {
   host: string;
   /** Machine API and kubelet address. */
   address: string;
+  /** Further addresses of the node that its etcd member may advertise instead of `address`. */
+  etcdAddresses?: string[];
   /** Whether the node has disks for LINSTOR: then its satellite must be online before the join is complete. */
   satellite?: boolean;
   /**

@@ -16,6 +16,7 @@ import type { Deployment } from '../../engine/deployment';
 import { describeMachines, type Described } from './describe';
 import { Findings } from './findings';
 import { readNodes, type LiveNode } from './liveCluster';
+import { checkForm } from './newForm';
 import { readLinstor } from './liveLinstor';
 import { pairNodes, type Pair } from './pairing';
 import { Scratch } from './scratch';
@@ -104,6 +105,8 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const kubernetes = new KubernetesClient(kubeconfig, realClock);
   options.report('reading Kubernetes and Talos');
   const nodes = await readNodes(kubernetes, talos);
+  checkForm(nodes, findings);
+  refuse(findings);
   options.report(`reading Proxmox at ${endpoint}`);
   const client = new ProxmoxClient(endpoint, proxmoxToken);
   const proxmox = await readDetails(client, await readInventory(client));

@@ -15,6 +15,7 @@ import { ControlPlane, type Bootstrapped } from './controlPlane';
 import { NodeTemplates } from './nodeTemplates';
 import { TalosNode } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
+import { hasProxmox } from '../config/metal';
 
 export interface ClusterArgs {
   config: StackConfig;
@@ -59,6 +60,8 @@ export class Cluster extends Component<ClusterArgs> {
 
   private createProxmoxProvider(): proxmox.Provider {
     const { config, proxmoxToken } = this.args;
+    // A provider would connect to Proxmox. No resource of such a cluster uses it.
+    if (!hasProxmox(config)) return undefined as never;
     return new proxmox.Provider(
       'proxmox',
       { endpoint: config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },

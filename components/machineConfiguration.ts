@@ -44,7 +44,11 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
           machineSecrets,
           talosVersion: `${contractOf(config, node.release)}.0`,
           kubernetesVersion: node.release.kubernetes.replace(/^v/, ''),
-          configPatches: machinePatches(config, node, installerImage(config, schematic, node.release.talos)),
+          configPatches: machinePatches(
+            config,
+            node,
+            installerImage(config, schematic, node.release.talos, node.metal),
+          ),
           docs: false,
           examples: false,
         },

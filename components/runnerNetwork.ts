@@ -32,7 +32,9 @@ const LINSTOR = [3370, 3371];
 /** The TCP ports that a rollout needs, besides those of GitHub and the API server. */
 export function runnerPorts({ proxmox, talos, linstor, rollout, automation }: StackConfig): number[] {
   const { silences } = rollout;
-  const urls = [proxmox.endpoint, talos.imageFactory, linstor?.url, silences?.url].filter((url) => url !== undefined);
+  const urls = [proxmox.endpoint || undefined, talos.imageFactory, linstor?.url, silences?.url].filter(
+    (url) => url !== undefined,
+  );
   const service = silences?.service === undefined ? [] : [silences.port];
   const ports = [
     TALOS_PORT,

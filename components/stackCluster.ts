@@ -14,9 +14,11 @@ export interface ClusterNode {
   /** Its name in Kubernetes. */
   name: string;
   role: 'controlplane' | 'worker';
-  /** Id of its VM in Proxmox. */
+  /** The machine has no VM. */
+  metal?: true;
+  /** Id of its VM in Proxmox; 0 if it has none. */
   vmId: number;
-  /** The Proxmox host of its VM. */
+  /** The Proxmox host of its VM; empty if it has none. */
   host: string;
   /** Its IP address, without a prefix length. */
   address: string;
@@ -120,6 +122,14 @@ function factsOf({ cluster, releases }: StackConfig, { endpoint, nodes }: Cluste
     name: cluster.name,
     endpoint,
     releases,
-    nodes: nodes.map(({ name, role, vmId, host, address, release }) => ({ name, role, vmId, host, address, release })),
+    nodes: nodes.map(({ name, role, vmId, host, address, release, metal }) => ({
+      name,
+      role,
+      vmId,
+      host,
+      address,
+      release,
+      ...(metal && { metal: true as const }),
+    })),
   };
 }

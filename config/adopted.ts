@@ -50,7 +50,9 @@ export function optionalDevices(config: StackConfig, node: NodeConfig): string |
 export function nodeImage(config: StackConfig, node: NodeConfig): string {
   const slot = node.release ?? config.releases.active;
   const parts = [bootImage(config, slot, node.variant), bootConfiguration(config, node), optionalDevices(config, node)];
-  return `${parts.filter((part) => part !== undefined).join('-')}@${node.host}/${node.vmId}`;
+  // A new Kubernetes is part of the machine configuration, and a node without a VM has no other way to get it.
+  const place = node.metal ? `metal/${config.releases[slot]?.kubernetes}` : `${node.host}/${node.vmId}`;
+  return `${parts.filter((part) => part !== undefined).join('-')}@${place}`;
 }
 
 export function foundNode(config: StackConfig, name: string): FoundNode | undefined {

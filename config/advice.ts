@@ -12,6 +12,7 @@ import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from './conditions';
 import { extensionsOf, hasNvidiaGpu } from './variants';
+import { onlyVms } from './metal';
 
 /**
  * Seconds for a node to stop with its host. Through the guest agent, Talos first waits up to a minute for its cordon, and
@@ -22,17 +23,17 @@ export const SHUTDOWN_SECONDS = 600;
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
   return [
-    ...controlPlaneSpread(config),
+    ...controlPlaneSpread(onlyVms(config)),
     ...mixedGpus(config),
     ...overwrittenSettings(config),
     ...appendedLists(config),
     ...repeatedInterfaces(config),
     ...loadBalancerLabel(config),
     ...missingDns(config),
-    ...shutdownTime(config),
+    ...shutdownTime(onlyVms(config)),
     ...tooFewDriverHosts(config),
     ...unconfiguredExtensions(config),
-    ...volumesWithoutDisk(config),
+    ...volumesWithoutDisk(onlyVms(config)),
   ];
 }
 

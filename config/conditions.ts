@@ -46,12 +46,13 @@ export function hostAddressProblem(address: string, subnet: string): Mismatch | 
 
 /** Addresses in the cluster's subnet that no node can have. */
 export function reservedAddresses({ cluster, proxmox }: Pick<StackConfig, 'cluster' | 'proxmox'>) {
-  const api = { at: ['proxmox', 'endpoint'], value: hostOf(proxmox.endpoint), owner: 'the Proxmox API' };
+  const value = proxmox.endpoint && hostOf(proxmox.endpoint);
+  const api = { at: ['proxmox', 'endpoint'], value, owner: 'the Proxmox API' };
   return [
     { at: ['cluster', 'gateway'], value: cluster.gateway, owner: 'the gateway' },
     ...(cluster.vip === undefined ? [] : [{ at: ['cluster', 'vip'], value: cluster.vip, owner: "the cluster's VIP" }]),
     // A host may route for its own VMs.
-    ...(api.value === cluster.gateway ? [] : [api]),
+    ...(value === '' || value === cluster.gateway ? [] : [api]),
   ];
 }
 

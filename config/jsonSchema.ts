@@ -50,6 +50,12 @@ function stackSchema(): JsonSchema {
     owner.required = (owner.required as string[]).filter((name) => name !== key);
     property.description = `${String(property.description)} Default: ${text}.`;
   }
+  // A node without a VM needs neither of these keys, and a cluster of such nodes neither of these sections.
+  schema.required = (schema.required ?? []).filter((name) => name !== 'proxmox' && name !== 'roles');
+  const node = mapping(valueAt(schema.properties, ['nodes', 'additionalProperties']));
+  const ofVm = ['vmId', 'host'];
+  node.required = (node.required as string[]).filter((name) => !ofVm.includes(name));
+  Object.assign(node, { if: { required: ['metal'] }, then: { required: ['uuid'] }, else: { required: ofVm } });
   return schema;
 }
 

@@ -9,6 +9,7 @@ import { pastedToken, PROXMOX_TOKEN } from './secretKeys';
 import { inRun } from './overrides';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
+import { hasProxmox } from './metal';
 
 export interface Loaded {
   config: StackConfig;
@@ -27,7 +28,7 @@ export function load(): Loaded {
     const config = configFrom(rawConfig(source), pulumi.getRootDirectory());
     return {
       config,
-      proxmoxToken: proxmoxToken(source),
+      proxmoxToken: hasProxmox(config) ? proxmoxToken(source) : pulumi.secret(''),
       gitopsKey: gitopsKey(source, config),
       cilium: ciliumRelease(config, pulumi.getRootDirectory()),
     };

@@ -22,7 +22,7 @@ export function patchLayers(config: StackConfig, node: NodePlan, installer: stri
     ...(own[node.variant] ?? []),
     nodePatch(config, node),
     ...node.patches,
-    { machine: { install: { disk: installDisk(node.vm), image: installer } } },
+    { machine: { install: { disk: node.metal?.installDisk ?? installDisk(node.vm), image: installer } } },
     kubeletPatch(node),
     hostnamePatch(config, node),
   ];
@@ -120,7 +120,7 @@ function nodePatch(config: StackConfig, node: NodePlan): object {
   }));
   return {
     machine: {
-      network: { interfaces },
+      ...(interfaces.length > 0 && { network: { interfaces } }),
       ...(Object.keys(node.labels).length > 0 ? { nodeLabels: node.labels } : {}),
       ...(Object.keys(node.taints).length > 0 ? taintSettings(config, node) : {}),
     },

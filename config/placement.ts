@@ -29,11 +29,21 @@ export function usesTrunkBridge({ networks }: Pick<StackConfig, 'networks'>, nod
 }
 
 /** The role's hardware with the node's overrides. `dataDisk` is absent if the node has none. */
-export function hardwareOf(config: Pick<StackConfig, 'roles'>, node: Pick<NodeConfig, 'role' | 'hardware'>): Hardware {
+export function hardwareOf(
+  config: Pick<StackConfig, 'roles'>,
+  node: Pick<NodeConfig, 'role' | 'hardware' | 'metal'>,
+): Hardware {
+  if (node.metal) return { cores: 0, sockets: 0, memory: 0, disk: 0 };
   const role = config.roles[node.role];
   const { cores = role.cores, sockets = role.sockets, memory = role.memory, disk = role.disk } = node.hardware;
   const dataDisk = node.hardware.dataDisk ?? role.dataDisk ?? 0;
   return { cores, sockets, memory, disk, ...([dataDisk].flat().some((one) => one !== 0) && { dataDisk }) };
+}
+
+/** Whether the node has a LINSTOR satellite, because it has a data disk. */
+export function isSatellite(config: Pick<StackConfig, 'roles' | 'linstor'>, node: NodeConfig): boolean {
+  const hasDataDisk = node.metal ? node.metal.dataDisks.length > 0 : hardwareOf(config, node).dataDisk !== undefined;
+  return config.linstor !== undefined && hasDataDisk;
 }
 
 export function dataDisksOf(config: Pick<StackConfig, 'proxmox' | 'roles'>, node: NodeConfig): DataDiskPlan[] {

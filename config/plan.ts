@@ -5,8 +5,8 @@ import { installedAutomation } from './automation/installed';
 import { urlHost } from './ip';
 import { etcdAddressesOf, ipv6Of } from './nodeAddresses';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
-import type { Hardware, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
-import { dataDiskSlots, dataDisksOf, hardwareOf, placeOf, type DataDiskPlan } from './placement';
+import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
+import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './placement';
 import type { VmArguments } from './shapes/vm';
 import { hasGpu, hasNvidiaGpu, templateId } from './variants';
 import { vmArgumentsOf } from './vmArguments';
@@ -58,6 +58,8 @@ export interface StartupPlan {
 export interface NodePlan {
   name: string;
   role: NodeConfig['role'];
+  /** It has no VM. Then `vmId` is 0, and `host`, `template` and the hardware are empty. */
+  metal?: Metal | undefined;
   vmId: number;
   host: string;
   address: string;
@@ -128,6 +130,7 @@ export function targetOf(node: NodePlan): NodeTarget {
   const vmName = found?.vmName;
   const dataSlots = dataDiskSlots(node.dataDisks);
   const optional = {
+    ...(node.metal && { metal: true as const, keepsDataDisk: true as const }),
     ...(vmName !== undefined && { vmName }),
     ...(dataSlots && { dataSlots }),
     ...(node.etcdAddresses && { etcdAddresses: node.etcdAddresses }),
@@ -175,10 +178,11 @@ export function planCluster(config: StackConfig): ClusterPlan {
   return { templates: planTemplates(config), nodes, controlPlanes, first, endpoint, addons: planAddons(config) };
 }
 
-/** Control planes first, then by VM id, so that a new node does not change the order of the others. */
-export function replacementOrder(left: NodePlan, right: NodePlan): number {
+/** Control planes first, then by VM id, so that a new node does not change the order of the others. Nodes without one follow. */
+export function replacementOrder<T extends Pick<NodePlan, 'name' | 'role' | 'vmId'>>(left: T, right: T): number {
   if (left.role !== right.role) return left.role === 'controlplane' ? -1 : 1;
-  return left.vmId - right.vmId;
+  if (left.vmId === 0 && right.vmId === 0) return left.name.localeCompare(right.name, 'en', { numeric: true });
+  return (left.vmId || Infinity) - (right.vmId || Infinity);
 }
 
 function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan {
@@ -191,6 +195,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   return {
     name,
     role: node.role,
+    ...(node.metal && { metal: node.metal }),
     vmId: node.vmId,
     host: node.host,
     address: node.address,
@@ -199,8 +204,8 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     variant: node.variant,
     slot,
     release: releaseOf(config, slot),
-    template: templateKey(slot, node.host, node.variant),
-    templateVmId: templateVmId(config, slot, node.host, node.variant),
+    template: node.metal ? '' : templateKey(slot, node.host, node.variant),
+    templateVmId: node.metal ? 0 : templateVmId(config, slot, node.host, node.variant),
     nics: planNics(config, name, node),
     pci: node.pci,
     usb: node.usb,
@@ -210,7 +215,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     cpuType: vm.cpu?.type ?? config.proxmox.cpuType,
     vm,
     hardware,
-    satellite: config.linstor !== undefined && hardware.dataDisk !== undefined,
+    satellite: isSatellite(config, node),
     bios: node.bios,
     startup: planStartup(node),
     onBoot: node.onBoot,
@@ -276,6 +281,8 @@ export function planNics(
   name: string,
   node: NodeConfig,
 ): NicPlan[] {
+  // Its network is that of its patches, which may have a bond, or else Talos asks DHCP on every NIC.
+  if (node.metal && node.mac === undefined) return [];
   const identity = identityOf(config, name);
   const bits = config.cluster.subnet.split('/')[1] ?? '24';
   const ipv6 = ipv6Of(config, node);
@@ -313,7 +320,7 @@ function linkOf({ vlan, mtu }: Partial<Record<'vlan' | 'mtu', number | undefined
 /** Templates of both slots, on each host that needs the variant, so that the previous release stays bootable. */
 function planTemplates(config: StackConfig): TemplatePlan[] {
   const needed = new Map<string, { host: string; variant: Variant }>();
-  for (const node of Object.values(config.nodes))
+  for (const node of Object.values(config.nodes).filter(({ metal }) => !metal))
     needed.set(`${node.host} ${node.variant}`, { host: node.host, variant: node.variant });
   return (['a', 'b'] as const).flatMap((slot) => {
     const release = config.releases[slot];
@@ -368,8 +375,13 @@ export function stableMac(identity: string): string {
 }
 
 /** The installer image of a release, for upgrades in place. */
-export function installerImage({ talos }: Pick<StackConfig, 'talos'>, schematic: string, release: string): string {
-  return `${new URL(talos.imageFactory).host}/nocloud-installer/${schematic}:${release}`;
+export function installerImage(
+  { talos }: Pick<StackConfig, 'talos'>,
+  schematic: string,
+  release: string,
+  metal?: Metal,
+): string {
+  return `${new URL(talos.imageFactory).host}/${metal?.platform ?? 'nocloud'}-installer/${schematic}:${release}`;
 }
 
 /** The description of a template. When it changes, the VM is replaced. */

@@ -36,7 +36,7 @@ export const stackShape = z.strictObject({
 
 export type StackConfig = z.infer<typeof stackShape>;
 export type { AdoptedNode, AdoptedTemplate } from './shapes/adopted';
-export type { NodeConfig, Hardware } from './shapes/nodes';
+export type { NodeConfig, Hardware, Metal } from './shapes/nodes';
 export type { HostConfig } from './shapes/proxmox';
 export type { Role, Slot, Variant } from './shapes/scalars';
 export type { Release } from './shapes/talos';

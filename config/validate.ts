@@ -1,5 +1,7 @@
-import type { z } from 'zod';
+import { z } from 'zod';
+import { isDeepStrictEqual } from 'node:util';
 import { problemsOf } from './issues';
+import { NO_PROXMOX, NO_ROLES } from './metal';
 import { ConfigError, Problem } from './problem';
 import { expandPatches, type Expanded } from './patches/expand';
 import { cleanStack } from './reading/cleanStack';
@@ -7,9 +9,10 @@ import { addDefaults } from './reading/defaults';
 import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
-import { stackShape, STACK_KEYS, type StackConfig } from './schema';
+import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
 import { secretShape } from './secretShapes';
-import { nodeShape } from './shapes/nodes';
+import { metalNodeShape, nodeShape } from './shapes/nodes';
+import { dnsLabel } from './shapes/scalars';
 
 type Raw = Record<string, unknown>;
 
@@ -58,13 +61,38 @@ export function inspect(typed: Raw, directory?: string, options: Options = {}): 
 function inspectClean(raw: Raw, secrets: Problem[]): Inspected {
   const count = Object.keys(mapping(raw.nodes)).length;
   if (count > MOST_NODES) return { problems: [new Problem(['nodes'], `at most ${MOST_NODES} nodes`, String(count))] };
-  const parsed = stackShape.safeParse(raw);
+  const parsed = shapeOf(raw).safeParse(raw);
   if (parsed.success) {
     const broken = RULES.flatMap((rule) => rule.check(parsed.data));
     return { config: parsed.data, problems: [...secrets, ...broken] };
   }
   const shape = parsed.error.issues.flatMap((issue) => problemsOf(issue, raw));
   return { problems: [...shape, ...secrets, ...problemsOfValidParts(raw)] };
+}
+
+/** Which keys are required depends on the nodes that have a VM. */
+function shapeOf(raw: Raw): z.ZodType<StackConfig> {
+  const shapes = Object.values(mapping(raw.nodes)).map(shapeOfNode);
+  if (!shapes.includes(metalNodeShape)) return stackShape;
+  const node = z.unknown().transform((value, { issues }) => {
+    const parsed = shapeOfNode(value).safeParse(value);
+    if (parsed.success) return parsed.data;
+    issues.push(...(parsed.error.issues as z.core.$ZodRawIssue[]));
+    return z.NEVER;
+  });
+  const mixed = stackShape.extend({ nodes: z.record(dnsLabel, node) });
+  if (shapes.includes(nodeShape)) return mixed;
+  const { proxmox, roles } = stackShape.shape;
+  // A run validates the configuration again, which has the stand-in by then.
+  const unlessStandIn = (value: unknown): unknown => (isDeepStrictEqual(value, NO_PROXMOX) ? undefined : value);
+  return mixed.extend({
+    proxmox: z.preprocess(unlessStandIn, proxmox.default(NO_PROXMOX)),
+    roles: roles.default(NO_ROLES),
+  });
+}
+
+function shapeOfNode(node: unknown): z.ZodType<NodeConfig> {
+  return mapping(node).metal === undefined ? nodeShape : metalNodeShape;
 }
 
 /** Runs the rules whose sections all have the right shape. */
@@ -84,7 +112,7 @@ function usableParts(raw: Raw): { config: Partial<StackConfig>; everyNode: boole
     if (parsed.success) config[section] = parsed.data;
   }
   if (!isMapping(raw.nodes)) return { config, everyNode: false };
-  const nodes = Object.entries(raw.nodes).map(([name, node]) => ({ name, parsed: lenient(nodeShape, node) }));
+  const nodes = Object.entries(raw.nodes).map(([name, node]) => ({ name, parsed: lenient(shapeOfNode(node), node) }));
   config.nodes = Object.fromEntries(
     nodes.filter(({ parsed }) => parsed.success).map(({ name, parsed }) => [name, parsed.data]),
   );

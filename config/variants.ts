@@ -3,7 +3,7 @@ import { hasGpuDrivers, hasNvidia } from './conditions';
 import type { NodeConfig, Slot, StackConfig, Variant } from './schema';
 
 type Talos = Pick<StackConfig, 'talos'>;
-type Node = Pick<NodeConfig, 'variant' | 'pci'>;
+type Node = Pick<NodeConfig, 'variant' | 'pci' | 'metal'>;
 
 /** Every stack file has these. Their templates share the ranges `proxmox.templateIds.a` and `.b`, in this order. */
 export const BUILT_IN_VARIANTS: readonly Variant[] = ['standard', 'gpu'];
@@ -23,9 +23,9 @@ export function schematicText(config: Talos, variant: Variant): string {
 }
 
 /** The variant `standard` may have drivers for nodes that do not use them. */
-export function hasGpu(config: Talos, { variant, pci }: Node): boolean {
+export function hasGpu(config: Talos, { variant, pci, metal }: Node): boolean {
   if (BUILT_IN_VARIANTS.includes(variant)) return variant === 'gpu';
-  return pci.length > 0 && hasGpuDrivers(extensionsOf(config, variant));
+  return (pci.length > 0 || metal !== undefined) && hasGpuDrivers(extensionsOf(config, variant));
 }
 
 export function hasNvidiaGpu(config: Talos, node: Node): boolean {

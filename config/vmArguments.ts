@@ -5,8 +5,9 @@ import { isMapping, type Mapping } from './reading/values';
 /** The provider arguments of a node: those of all VMs, then of its role, then its own. A later list replaces an earlier one. */
 export function vmArgumentsOf(
   { proxmox, roles }: Pick<StackConfig, 'proxmox' | 'roles'>,
-  node: Pick<NodeConfig, 'role' | 'vm'>,
+  node: Pick<NodeConfig, 'role' | 'vm' | 'metal'>,
 ): VmArguments {
+  if (node.metal) return {};
   return [proxmox.vm, roles[node.role].vm, node.vm].reduce<Mapping>((all, more) => merged(all, more ?? {}), {});
 }
 

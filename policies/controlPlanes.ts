@@ -2,15 +2,16 @@ import { controlPlanesPerHost } from '../config/capacity';
 import { isGoodForQuorum } from '../config/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
-import { isControlPlane, nodeVms } from './support/nodes';
+import { isControlPlane, nodes, nodeVms } from './support/nodes';
 
 export const oddControlPlanes = stackPolicy(
   'odd-control-planes',
   'An even number of control planes survives only as many failures as one fewer.',
   ({ stack, report }) => {
     const vms = nodeVms(stack);
-    const count = vms.filter(isControlPlane).length;
-    if (vms.length === 0 || isGoodForQuorum(count)) return;
+    const roles = nodes(stack).flatMap(({ metal }) => metal ?? []);
+    const count = vms.filter(isControlPlane).length + roles.filter((role) => role === 'controlplane').length;
+    if (vms.length + roles.length === 0 || isGoodForQuorum(count)) return;
     report(`Expected an odd number of control planes, found ${count}. Add or remove one in prox-ops:nodes.`);
   },
 );

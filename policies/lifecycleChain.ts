@@ -30,7 +30,8 @@ export const nodeLifecycleComplete = stackPolicy(
         );
     });
     unknowns.each(nodes(stack), (node) => {
-      const expected = [...EVERYWHERE, ...(node.vm && isControlPlane(node.vm) ? [ETCD] : [])];
+      const hasEtcd = node.vm ? isControlPlane(node.vm) : node.metal === 'controlplane';
+      const expected = [...EVERYWHERE.filter((type) => type !== VM || !node.metal), ...(hasEtcd ? [ETCD] : [])];
       const missing = expected.filter((type) => !node.resources.some((resource) => resource.type === type));
       if (missing.length === 0) return;
       const names = missing.map(shortType).join(', ');

@@ -136,7 +136,8 @@ export const addressesInNetworks = resourcePolicy(
   ({ resource, report }) => {
     const facts = stackFacts();
     const name = nodeNameOf(resource);
-    if (!facts || facts.adopted?.nodes[name]?.keepConfiguration === true) return;
+    // The further networks of a node without a VM are only in its patches.
+    if (!facts || facts.nodes[name]?.metal || facts.adopted?.nodes[name]?.keepConfiguration === true) return;
     const subnets = [facts.cluster.subnet, ...Object.values(facts.networks).map(({ subnet }) => subnet)];
     const ofSameFamily = (address: string): boolean => familyOf(address) === familyOf(facts.cluster.subnet);
     for (const address of configuredAddresses(resource.props).filter(ofSameFamily))

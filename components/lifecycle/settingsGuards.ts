@@ -48,6 +48,6 @@ function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
   return valueOf(pulumi.output(text));
 }
 
-function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
+export function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
   return new Promise((resolve) => output.apply(resolve));
 }

@@ -25,7 +25,9 @@ export const DEFAULTS: Default[] = [
     key: 'worker',
     text: 'not needed in a cluster without workers',
     of: ({ controlplane }, { nodes }) =>
-      Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker') ? undefined : controlplane,
+      Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker' && !mapping(node).metal)
+        ? undefined
+        : controlplane,
   },
 ];
 

@@ -14,17 +14,21 @@ import { VARIANT_RULES } from './variants';
 import { VM_ARGUMENT_RULES } from './vmArguments';
 import { ROLLOUT_RULES } from './rollout';
 import { ADD_ON_RULES } from './addOns';
+import { HOST_DEVICE_RULES } from './hostDevices';
+import { forVms, METAL_RULES } from './metal';
 
 export const RULES: Rule[] = [
-  ...IDENTITY_RULES,
+  ...METAL_RULES,
+  ...forVms(IDENTITY_RULES),
   ...NETWORK_RULES,
   ...DUAL_STACK_RULES,
-  ...HOST_RULES,
+  ...forVms(HOST_RULES),
   ...ENDPOINT_RULES,
   ...VARIANT_RULES,
   ...MACHINE_RULES,
-  ...VM_ARGUMENT_RULES,
-  ...DATA_DISK_RULES,
+  ...forVms(VM_ARGUMENT_RULES),
+  ...forVms(DATA_DISK_RULES),
+  ...HOST_DEVICE_RULES,
   ...RELEASE_RULES,
   ...LABEL_RULES,
   ...ROLLOUT_RULES,

@@ -1,6 +1,6 @@
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { DRBD, isGoodForQuorum } from '../conditions';
-import { hardwareOf } from '../placement';
+import { isSatellite } from '../placement';
 import { Problem } from '../problem';
 import type { StackConfig, Variant } from '../schema';
 import { nodesOf, rule, type Rule } from './rule';
@@ -39,7 +39,8 @@ export const MACHINE_RULES: Rule[] = [
     (config) => {
       if (!config.linstor) return [];
       const count = satellites(config).length;
-      if (count === 0 && config.roles.worker.dataDisk === undefined)
+      const hasVms = nodesOf(config).some(([, { metal }]) => !metal);
+      if (count === 0 && hasVms && config.roles.worker.dataDisk === undefined)
         return [new Problem(['roles', 'worker', 'dataDisk'], 'a data disk, because linstor is set', 'none')];
       const { placeCount, guardEnabled } = config.linstor;
       const needed = guardEnabled ? placeCount + 1 : placeCount;
@@ -59,6 +60,5 @@ export const MACHINE_RULES: Rule[] = [
 ];
 
 function satellites(config: Pick<StackConfig, 'roles' | 'nodes' | 'linstor'>) {
-  if (!config.linstor) return [];
-  return nodesOf(config).filter(([, node]) => hardwareOf(config, node).dataDisk !== undefined);
+  return nodesOf(config).filter(([, node]) => isSatellite(config, node));
 }

@@ -34,7 +34,7 @@ export const NETWORK_RULES: Rule[] = [
 
   rule(['cluster', 'nodes'], (config) =>
     nodesOf(config)
-      .filter(([, { mac }]) => config.cluster.dhcp && mac === undefined)
+      .filter(([, { mac, metal }]) => config.cluster.dhcp && mac === undefined && !metal)
       .map(([name, { address }]) => {
         const expected = `the MAC address for which your DHCP server reserves ${address}, because cluster.dhcp is true`;
         return new Problem(['nodes', name, 'mac'], expected, 'none');

@@ -26,14 +26,14 @@ export const VARIANT_RULES: Rule[] = [
 
   rule(['talos', 'nodes'], (config) => {
     const variants = Object.keys(config.talos.extensions);
-    return nodesOf(config).flatMap(([name, { variant, pci }]) => {
+    return nodesOf(config).flatMap(([name, { variant, pci, metal }]) => {
       if (!variants.includes(variant))
         return [
           new Problem(['nodes', name, 'variant'], `a variant of talos.extensions (${variants.join(', ')})`, variant),
         ];
       // NVIDIA's services wait for their card, so the machine would never finish its boot.
       const needsCard = variant === 'gpu' || (variant !== 'standard' && hasNvidia(extensionsOf(config, variant)));
-      if (!needsCard || pci.length > 0) return [];
+      if (!needsCard || pci.length > 0 || metal) return [];
       return [new Problem(['nodes', name, 'pci'], `a PCI mapping, because the variant is ${variant}`, 'none')];
     });
   }),
@@ -50,7 +50,7 @@ export const VARIANT_RULES: Rule[] = [
 
   rule(['talos', 'proxmox', 'nodes'], ({ talos, proxmox, nodes }) => {
     const named = Object.keys(talos.extensions).filter((name) => !BUILT_IN_VARIANTS.includes(name));
-    const used = named.filter((name) => Object.values(nodes).some(({ variant }) => variant === name));
+    const used = named.filter((name) => Object.values(nodes).some(({ variant, metal }) => variant === name && !metal));
     return [
       ...unknownKeys(['proxmox', 'templateIds'], proxmox.templateIds, ['a', 'b', ...named]),
       ...used

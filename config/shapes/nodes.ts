@@ -1,8 +1,10 @@
 import { z } from 'zod';
 import {
   cidr,
+  device,
   dnsLabel,
   flag,
+  form,
   ip,
   mac,
   mappingId,
@@ -80,10 +82,19 @@ const trunk = z.strictObject({
   mtu: mtu.optional().describe('MTU of the NIC.'),
 });
 
+const metal = z.strictObject({
+  installDisk: device.describe('System disk. The first configuration of a machine in maintenance mode erases it.'),
+  dataDisks: z.array(device).default([]).describe('Disks for LINSTOR. With one, the node has a satellite.'),
+  platform: form(/^[a-z][a-z0-9-]*$/, 'a platform of Talos, like metal or nocloud')
+    .default('metal')
+    .describe('Platform of its installer image.'),
+});
+
 export const nodeShape = z.strictObject({
   role: role.describe('Control planes run etcd.'),
   vmId: vmId.describe('VM id in Proxmox. It stays the same when the node is replaced.'),
   host: text.describe('Proxmox host, by name. A change replaces the node.'),
+  metal: metal.optional().describe('For a machine without a VM, instead of `vmId` and `host`. It needs `uuid`.'),
   address: ip.describe('Address of the first NIC, in cluster.subnet.'),
   ipv6: ip
     .optional()
@@ -125,7 +136,15 @@ export const nodeShape = z.strictObject({
   patches: patches.describe('Patches of the machine configuration, applied after those of talos.patches.'),
 });
 
+const NO_VM = { error: 'expected none, because a node with `metal` has no VM' };
+
+export const metalNodeShape = nodeShape.extend({
+  vmId: z.literal(0, NO_VM).default(0),
+  host: z.literal('', NO_VM).default(''),
+});
+
 export const nodes = z.record(dnsLabel, nodeShape).describe('The nodes, by name.');
 
 export type NodeConfig = z.infer<typeof nodeShape>;
+export type Metal = z.infer<typeof metal>;
 export type Hardware = Omit<z.infer<typeof hardware>, 'vm'>;

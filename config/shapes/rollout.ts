@@ -17,6 +17,9 @@ export const linstor = z
       .optional()
       .describe('Secret in that namespace with the client certificate, for a controller with `apiTLS`.'),
     storagePool: text.default('lvm-thick').describe('Storage pool that must be empty before its node is replaced.'),
+    alwaysEvacuate: flag
+      .optional()
+      .describe('Move the replicas away before each replacement, upgrade and reboot, also from a disk that is kept.'),
     placeCount: whole(1).default(2).describe('Replicas per volume.'),
     evacuationTimeout: seconds.default(45 * 60).describe('Seconds without progress while the replicas of a node move.'),
     settleTimeout: seconds.default(30 * 60).describe('Seconds without progress while storage becomes complete again.'),

@@ -48,6 +48,8 @@ export function mappingId(kind: string): z.ZodString {
   return form(/^[A-Za-z][\w-]+$/, `the ID of a ${kind} mapping (a letter, then letters, digits and _-)`);
 }
 
+export const device = form(/^\/dev\/\S+$/, 'a device path like /dev/sdb');
+
 export const text = form(/\S/, 'text');
 
 /** Text that YAML reads as another type unless it is quoted. */

@@ -17,11 +17,14 @@ import type { ReadableStack } from './directRead';
 import { secrets } from '../run/secretFilter';
 import { portsOr } from '../stack/ports';
 import { clusterPorts } from './ports';
+import { hasProxmox } from '../../config/metal';
+import { stackConfig } from '../stack/stackFile';
 
-/** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. */
+/** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. A cluster without VMs needs none. */
 export async function proxmoxToken(stack: ReadableStack): Promise<string> {
   const configured = (await decryptedConfig(stack))['prox-ops:proxmoxToken']?.value;
   const token = pastedToken(configured ?? process.env.PROXMOX_VE_API_TOKEN ?? '');
+  if (token === '' && !(await stackConfig(stack).then(hasProxmox, () => true))) return '';
   if (token === '')
     throw new CommandError('No Proxmox token. Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.');
   secrets.addToken(token);

@@ -1,3 +1,4 @@
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { EngineEvent, OpType, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { releaseInDescription } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
@@ -34,6 +35,11 @@ export function isControlPlane(inputs: Change['after'], role?: string): boolean 
 /** The Talos release in the description of a VM. */
 export function talosOf(inputs: Change['after']): string | undefined {
   return typeof inputs?.description === 'string' ? releaseInDescription(inputs.description) : undefined;
+}
+
+/** The node in the inputs of its identity or of a lifecycle step, if it has no VM. */
+export function metalIn(inputs: Change['after']): NodeTarget | undefined {
+  return valueAt(inputs, ['node', 'metal']) === true ? (inputs?.node as NodeTarget) : undefined;
 }
 
 export function isTouched({ ops }: Change): boolean {

@@ -9,6 +9,7 @@ import { ExitCode } from '../run/exit';
 import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
 import { unreadableState } from './unreadableState';
 import { backendPorts } from './ports';
+import { metalIn } from './changes';
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
 export const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
@@ -91,9 +92,11 @@ export class StackState {
     return [...new Set(names.filter((name) => name !== undefined))];
   }
 
-  /** False after a replacement has deleted the node's VM. */
+  /** False after a replacement has deleted the node's VM. A machine without a VM always counts as there. */
   hasVm(node: string): boolean {
-    return this.ofNode(node).some(({ type, pendingReplacement }) => type === VM_TYPE && pendingReplacement !== true);
+    return this.ofNode(node).some(
+      ({ type, inputs, pendingReplacement }) => (type === VM_TYPE && pendingReplacement !== true) || metalIn(inputs),
+    );
   }
 
   /** Whether the node has a data disk that outlives its VM. */

@@ -1,12 +1,12 @@
 import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
-import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
-import { readDescription } from '../../config/plan';
+import { describeMachine, readDescription, replacementOrder } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
-import { isControlPlane, talosOf, ChangeSet, isTouched, type Change } from '../engine/changes';
+import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type Change } from '../engine/changes';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
@@ -14,7 +14,7 @@ import { isKnown } from './planDigest';
 import { propertyOf, vmChangeOf } from './vmChange';
 import { STEP_TYPES } from '../run/phases';
 import { isUsersResource } from '../run/urn';
-import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../engine/state';
+import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, IDENTITY_TYPE, VM_TYPE } from '../engine/state';
 
 /** What changes on a node apart from its release, if it keeps its VM. */
 export interface PlannedSettings {
@@ -32,6 +32,8 @@ export interface PlannedSettings {
 export interface PlannedNode {
   name: string;
   role: 'controlplane' | 'worker';
+  /** It has no VM, and `vmId` is 0. `withStrategy` turns its replacement into changes in place. */
+  metal?: true;
   vmId: number;
   /** Name of the current VM in the state. */
   vmName?: string;
@@ -142,7 +144,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const nodes: PlannedNode[] = [];
   const inPlace: Change[] = [];
   for (const [name, resources] of changes.byNode()) {
-    const replaced = resources.filter((change) => STEP_TYPES.has(change.type) && isRecreated(change));
+    const replaced = [...resources.filter(({ type }) => STEP_TYPES.has(type)), ...asVm(resources)].filter(isRecreated);
     if (replaced.length > 0) nodes.push(withForced(plannedNode(name, resources), forced));
     else if (kubernetesChange(resources)) nodes.push({ ...plannedNode(name, resources), action: 'kubernetes' });
     else inPlace.push(...resources.filter(isTouched));
@@ -153,7 +155,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const isLast = (change: Change) => isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn);
   inPlace.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
-  return { nodes: nodes.sort(byReplacementOrder), prepare, inPlace };
+  return { nodes: nodes.sort(replacementOrder), prepare, inPlace };
 }
 
 /** Names of those nodes whose update replaces their VM. */
@@ -167,9 +169,25 @@ function withForced(node: PlannedNode, forced: string[]): PlannedNode {
   return { ...node, forced: urn, why: ['requested with --replace'] };
 }
 
-export function byReplacementOrder(left: PlannedNode, right: PlannedNode): number {
-  if (left.role !== right.role) return left.role === 'controlplane' ? -1 : 1;
-  return left.vmId - right.vmId;
+/**
+ * The change that the VM of a node without one would have, so that the same rules plan both. It is replaced for a new release or
+ * schematic. Empty for a node with a VM.
+ */
+function asVm(resources: Change[]): Change[] {
+  const identity = resources.find(({ type }) => type === IDENTITY_TYPE);
+  if (!identity || !metalIn(identity.after ?? identity.before)) return [];
+  const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
+  const [before, after] = [gate?.before, gate?.after].map((inputs) => {
+    const release = inputs?.release as ReleaseTarget | undefined;
+    return release && { vmId: 0, description: describeMachine(release, release.schematic, undefined) };
+  });
+  const { urn, type, name, role } = identity;
+  const ops: Change['ops'] = before && after && before.description !== after.description ? ['replace'] : identity.ops;
+  return [{ urn, type, name, role, ops, ...(before && { before }), after: after ?? { vmId: 0 } }];
+}
+
+function vmOf(resources: Change[]): Change | undefined {
+  return resources.find(({ type }) => type === VM_TYPE) ?? asVm(resources)[0];
 }
 
 /** An update of a lifecycle step only stores new inputs. */
@@ -198,7 +216,7 @@ function isProvider(change: Change): boolean {
 }
 
 export function plannedNode(name: string, resources: Change[]): PlannedNode {
-  const vm = resources.find((change) => change.type === VM_TYPE);
+  const vm = vmOf(resources);
   const inputs = vm?.after ?? vm?.before ?? {};
   const to = talosOf(vm?.after) ?? talosOfNode(resources, 'after') ?? '';
   const from = talosOf(vm?.before) ?? (vm?.before && talosOfNode(resources, 'before'));
@@ -207,6 +225,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
   return {
     name,
     role: isControlPlane(inputs, vm?.role) ? 'controlplane' : 'worker',
+    ...(vm?.type === IDENTITY_TYPE && { metal: true }),
     vmId: Number(inputs.vmId),
     ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
     ...joinedOn(resources),
@@ -312,6 +331,7 @@ function talosOfNode(resources: Change[], when: 'before' | 'after'): string | un
 /** Settings, another Talos or schematic, and a patch release of Kubernetes do not need a new VM. */
 function needsReplacement(vm: Change | undefined, resources: Change[]): string[] {
   if (vm === undefined || actionFor(vm) !== 'replace') return ['its VM is missing or incomplete'];
+  if (vm.type === IDENTITY_TYPE) return [];
   if (resources.some(isHalfReplaced)) return ['its replacement has begun'];
   const others = vmChangeOf(vm).replace.map((path) => `${path} changed`);
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
@@ -342,7 +362,7 @@ function isHalfReplaced({ type, ops }: Change): boolean {
 
 /** Compares the release of `NodeReady`: the description of an adopted or early VM has no Kubernetes version. */
 function kubernetesChange(resources: Change[]): PlannedNode['kubernetes'] {
-  const vm = resources.find((change) => change.type === VM_TYPE);
+  const vm = vmOf(resources);
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
   const [from, to] = [kubernetesOf(gate?.before), kubernetesOf(gate?.after)];
   if (vm === undefined || from === undefined || to === undefined || from === to) return undefined;

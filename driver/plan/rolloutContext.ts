@@ -15,6 +15,7 @@ import { stackConfig } from '../stack/stackFile';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
+import { hasProxmox } from '../../config/metal';
 
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
@@ -23,7 +24,7 @@ export interface RolloutContext {
   /** `unbuilt`: why there is no snapshot of a cluster that has no etcd. */
   snapshot: Snapshot | { unbuilt: string };
   locks: Finding[];
-  /** Undefined when Proxmox does not answer. The snapshot reports that. */
+  /** Undefined without Proxmox, or when it does not answer. The snapshot reports that. */
   token: TokenAccess | undefined;
   halfMade: HalfMade[];
   /** Addresses of the current and the planned control planes. */
@@ -50,7 +51,8 @@ export function isKubernetesUp({ snapshot }: Pick<RolloutContext, 'snapshot'>): 
 }
 
 async function readToken(stack: Stack, config: StackConfig): Promise<TokenAccess | undefined> {
-  const vmIds = planCluster(config).nodes.map(({ vmId }) => vmId);
+  if (!hasProxmox(config)) return undefined;
+  const vmIds = planCluster(config).nodes.flatMap(({ vmId, metal }) => (metal ? [] : vmId));
   try {
     return await planPorts(stack).readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds);
   } catch (error) {

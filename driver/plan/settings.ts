@@ -6,9 +6,11 @@ import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, VM_TYPE } fro
 import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { configurationsOf, type NextConfiguration } from './machines/render';
-import { byReplacementOrder, plannedNode, type PlannedNode, type PlannedSettings, type RollPlan } from './plan';
+import { plannedNode, type PlannedNode, type PlannedSettings, type RollPlan } from './plan';
 import type { RolloutContext } from './rolloutContext';
 import { propertyOf, systemDiskGrowth, vmChangeOf } from './vmChange';
+import { foundNode } from '../../config/adopted';
+import { replacementOrder } from '../../config/plan';
 
 /**
  * Finds the settings that change on each node that may keep its VM, and the gentlest method for them. A node with such
@@ -29,8 +31,9 @@ export async function withSettings(
   for (const [name, resources] of groupedBy(plan.changes ?? [], ({ node = '' }) => node)) {
     const planned = nodes.find((node) => node.name === name);
     if (name === '' || (planned && !mayKeepVm(planned))) continue;
-    const stored =
-      config.adopted.nodes[name]?.keepConfiguration === true ? undefined : appliedConfiguration(state, name);
+    // No replacement ever ends the adoption of a node without a VM. Its first new release or boot patch does.
+    const adopted = config.nodes[name]?.metal ? foundNode(config, name) : config.adopted.nodes[name];
+    const stored = adopted?.keepConfiguration === true ? undefined : appliedConfiguration(state, name);
     const configuration = await changedSettings(name, resources, stored, render);
     // In the middle of a Kubernetes update, its next part brings the settings with it.
     if (planned?.kubernetes && configuration.includes('cluster.apiServer') && hasNewApiServer(stored, planned))
@@ -44,7 +47,7 @@ export async function withSettings(
     }
   }
   const inPlace = plan.inPlace.filter(({ node = '' }) => !moved.has(node));
-  return { ...plan, nodes: nodes.sort(byReplacementOrder), inPlace };
+  return { ...plan, nodes: nodes.sort(replacementOrder), inPlace };
 }
 
 /** With the release that the node runs: a new release is another change, with its own health gate. */

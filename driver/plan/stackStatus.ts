@@ -40,13 +40,15 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
 
 /** Leaves out nodes of a rollout in progress, and those that are not in the cluster yet. */
 export async function stoppedVms(
-  nodes: Pick<NodePlan, 'name' | 'vmId'>[],
+  nodes: Pick<NodePlan, 'name' | 'vmId' | 'metal'>[],
   { nodes: current, lease }: Pick<ClusterState, 'nodes' | 'lease'>,
   proxmox: Pick<ProxmoxClient, 'list'>,
 ): Promise<string[]> {
   const silent = nodes.filter(
-    ({ name }) =>
-      current.some((node) => node.name === name && !node.ready) && !lease?.inProgress.some(({ node }) => node === name),
+    ({ name, metal }) =>
+      !metal &&
+      current.some((node) => node.name === name && !node.ready) &&
+      !lease?.inProgress.some(({ node }) => node === name),
   );
   if (silent.length === 0) return [];
   const vms = await proxmox.list().catch((error: unknown) => messageOf(error));

@@ -16,12 +16,12 @@ type Accepts = (address: string, port: number) => Promise<boolean>;
  * if its stack file is a copy, the cluster of the original would lose the address of its API.
  */
 export async function usedAddresses(
-  changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress'>[],
+  changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress' | 'metal'>[],
   { cluster, nodes }: { cluster: { vip?: string | undefined }; nodes: object },
   accepts: Accepts = acceptsConnection,
 ): Promise<Finding[]> {
-  // The VM of an interrupted first join may answer itself.
-  const added = changes.filter(({ action, vmName }) => action === 'add' && vmName === undefined);
+  // The VM of an interrupted first join may answer itself. A machine without a VM must answer, and is known by its UUID.
+  const added = changes.filter(({ action, vmName, metal }) => action === 'add' && vmName === undefined && !metal);
   const moved = changes.filter(({ address, vmAddress = address }) => vmAddress !== address);
   const isFirstBuild = Object.keys(nodes).every((node) => added.some(({ name }) => name === node));
   const owners = isFirstBuild ? [...added, { name: 'cluster.vip', address: cluster.vip }] : [...added, ...moved];

@@ -1,8 +1,8 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import semver from 'semver';
 import { excuse, type Exception } from '../../config/exceptions';
-import { isControlPlane, talosOf, type Change } from '../engine/changes';
-import { NODE_READY_TYPE, VM_TYPE } from '../engine/state';
+import { isControlPlane, metalIn, talosOf, type Change } from '../engine/changes';
+import { IDENTITY_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
 
 /** The pending changes of a preview. */
 export interface Upcoming {
@@ -35,7 +35,9 @@ export interface ChangePolicy {
 const SECRETS = 'talos:machine/secrets:Secrets';
 const BUCKET = /^aws:s3\/bucket(V2)?:/;
 
-const nodeVm = ({ type, node }: Change) => type === VM_TYPE && node !== undefined;
+/** The identity of a node without a VM is created and deleted when its VM would be. */
+const nodeVm = ({ type, node, before, after }: Change) =>
+  type === IDENTITY_TYPE ? metalIn(after ?? before) !== undefined : type === VM_TYPE && node !== undefined;
 const isDeleted = ({ ops }: Change) =>
   ops.some((op) => op === 'delete' || op === 'delete-replaced' || op === 'replace');
 const isReplaced = ({ ops }: Change) => ops.some((op) => /replace/.test(op));
@@ -157,8 +159,10 @@ type Inputs = Record<string, unknown> | undefined;
 
 function versions({ type, node, before, after }: Change, changes: Change[]): Versions[] {
   if (!before || !after) return [];
-  if (type === NODE_READY_TYPE)
-    return [['Kubernetes', releaseOf(before, 'kubernetes'), releaseOf(after, 'kubernetes')]];
+  if (type === NODE_READY_TYPE) {
+    const talos: Versions[] = metalIn(after) ? [['Talos', releaseOf(before, 'talos'), releaseOf(after, 'talos')]] : [];
+    return [...talos, ['Kubernetes', releaseOf(before, 'kubernetes'), releaseOf(after, 'kubernetes')]];
+  }
   if (type !== VM_TYPE || node === undefined) return [];
   // With a new schematic, the description is still unknown. NodeReady has the release anyway.
   const gate = changes.find((other) => other.type === NODE_READY_TYPE && other.node === node);

@@ -15,6 +15,7 @@ import type { ReplacementOptions } from './update';
 import { findingLines } from '../show/plan';
 import { clusterPorts } from '../engine/ports';
 import { proxmoxToken } from '../engine/access';
+import { hasProxmox } from '../../config/metal';
 
 /**
  * Checks and logs what the plan will meet, before anything is changed.
@@ -37,6 +38,7 @@ export async function findBlockers(
 
 /** @throws CommandError with every privilege that the API token lacks. Call it before the first change. */
 export async function refuseMissingPrivileges(token: string, config: StackConfig): Promise<void> {
+  if (!hasProxmox(config)) return;
   const access = await readTokenAccess(config.proxmox.endpoint, token, []).catch((error: unknown) => {
     if (!(error instanceof ProxmoxError)) throw error;
     throw noAccess(error, token, config.proxmox.endpoint);

@@ -50,6 +50,7 @@ async function methodOf(options: ReplacementOptions, node: PlannedNode): Promise
 export function replacements(options: ReplacementOptions, nodes: PlannedNode[]): Method[] {
   return Replacement.together(options, nodes).map((method, index) => {
     const node = nodes[index] as PlannedNode;
+    if (node.metal) return method;
     return withRollback(method, options, node, (run, { withoutApi }) =>
       withoutApi && !method.hasCreatedVm
         ? 'an earlier run has created its VM, which may have data by now'

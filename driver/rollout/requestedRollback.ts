@@ -2,7 +2,7 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { Slot } from '../../config/schema';
-import { planRoll } from '../plan/plan';
+import { planRoll, type PlannedNode } from '../plan/plan';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
@@ -15,6 +15,8 @@ import { forRollback, otherSlot, rollBack } from './rollback';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
 import { noWayBack, talosRollback } from './wayBack';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { recordInState } from './methods/recordInState';
 
 /** Gives a node the release of the other slot. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -62,6 +64,7 @@ async function methodFor(
   const { stack, policyPacks } = options;
   const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
   const node = plan.nodes.find((one) => one.name === name);
+  if (node?.metal) return inPlace(options, node, slot);
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
@@ -75,6 +78,34 @@ async function methodFor(
   const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
   if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}: nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
+  if ((await stackConfig(stack)).nodes[name]?.metal)
+    throw new Blocked(
+      `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
+        `its boot menu, and run ${proxOps('abort')}.`,
+    );
   const { vm } = await readProgress(stack, name);
   return methodFor(options, name, slot, to, vm ? [vm.urn] : []);
+}
+
+/** A node without a VM gets the Talos of the other slot from its installer. @throws Blocked if Kubernetes differs, too. */
+async function inPlace(
+  options: ReplacementOptions,
+  node: PlannedNode,
+  slot: Slot,
+): Promise<{ method: Method; from: string }> {
+  const { name, to, kubernetes } = node;
+  if (kubernetes)
+    throw new Blocked(
+      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it has no VM to replace. Nothing was changed. To go ` +
+        `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}.`,
+    );
+  const running = await runningNode(options.stack, name);
+  const { release } = running.inputs;
+  const previous = { ...(running.joined ?? release), talos: to };
+  const method: Method = talosRollback(options, { ...running, joined: previous }, release);
+  // The state gets the schematic that was installed, not a newer one of the stack file.
+  const run = { slots: { [name]: slot }, changedInPlace: { [name]: { release: previous } } };
+  const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), run };
+  method.record = () => recordInState(options, running.planned, node, recorded);
+  return { method, from: release.talos };
 }

@@ -31,6 +31,7 @@ import { rollOut } from './rollOut';
 import { plannedComponents } from './talosManifests';
 import { contextOf, type RollOptions } from './update';
 import { configureBlocked, configureFirst, urgentConfigurations } from './urgentConfigurations';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
 /** `began`: the time limit counts from there, also if the run plans again. */
 type Request = RollOptions & { began: number };
@@ -82,6 +83,7 @@ export async function roll(options: RollOptions): Promise<ExitCode> {
 async function readPlanning(options: Request): Promise<Planning> {
   const { stack, replace = [] } = options;
   await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
+  await refuseWithoutVm(stack, replace);
   const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
     throw error;
@@ -230,6 +232,16 @@ function deadlineOf({ options: { stack, timeLimit, began, unattended }, context,
 async function confirm({ options, plan, nodes }: Planning): Promise<Agenda | undefined> {
   await enforceChangePolicies(options, plan, nodes);
   return (await options.confirm({ ...plan, nodes })) ? undefined : [NOT_CONFIRMED];
+}
+
+async function refuseWithoutVm(stack: Stack, replace: string[]): Promise<void> {
+  const { nodes } = await stackConfig(stack);
+  const name = replace.find((one) => nodes[one]?.metal);
+  if (name === undefined) return;
+  throw new Blocked(
+    `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it anew, remove it from the stack file ` +
+      `and run ${proxOps('roll')}, then reset the machine and add it again.`,
+  );
 }
 
 /** Without this check, a misspelt node name would end as "nothing to do". */

@@ -19,7 +19,7 @@ type Config = Pick<StackConfig, 'rollout' | 'adopted' | 'nodes'>;
 
 /**
  * Decides how each node is changed: new settings and patch releases in place, a minor or major release by a replacement, a
- * major release only when the user approved it. The only control plane keeps its VM when it can: a replacement interrupts
+ * major release only when the user approved it. A node without a VM is always changed in place. The only control plane keeps its VM when it can: a replacement interrupts
  * the Kubernetes API for longer. A node that keeps its VM gets one entry for each kind of change, so that a failure has one
  * cause and one way back.
  * @throws CommandError with every node for which the strategy is not possible.
@@ -88,6 +88,7 @@ function settingsOrder(entries: PlannedNode[]): PlannedNode[] {
 /** Why a node that could both keep its VM and be replaced gets the one or the other. */
 function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string[] {
   if (node.action !== 'replace' || node.forced !== undefined || node.needsReplacement.length > 0) return [];
+  if (node.metal) return ['it has no VM'];
   if (wanted !== 'auto') return [`the strategy is ${wanted}`];
   if (differenceOf(node) === 'patch') return ['a patch release is installed in place'];
   if (chosen === 'in-place') return ['the only control plane keeps its VM, so that the API is down for less time'];
@@ -95,6 +96,7 @@ function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string
 }
 
 function strategyFor(node: PlannedNode, strategy: Strategy, { nodes }: Pick<StackConfig, 'nodes'>): Strategy {
+  if (node.metal) return 'in-place';
   if (strategy !== 'auto' || node.role !== 'controlplane') return strategy;
   const controlPlanes = Object.values(nodes).filter(({ role }) => role === 'controlplane');
   const keepsVm = node.kubernetes?.alone === true || node.needsReplacement.length === 0;
@@ -124,7 +126,8 @@ function inParts(nodes: PlannedNode[]): PlannedNode[] {
 
 /** The new Kubernetes version is part of the machine configuration, which `keepConfiguration` protects from changes. */
 function keptConfiguration(node: PlannedNode, strategy: Strategy, { nodes }: StackConfig['adopted']): string[] {
-  if (!node.kubernetes || !isInPlace(node, strategy) || nodes[node.name]?.keepConfiguration !== true) return [];
+  if (node.metal || !node.kubernetes || !isInPlace(node, strategy) || nodes[node.name]?.keepConfiguration !== true)
+    return [];
   return [
     `${node.name}: Kubernetes ${node.kubernetes?.to ?? ''} needs a change of the machine configuration, which the stack ` +
       `file forbids. Remove adopted.nodes.${node.name}.keepConfiguration from it, or replace the node first.`,
@@ -145,7 +148,7 @@ function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean
   const difference = differenceOf(node);
   if (difference === 'major' && !approveMajor)
     return [`${name}: Talos ${from} -> ${to} is a new major release. To approve it: --approve-major`];
-  if (strategy !== 'in-place' || node.kubernetes?.alone === true) return [];
+  if (node.metal || strategy !== 'in-place' || node.kubernetes?.alone === true) return [];
   if (needsReplacement.length > 0)
     return [
       `${name}: it cannot keep its VM for this change: ${needsReplacement.join(', ')}. ` +

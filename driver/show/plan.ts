@@ -243,7 +243,7 @@ function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
   const rows = planned.map(({ name, role, vmId, from, to, action, why }, index) => {
     const { ms } = expected[name] ?? {};
     const expectedText = ms === undefined ? 'unknown' : duration(ms);
-    return [`${index + 1}`, name, role, `${vmId ?? ''}`, fromTo(from, to), action, reasonsText(why), expectedText];
+    return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(why), expectedText];
   });
   return markdownTable(['', 'Node', 'Role', 'VM', 'Talos', 'Action', 'Why', 'Expected'], rows);
 }

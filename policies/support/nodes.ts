@@ -22,6 +22,8 @@ export interface Node {
   urn: string;
   resources: PolicyResource[];
   vm: Vm | undefined;
+  /** Its role, if the stack file says that it has no VM. */
+  metal: 'controlplane' | 'worker' | undefined;
 }
 
 /** Sorted, because the engine lists resources in another order each time. */
@@ -48,7 +50,12 @@ export function nodes(stack: StackValidationArgs): Node[] {
   for (const resource of stack.resources) below.get(resource.parent?.urn ?? '')?.push(resource);
   return stack.resources
     .filter((resource) => resource.type === NODE)
-    .map(({ urn, name }) => ({ urn, name, resources: below.get(urn) ?? [], vm: vms.get(urn) }));
+    .map(({ urn, name }) => ({ urn, name, resources: below.get(urn) ?? [], vm: vms.get(urn), metal: metalRole(name) }));
+}
+
+function metalRole(name: string): Node['metal'] {
+  const node = stackFacts()?.nodes[name];
+  return node?.metal && node.role;
 }
 
 function ownerName(resource: PolicyResource): string {

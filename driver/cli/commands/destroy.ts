@@ -23,6 +23,8 @@ import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { projectFrom, type RunOptions } from './options';
+import { hasProxmox } from '../../../config/metal';
+import { refuseRunningMachines } from '../../features/destroy/metal';
 
 export interface DestroyCommandOptions extends RunOptions {
   yes?: boolean;
@@ -45,10 +47,12 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const held = await heldSecrets(stack);
   if (options.secretsCopy !== undefined && options.recipient === undefined && !deletesSecrets)
     await checkExisting(held, resolve(options.secretsCopy));
+  await refuseRunningMachines(stack);
   const teardown = await planTeardown(stack, config);
   const { machines, scope } = teardown;
   const vmIds = deletedVms(teardown);
-  refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
+  if (hasProxmox(config))
+    refuseUndeletable(await readTokenAccess(config.proxmox.endpoint, await proxmoxToken(stack), vmIds), vmIds);
   const [sources, disks] = await Promise.all([
     surveyOf(stack, config),
     keptDisks(config, machines, () => clusterAccess(stack, config)),

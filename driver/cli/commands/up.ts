@@ -23,6 +23,7 @@ import { readState } from '../../engine/state';
 import { projectFrom, type RunOptions } from './options';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { stepText } from '../../show/resourceWords';
+import { hasProxmox } from '../../../config/metal';
 
 export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
@@ -37,7 +38,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
     if (isNew) requireBootstrapFiles(config, project.directory);
     await refuseMissingPrivileges(token, config);
-    if (isNew) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
+    if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };

@@ -9,6 +9,7 @@ import { type StackState, VM_TYPE } from '../state';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../ports';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
 export interface ProxmoxVms {
   proxmox: ProxmoxClient;
@@ -19,6 +20,11 @@ export interface ProxmoxVms {
 export async function readVms(stack: Stack, state: StackState): Promise<ProxmoxVms | undefined> {
   if (!state.resources().some(({ type }) => type === VM_TYPE)) return undefined;
   const { endpoint } = (await stackConfig(stack)).proxmox;
+  if (endpoint === '')
+    throw new Blocked(
+      'The stack still has VMs or templates, which cannot be deleted without `proxmox` in the stack file. Nothing was ' +
+        `changed. Keep that section until ${proxOps('roll')} has deleted them.`,
+    );
   const proxmox = clusterPorts(stack).proxmox(endpoint, await proxmoxToken(stack));
   try {
     return { proxmox, vms: await machines(proxmox.writer) };
@@ -60,7 +66,7 @@ export async function runningElsewhere(
   const exists = ({ vmId }: NodeTarget): boolean => vms.some(({ vmid }) => vmid === vmId);
   // Another node may have got the address of a deleted one.
   const addresses = nodes.filter(exists).map(({ address }) => address);
-  const missing = nodes.filter((node) => !exists(node) && !addresses.includes(node.address));
+  const missing = nodes.filter((node) => !node.metal && !exists(node) && !addresses.includes(node.address));
   const answers = missing.map(({ address }) =>
     ask(address).then(
       () => true,

@@ -42,6 +42,7 @@ export function restoreState(
 
 /** A node leaves with the token that it has in the state, which Proxmox may no longer accept. */
 export function withToken(state: Deployment, old: string, current: string): Deployment {
+  if (old === '') return state;
   return JSON.parse(JSON.stringify(state).replaceAll(old, () => current)) as Deployment;
 }
 

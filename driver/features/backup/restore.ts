@@ -69,7 +69,10 @@ export async function restore(project: Project, archive: Archive, report: Report
     const state = withToken(existing ?? archive.state, archive.access.proxmoxToken, proxmox.token);
     const survey = existing ? await compare(existing) : sinceBackup;
     const current = withMachines(state, survey, planCluster(await stackConfig(stack)));
-    const isGone = !answers && survey.added.length === 0 && survey.nodes.every(({ found }) => found === 'gone');
+    // No one can confirm that a machine without a VM has lost its etcd: it may only be off.
+    const mayHaveEtcd = planCluster(config).controlPlanes.some(({ metal }) => metal);
+    const isGone =
+      !answers && !mayHaveEtcd && survey.added.length === 0 && survey.nodes.every(({ found }) => found === 'gone');
     // An interrupted replacement of the only control plane has a newer etcd.
     if (isGone && savedEtcd(stack, config) === undefined) {
       result.machines = 'gone';

@@ -17,6 +17,7 @@ import type { Session } from '../../run/session';
 import { stateEntries } from '../secrets/held';
 import { type Machine, machinesOf } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
+import { hasProxmox } from '../../../config/metal';
 
 export interface TeardownPlan {
   machines: Machine[];
@@ -79,7 +80,7 @@ export async function tearDown(stack: Stack, config: StackConfig, session: Sessi
   const { log, signal } = session;
   const wait = { clock: realClock, signal, report: log.progress };
   await waitForLocks(proxmox, vmIds, wait);
-  await removeMemberships(proxmox.memberships, vmIds, wait);
+  if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);
   const progress = new ClusterProgress(session.log, runNodes(config), 'delete VM');
   await destroy(
     stack,

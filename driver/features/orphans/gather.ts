@@ -15,6 +15,7 @@ import { ask, type Evidence, type Guest, noEvidence, noteGuests, type Volume } f
 /** Reads every host, guest and job of the Proxmox cluster. Changes nothing and never throws. */
 export async function gather(proxmox: ProxmoxClient): Promise<Evidence> {
   const found = noEvidence();
+  if (proxmox.endpoint === '') return found;
   const rows = await ask(found, 'the cluster', () => proxmox.get<ResourceRow[]>('/cluster/resources'));
   const hosts = (rows ?? []).filter(({ type }) => type === 'node');
   noteGuests(found, 'the cluster', rows ?? []);

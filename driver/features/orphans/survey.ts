@@ -15,6 +15,7 @@ import { judgeMembers } from './judgeMembers';
 import { byKind, type Survey } from './leftover';
 import { ownOf } from './own';
 import { stalePci } from './pciMappings';
+import { hasProxmox } from '../../../config/metal';
 
 export interface Surveyed {
   stack: Stack;
@@ -45,7 +46,7 @@ export async function survey(
       (await connect(await clusterAccess(stack, config), realClock, { patient: false })).kubernetes;
     const gone = goneMachines(members, history.keys(), proxmox, own);
     parts.push(
-      await stalePci(client, proxmox, mappings),
+      ...(hasProxmox(config) ? [await stalePci(client, proxmox, mappings)] : []),
       await staleRecords(gone, { kubernetes, nameservers: config.cluster.nameservers }),
     );
   }

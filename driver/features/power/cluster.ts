@@ -28,7 +28,7 @@ export async function shutDownCluster(run: PowerRun, seconds: number): Promise<E
 
 /** Starts control planes, then workers, and waits until the cluster is healthy. */
 export async function startCluster(run: PowerRun): Promise<ExitCode> {
-  if (run.access.talosconfig === '' || run.access.proxmoxToken === '')
+  if (run.access.talosconfig === '' || (run.access.proxmoxToken === '' && run.access.proxmoxEndpoint !== ''))
     throw new Blocked(
       `Expected a talosconfig and a Proxmox token, found no ${run.access.talosconfig === '' ? 'talosconfig' : 'token'}. ` +
         'Nothing was changed. Next: pass --talosconfig FILE, and set PROXMOX_VE_API_TOKEN',

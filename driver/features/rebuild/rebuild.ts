@@ -141,7 +141,8 @@ export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: st
       host,
       slots: dataDisks.map(({ slot }) => slot),
     }));
-  return withDataDisk(api, users);
+  const ownDisks = nodes.filter((name) => config.nodes[name]?.metal?.dataDisks.length);
+  return [...(await withDataDisk(api, users)), ...ownDisks];
 }
 
 async function build(options: RebuildOptions, nodes: RunNode[], session: Session): Promise<void> {

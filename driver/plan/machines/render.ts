@@ -64,7 +64,7 @@ export async function render(
       config,
       node,
       secrets,
-      patchLayers(config, node, installerImage(config, schematic, node.release.talos)),
+      patchLayers(config, node, installerImage(config, schematic, node.release.talos, node.metal)),
     );
   } catch (error) {
     if (!(error instanceof TalosRefusal)) throw error;

@@ -15,6 +15,7 @@ import { changesSettings } from '../settings';
 import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
+import { hasProxmox } from '../../../config/metal';
 
 /** A setting that the rollout changes. It has no secret. */
 export interface MachineDifference {
@@ -51,7 +52,7 @@ export async function machineReport(
 ): Promise<MachineReport> {
   const { config, snapshot, token } = context;
   const report: MachineReport = { differences: [], findings: [] };
-  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;
+  if ((!token && hasProxmox(config)) || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;
   const { nodes, lease } = snapshot.kubernetes.value;
   let sources: (Sources & NicSources) | undefined;
   // One at a time, because each starts three talosctl processes.

@@ -27,7 +27,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
     throw new CommandError(`Expected the schematic '${planned.variant}' in the stack's state, found none.`);
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
-  const image = installerImage(config, schematic, release.talos);
+  const image = installerImage(config, schematic, release.talos, planned.metal);
   const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image);
   method.record = async () => {
     await recordInState(options, planned, node, {
@@ -44,6 +44,8 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
 export async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
   const { name, part, kubernetes } = node;
   options.log.progress(node.why.join('; '), name);
+  // Its entry would apply again in a rollback, and keep the configuration with the new Kubernetes.
+  if (node.metal) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
   const what = `Kubernetes ${running.planned.release.kubernetes}`;

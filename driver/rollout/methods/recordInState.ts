@@ -5,6 +5,7 @@ import type { PlannedNode } from '../../plan/plan';
 import { CommandError, messageOf } from '../../run/exit';
 import { policyPacksFor } from '../policyChecks';
 import { applyUpdate, type ReplacementOptions } from '../update';
+import { filePorts, stackFileOf } from '../../stack/stackFile';
 
 interface Recorded {
   /** What the node runs now, in words. */
@@ -35,6 +36,7 @@ export async function recordInState(
       policyPacks,
       isBetweenChanges: keepsRelease,
     });
+    if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then: ${again}`;
     throw new CommandError(`${messageOf(error)}\n${next}`);

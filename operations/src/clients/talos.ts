@@ -45,7 +45,15 @@ const KILL_AFTER = 2_000;
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
   TalosCli,
-  'clientOf' | 'discovered' | 'linkAddresses' | 'links' | 'recoverEtcd' | 'secretsOf' | 'specs' | 'usedBytes'
+  | 'clientOf'
+  | 'discovered'
+  | 'linkAddresses'
+  | 'links'
+  | 'recoverEtcd'
+  | 'secretsOf'
+  | 'specs'
+  | 'systemUuid'
+  | 'usedBytes'
 >;
 
 /** The part of the Talos API that starts etcd from a snapshot. */
@@ -71,6 +79,17 @@ export class TalosCli {
   async maintenanceStatus(address: string): Promise<output.MachineStatus> {
     const args = ['get', 'machinestatus', '-o', 'json', '--insecure', '--nodes', address];
     return answered(output.parseMachineStatus(await this.spawn(args, QUICK)), address, 'machine status');
+  }
+
+  /** The SMBIOS UUID of a machine of this cluster, or of one in maintenance mode. Lower case. */
+  async systemUuid(address: string): Promise<string> {
+    const args = ['get', 'systeminformation', '-o', 'json'];
+    const text = await this.run(address, args, QUICK).catch((error: unknown) => {
+      if (!(error instanceof TalosError) || error.trouble !== 'foreign') throw error;
+      return this.spawn([...args, '--insecure', '--nodes', address], QUICK);
+    });
+    const [found] = output.parseObjects<{ spec?: { uuid?: string } }>(text);
+    return answered(found?.spec?.uuid, address, 'UUID').toLowerCase();
   }
 
   async extensions(address: string): Promise<output.Extension[]> {

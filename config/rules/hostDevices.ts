@@ -1,0 +1,45 @@
+import { dataDisksOf, isSatellite } from '../placement';
+import { Problem } from '../problem';
+import type { NodeConfig, StackConfig } from '../schema';
+import { installDisk, systemDiskSlot, vmArgumentsOf } from '../vmArguments';
+import { nodesOf, rule, type Rule } from './rule';
+
+type Part = Pick<StackConfig, 'proxmox' | 'roles'>;
+
+/** Piraeus makes a storage pool of these devices on every node with a satellite. */
+export const HOST_DEVICE_RULES: Rule[] = [
+  rule(['addons', 'linstor', 'proxmox', 'roles', 'nodes'], (config) =>
+    config.addons.linstorHostDevices.flatMap((device, index) => {
+      const satellites = nodesOf(config).filter(([, node]) => isSatellite(config, node));
+      const namesWith = (kind: Kind): string =>
+        satellites.flatMap(([name, node]) => (kindOf(config, node, device) === kind ? name : [])).join(', ');
+      const [system, absent] = [namesWith('system'), namesWith('absent')];
+      if (system === '' && absent === '') return [];
+      const found = system === '' ? `which is no data disk of ${absent}` : `the system disk of ${system}`;
+      const expected = 'a data disk that every LINSTOR node has';
+      return [new Problem(['addons', 'linstorHostDevices', index], expected, `${device}, ${found}`)];
+    }),
+  ),
+];
+
+type Kind = 'system' | 'data' | 'absent';
+
+function kindOf(config: Part, node: NodeConfig, device: string): Kind {
+  const { metal } = node;
+  if (metal?.dataDisks.includes(device)) return 'data';
+  const vm = vmArgumentsOf(config, node);
+  const system = metal?.installDisk ?? installDisk(vm);
+  const partition = device.startsWith(system) && /^(p|-part)?\d+$/.test(device.slice(system.length));
+  if (device === system || partition) return 'system';
+  if (metal) return 'absent';
+  const slots = dataDisksOf(config, node).map(({ slot }) => slot);
+  // A link in /dev/disk/by-id ends with the slot or the serial number of its disk.
+  const link = /(?:-scsi(\d+)|_data(\d*))$/.exec(device);
+  const slot = link ? Number(link[1] ?? (link[2] || 1)) : undefined;
+  if (slot === 0 && systemDiskSlot(vm) === 'scsi0') return 'system';
+  if (slot !== undefined) return slots.includes(slot) ? 'data' : 'absent';
+  // A controller that is passed through brings disks that the stack file does not list. Other links cannot be checked.
+  if (node.pci.length + node.usb.length > 0 || !/^\/dev\/([sv]d[a-z]|nvme\d+n\d+)$/.test(device)) return 'data';
+  const first = 'a'.charCodeAt(0) + (system === '/dev/sda' ? 1 : 0);
+  return slots.some((_, index) => device === `/dev/sd${String.fromCharCode(first + index)}`) ? 'data' : 'absent';
+}

@@ -7,7 +7,19 @@ import { metalNodeShape } from '../shapes/nodes';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
 
 /** All other keys of a node describe its VM. */
-const OF_ANY_MACHINE = ['role', 'metal', 'address', 'variant', 'uuid', 'mac', 'release', 'labels', 'taints', 'patches'];
+const OF_ANY_MACHINE = [
+  'role',
+  'metal',
+  'address',
+  'ipv6',
+  'variant',
+  'uuid',
+  'mac',
+  'release',
+  'labels',
+  'taints',
+  'patches',
+];
 
 /** Nodes without a VM. */
 export const METAL_RULES: Rule[] = [

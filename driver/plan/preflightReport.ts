@@ -106,7 +106,9 @@ export async function preflightReport(
 function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token, snapshot }: RolloutContext): Finding[] {
   if (!token) return [];
   const replaced = nodes.filter((node) => node.action !== 'add' && !keepsVm(node));
-  const needed = replaced.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}));
+  const needed = replaced.flatMap(({ vmId }) =>
+    membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version),
+  );
   const hosts = 'proxmox' in snapshot && 'value' in snapshot.proxmox ? snapshot.proxmox.value.hosts : undefined;
   return [
     ...missingPrivileges(token, [...neededPrivileges(config), ...needed]),

@@ -68,10 +68,14 @@ export function on(path: string, privileges: string): Needed[] {
 }
 
 /** Privileges to remove a VM from HA, replication and its pool, and to add its replacement to them. */
-export function membershipNeeds(vmId: number, { ha, replication, pool }: Memberships): Needed[] {
+export function membershipNeeds(vmId: number, { ha, replication, pool }: Memberships, version = ''): Needed[] {
+  // VM.Replicate came with Proxmox VE 9.
+  const replicate = version.startsWith('8.')
+    ? on('/storage', 'Datastore.Allocate')
+    : on(`/vms/${vmId}`, 'VM.Replicate');
   return [
     ...(ha ? on('/', 'Sys.Console') : []),
-    ...(replication ? on(`/vms/${vmId}`, 'VM.Replicate') : []),
+    ...(replication ? replicate : []),
     ...(pool === undefined ? [] : on(`/pool/${pool}`, 'Pool.Allocate')),
   ];
 }
@@ -106,12 +110,15 @@ export interface TokenAccess {
   id: string;
   granted: Permissions;
   memberships: Map<number, Memberships>;
+  /** The version of Proxmox VE, which decides what some privileges are called. */
+  version?: string;
 }
 
 /** @throws ProxmoxError when Proxmox does not answer. */
 export async function readTokenAccess(endpoint: string, token: string, vmIds: number[]): Promise<TokenAccess> {
   const proxmox = new ProxmoxClient(endpoint, token);
-  const [granted, memberships] = await Promise.all([
+  const [{ version }, granted, memberships] = await Promise.all([
+    proxmox.get<{ version: string }>('/version'),
     proxmox.get<Permissions>('/access/permissions'),
     proxmox.memberships.readAll(vmIds).catch((error: unknown) => {
       // The token lacks Sys.Audit. `missingPrivileges` reports that.
@@ -119,7 +126,7 @@ export async function readTokenAccess(endpoint: string, token: string, vmIds: nu
       throw error;
     }),
   ]);
-  return { id: token.split('=')[0] ?? '', granted, memberships };
+  return { id: token.split('=')[0] ?? '', granted, memberships, version };
 }
 
 /** One blocker for each path that lacks privileges. */

@@ -34,6 +34,7 @@ export async function prepareReal({ name, directory }: Target, options: UpOption
     directory: directory.path,
     base: NETWORK.base,
     durations: options.durations,
+    ...(options.proxmox && { proxmox: options.proxmox }),
     ...(options.plugins === 'installed' && { plugins: installedPlugins(projectDirectory(), process.env) }),
     tools: await ensureTools(['pulumi', 'talosctl', 'kubectl'], { progress: printProgress() }),
     real: await ensureParts((line) => process.stderr.write(`${line}\n`)),

@@ -3,6 +3,7 @@ import { installedPlugins } from '../daemon/installed-plugins.js';
 import type { LabOptions } from '../daemon/lab.js';
 import { alreadyRunning, commandFor, DEFAULT_NAME, labState } from '../daemon/record.js';
 import { ensureTools, printProgress, TOOL_NAMES } from '../../tools/index.js';
+import type { ProxmoxRelease } from '../world/inventory.js';
 import { LabNetwork } from '../world/network.js';
 import { projectDirectory, type Output, type Target } from './context.js';
 import { freeNetwork } from './free-network.js';
@@ -16,6 +17,7 @@ export interface UpOptions {
   durations: 'fastest' | 'realistic';
   plugins: 'emulated' | 'installed';
   machines?: 'emulated' | 'real';
+  proxmox?: ProxmoxRelease;
   stackFile?: string;
   foreground?: boolean;
 }
@@ -46,6 +48,7 @@ export async function prepare({ name, directory }: Target, options: UpOptions): 
     nodes,
     tools,
     ...(plugins && { plugins }),
+    ...(options.proxmox && { proxmox: options.proxmox }),
   };
 }
 

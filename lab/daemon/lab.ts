@@ -19,7 +19,7 @@ import type { ToolName } from '../../tools/index.js';
 import { launchersDirectory } from '../locations.js';
 import type { Parts } from '../real/parts/index.js';
 import type { Durations } from '../world/durations.js';
-import type { Inventory } from '../world/inventory.js';
+import type { Inventory, ProxmoxRelease } from '../world/inventory.js';
 import { LabNetwork } from '../world/network.js';
 import type { World } from '../world/world.js';
 
@@ -48,6 +48,7 @@ interface CommonOptions {
   durations: 'fastest' | 'realistic' | Durations;
   /** Absolute paths of the programs. */
   tools: Record<'pulumi' | 'talosctl' | 'kubectl', string>;
+  proxmox?: ProxmoxRelease;
   /** Provider plugins; emulated ones by default. */
   plugins?: InstalledPlugins;
   /** Value of PULUMI_STACK in the lab's environment; 'lab' by default. */
@@ -116,6 +117,7 @@ async function start(
 ): Promise<Lab> {
   const network = new LabNetwork(options.base);
   const inventory = options.inventory ?? productionInventory(network);
+  if (options.proxmox) inventory.release = options.proxmox;
   await checkPorts(network, inventory);
   const credentials = await resetDirectory(options, directory, closers);
   const parts = await compose({ ...options, directory, network, inventory, credentials }, closers);

@@ -11,7 +11,14 @@ type Row = Record<string, unknown>;
 /** Memory that the hypervisor itself uses. */
 const HOST_MEMORY = 4 * 2 ** 30;
 const ROOT_DISK = 100 * 2 ** 30;
-export const VERSION = { release: '9.1', version: '9.1.6', repoid: 'f8d3a2c1b0e94756' };
+const VERSIONS = {
+  '8.4': { release: '8.4', version: '8.4.21', repoid: '2c7be1a94d03f586' },
+  '9': { release: '9.1', version: '9.1.6', repoid: 'f8d3a2c1b0e94756' },
+};
+
+export function versionOf({ world }: Site): (typeof VERSIONS)['9'] {
+  return VERSIONS[world.inventory.release ?? '9'];
+}
 
 /** Seconds since the VM was started. */
 function uptimeOf(site: Site, vm: Vm): number {
@@ -145,7 +152,7 @@ export function hostStatus(site: Site, name: string): Row {
     swap: { total: 0, used: 0, free: 0 },
     rootfs: { total: ROOT_DISK, used: Math.floor(ROOT_DISK / 10), free: ROOT_DISK, avail: ROOT_DISK },
     ksm: { shared: 0 },
-    pveversion: `pve-manager/${VERSION.version}/${VERSION.repoid}`,
+    pveversion: `pve-manager/${versionOf(site).version}/${versionOf(site).repoid}`,
     kversion: 'Linux 6.17.2-1-pve',
     'boot-info': { mode: 'efi', secureboot: 0 },
   };

@@ -60,7 +60,7 @@ export class Site {
     readonly resolveImage: ResolveImage,
   ) {
     this.since = world.clock.now();
-    this.access = new Access(world.faults);
+    this.access = new Access(world.faults, world.inventory.release);
     this.hosts = new Hosts(world);
     this.volumes = new Volumes(world);
     this.tasks = new Tasks(world);

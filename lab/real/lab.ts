@@ -32,6 +32,7 @@ export function startRealLab(options: RealLabOptions): Promise<Pick<Closers, 'cl
   return inLabDirectory(options, async (directory, closers) => {
     const network = new LabNetwork(options.base);
     const inventory = realInventory(network);
+    if (options.proxmox) inventory.release = options.proxmox;
     const credentials = await resetDirectory(options, directory, closers);
     createLabProject({ directory: directory.project, repository: dirname(labRoot()), network, withoutStackFile: true });
     const cgroup = await openSandbox(directory, inventory, closers);

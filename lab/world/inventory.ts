@@ -1,5 +1,7 @@
 /** Hosts and storages of the emulated Proxmox cluster. */
 export interface Inventory {
+  /** The release of Proxmox VE. Default: 9. */
+  release?: ProxmoxRelease;
   hosts: ProxmoxHost[];
   storages: ProxmoxStorage[];
   /** The bridge that has the hosts' addresses. The others have none. */
@@ -7,6 +9,8 @@ export interface Inventory {
   /** The datacenter option `next-id`. */
   nextId?: { enforce?: 0 | 1; unique?: 0 | 1; lower?: number; upper?: number };
 }
+
+export type ProxmoxRelease = '8.4' | '9';
 
 export interface ProxmoxHost {
   name: string;

@@ -13,7 +13,9 @@ export function refuseUndeletable(token: TokenAccess, vmIds: number[]): void {
   const needed = vmIds.flatMap((vmId) => [
     ...on(`/vms/${vmId}`, 'VM.Allocate'),
     // No VM returns to its pool.
-    ...membershipNeeds(vmId, token.memberships.get(vmId) ?? {}).filter(({ path }) => !path.startsWith('/pool/')),
+    ...membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version).filter(
+      ({ path }) => !path.startsWith('/pool/'),
+    ),
   ]);
   const lines = missingPrivileges(token, needed).flatMap(findingLines);
   if (lines.length > 0)

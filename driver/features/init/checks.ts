@@ -1,19 +1,25 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import semver from 'semver';
 import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
 import { findingLines } from '../../show/plan';
 import { Refused } from './dialog';
 
-/** The first release with the privileges that the documented role has. */
-const OLDEST_PROXMOX = 9;
+/** The first release that downloads disk images to a storage with the content type `import`. */
+const OLDEST_PROXMOX = '8.4';
 
+/** The privileges that every release knows. */
 const ROLE =
   'VM.Allocate VM.Audit VM.Clone VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit VM.Config.Disk VM.Config.HWType ' +
-  'VM.Config.Memory VM.Config.Network VM.Config.Options VM.GuestAgent.Audit VM.Migrate VM.PowerMgmt Datastore.Allocate ' +
+  'VM.Config.Memory VM.Config.Network VM.Config.Options VM.Migrate VM.PowerMgmt Datastore.Allocate ' +
   'Datastore.AllocateSpace Datastore.AllocateTemplate Datastore.Audit Pool.Audit SDN.Use Sys.Audit Sys.Modify Mapping.Use';
 
-/** The commands that create an API token. The last one prints it. */
+/**
+ * The commands that create an API token. The last one prints it. Proxmox tells its release only to a token, so they must
+ * work on every release. On 8, reading the guest agent needs VM.Monitor, which also runs commands in guests: the role lacks it.
+ */
 export const CREATE_TOKEN = `pveum role add ProxOps --privs "${ROLE}"
+pveversion | grep -q manager/8 || pveum role modify ProxOps --append 1 --privs VM.GuestAgent.Audit
 pveum user add prox-ops@pve
 pveum acl modify / --users prox-ops@pve --roles ProxOps
 pveum user token add prox-ops@pve prox-ops --privsep 0`;
@@ -45,12 +51,14 @@ export async function checkProxmox(client: ProxmoxClient): Promise<void> {
   }
 }
 
-/** @throws CommandError if the release of Proxmox lacks privileges that the documented role has. */
+/** @throws CommandError if Proxmox is too old to build a cluster. */
 export async function refuseOldProxmox(client: ProxmoxClient): Promise<void> {
   const { version } = await client.get<{ version: string }>('/version');
-  if (Number.parseInt(version) >= OLDEST_PROXMOX) return;
-  const expected = `Expected Proxmox VE ${OLDEST_PROXMOX} or newer at ${client.endpoint}`;
-  throw refused(`${expected}, found ${version}. Upgrade it first.`);
+  if (semver.satisfies(semver.coerce(version) ?? '', `>=${OLDEST_PROXMOX}`)) return;
+  throw refused(
+    `${client.endpoint} runs Proxmox VE ${version}, which cannot download the disk images of Talos. ` +
+      `Upgrade it to ${OLDEST_PROXMOX} or newer.`,
+  );
 }
 
 /** These reasons may end with a command. */

@@ -1,6 +1,7 @@
 import type { Faults } from '../../world/faults.js';
+import type { ProxmoxRelease } from '../../world/inventory.js';
 import { PveError, refusal } from '../errors.js';
-import { DOCUMENTED, PRIVILEGES } from './privileges.js';
+import { DOCUMENTED, knownTo8, PRIVILEGES } from './privileges.js';
 
 /** One line of the access control list. */
 export interface AclEntry {
@@ -30,12 +31,19 @@ export class Access {
   ]);
   entries: AclEntry[] = [{ path: '/', type: 'user', ugid: USER, roleid: ROLE, propagate: 1 }];
 
-  constructor(private readonly faults: Faults) {}
+  constructor(
+    private readonly faults: Faults,
+    private readonly release: ProxmoxRelease = '9',
+  ) {
+    if (release === '9') return;
+    for (const [name, privileges] of this.roles)
+      this.roles.set(name, [...knownTo8(privileges), ...(name === 'Administrator' ? ['VM.Monitor'] : [])]);
+  }
 
   /** Effective privileges of a token on a path. As in Proxmox, an entry further down replaces inherited ones. */
   permissions(token: string, path: string): Permissions {
     const user = token.split('!')[0]!;
-    if (user === 'root@pam') return Object.fromEntries(PRIVILEGES.map((name) => [name, 1]));
+    if (user === 'root@pam') return Object.fromEntries(this.roles.get('Administrator')!.map((name) => [name, 1]));
     let effective: AclEntry[] = [];
     for (const above of pathsTo(path)) {
       const here = this.entries.filter(
@@ -66,7 +74,13 @@ export class Access {
   }
 
   /** @throws PveError 403, worded as in Proxmox. */
-  demand(token: string, needed: string): void {
+  demand(token: string, neededIn9: string): void {
+    const needed =
+      this.release === '9'
+        ? neededIn9
+        : neededIn9
+            .replace(/VM\.GuestAgent.*/, 'VM.Monitor')
+            .replace(/.* VM\.Replicate$/, '/storage Datastore.Allocate');
     if (!this.may(token, needed)) throw new PveError(403, `Permission check failed (${needed.replace(' ', ', ')})`);
   }
 

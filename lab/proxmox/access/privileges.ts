@@ -16,3 +16,8 @@ export const DOCUMENTED = [
   'Datastore.AllocateSpace Datastore.AllocateTemplate Datastore.Audit Pool.Audit SDN.Use Sys.Audit Sys.Modify',
   'Mapping.Use',
 ].flatMap((line) => line.split(' '));
+
+/** Proxmox VE 8 has VM.Monitor for the guest agent, and no privilege for replication. */
+export function knownTo8(privileges: readonly string[]): string[] {
+  return privileges.filter((name) => !/^VM\.(GuestAgent\.|Replicate$)/.test(name));
+}

@@ -1,12 +1,12 @@
 import { badParameters } from '../errors.js';
 import type { Route } from '../http/router.js';
-import { VERSION, hostResource, storageResource, vmResource } from '../reports.js';
+import { hostResource, storageResource, versionOf, vmResource } from '../reports.js';
 import type { Site } from '../site.js';
 
 const RESOURCE_TYPES = ['vm', 'storage', 'node', 'sdn', 'network'];
 
 export const clusterRoutes: Route[] = [
-  { method: 'GET', path: '/version', params: {}, run: () => VERSION },
+  { method: 'GET', path: '/version', params: {}, run: ({ site }) => versionOf(site) },
   {
     method: 'GET',
     path: '/cluster/resources',

@@ -1,5 +1,5 @@
-import { badParameters, refusal } from '../errors.js';
-import type { Params } from '../http/params.js';
+import { badParameters, PveError, refusal } from '../errors.js';
+import { Params } from '../http/params.js';
 import type { Route } from '../http/router.js';
 import { migrateVm } from '../vm/migrate.js';
 
@@ -60,8 +60,11 @@ export const membershipRoutes: Route[] = [
     method: 'DELETE',
     path: '/cluster/ha/resources/{sid}',
     params: { purge: 'flag?' },
-    run: ({ site, vars, params }) =>
-      site.memberships.removeHa(vars.sid!, params.optional('purge') === undefined || params.flag('purge')),
+    run: ({ site, vars, params }) => {
+      // Proxmox VE 8 has no rules, and so no option to purge them.
+      if (site.world.inventory.release === '8.4') Params.checked(params.raw, {});
+      site.memberships.removeHa(vars.sid!, params.optional('purge') === undefined || params.flag('purge'));
+    },
   },
   {
     method: 'GET',
@@ -76,7 +79,16 @@ export const membershipRoutes: Route[] = [
       }),
     ],
   },
-  { method: 'GET', path: '/cluster/ha/rules', params: {}, run: ({ site }) => site.memberships.rules },
+  {
+    method: 'GET',
+    path: '/cluster/ha/rules',
+    params: {},
+    run: ({ site }) => {
+      if (site.world.inventory.release === '8.4')
+        throw new PveError(501, "Method 'GET /cluster/ha/rules' not implemented");
+      return site.memberships.rules;
+    },
+  },
   {
     method: 'GET',
     path: '/cluster/replication',

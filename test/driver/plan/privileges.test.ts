@@ -6,7 +6,7 @@ import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from
 import { CREATE_TOKEN } from '../../../driver/features/init/checks';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { Access } from '../../../lab/proxmox/access/access';
-import { DOCUMENTED } from '../../../lab/proxmox/access/privileges';
+import { DOCUMENTED, knownTo8 } from '../../../lab/proxmox/access/privileges';
 import { Faults } from '../../../lab/world/faults';
 import type { Memberships } from '../../../operations/src/index';
 import { REPOSITORY } from '../../support/stack-files';
@@ -19,8 +19,10 @@ describe('the privileges of the Proxmox token', () => {
   it('are the same in the documentation and in the lab', () => {
     const text = readFileSync(join(REPOSITORY, 'docs/proxmox-token.md'), 'utf8').replaceAll('\\\n', ' ');
     for (const commands of [text, CREATE_TOKEN]) {
-      const listed = /pveum role add ProxOps --privs "([^"]+)"/.exec(commands)?.[1];
-      assert.deepEqual(listed?.split(/\s+/).sort(), [...DOCUMENTED].sort());
+      const everywhere = /pveum role add ProxOps --privs "([^"]+)"/.exec(commands)?.[1]?.split(/\s+/) ?? [];
+      const from9 = /^pveversion \| grep -q manager\/8 \|\| pveum role modify .* (\S+)$/m.exec(commands)?.[1];
+      assert.deepEqual(everywhere.toSorted(), knownTo8(DOCUMENTED).sort());
+      assert.deepEqual([...everywhere, from9].sort(), [...DOCUMENTED].sort());
     }
   });
 
@@ -30,6 +32,13 @@ describe('the privileges of the Proxmox token', () => {
       missingPrivileges({ id: TOKEN, granted: access.all(TOKEN) }, neededPrivileges(await production())),
       [],
     );
+  });
+
+  it('are sufficient as documented on Proxmox VE 8.4, also for a replicated VM', async () => {
+    const granted = new Access(new Faults(), '8.4').all(TOKEN);
+    const replicated = membershipNeeds(8001, { replication: [{ id: '8001-0' }] }, '8.4.21');
+    const needed = [...neededPrivileges(await production()), ...replicated];
+    assert.deepEqual(missingPrivileges({ id: TOKEN, granted }, needed), []);
   });
 
   it('are each reported when missing, with the path and the command that grants them', async () => {

@@ -1,7 +1,7 @@
 import { flag, member, text } from '../../protocol/read-value.js';
 import { Deadline, pause } from '../../protocol/timing.js';
 import type { PropertyMap, Value } from '../../protocol/values.js';
-import { isGone } from '../api.js';
+import { HttpError, isGone } from '../api.js';
 import type { Api } from '../api.js';
 import { boolSetting, isSet, setting } from './config.js';
 import type { VmConfig } from './config.js';
@@ -184,8 +184,11 @@ class VmReader {
     deadline: Deadline,
   ): Promise<decode.AgentInterface[] | undefined> {
     while (!deadline.passed) {
-      const interfaces = await this.vm.agentInterfaces().catch(() => []);
-      if (hasAddresses(interfaces, wanted)) return interfaces;
+      const interfaces = await this.vm
+        .agentInterfaces()
+        .catch((error: unknown) => (error instanceof HttpError && error.code === 403 ? undefined : []));
+      // The real provider does not ask again if the token may not read the agent.
+      if (!interfaces || hasAddresses(interfaces, wanted)) return interfaces;
       await pause(1, deadline);
     }
     return undefined;

@@ -233,6 +233,15 @@ describe('prox-ops init', () => {
     );
   });
 
+  it('accepts Proxmox VE 8.4 with its role, and asks only for privileges that it knows', async () => {
+    await start({ release: '8.4' });
+    const said = { ...usual(), 'API token': lab.cluster.byHand.makeToken('prox-ops@pve!ops') };
+    const { config } = await init({}, said);
+    assert.equal(config.proxmox.endpoint, endpoint());
+    lab.world.faults.set('privilege-missing', 'VM.Audit');
+    await refuses({}, said, /--append 1 --privs "VM\.Audit" /);
+  });
+
   it('refuses a token without privileges and shows how to grant them', async () => {
     await start();
     const token = lab.cluster.byHand.makeToken('prox-ops@pve!ops');
@@ -316,11 +325,11 @@ describe('prox-ops init', () => {
 
 describe('prox-ops init: release of Proxmox', () => {
   it('refuses an old one', async () => {
-    const answer = JSON.stringify({ data: { version: '8.4.1' } });
+    const answer = JSON.stringify({ data: { version: '8.3.5' } });
     const server = createServer((_, response) => void response.end(answer));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const client = new ProxmoxClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, TOKEN);
-    await assert.rejects(checkProxmox(client), /Expected Proxmox VE 9 or newer at .*, found 8\.4\.1\. Upgrade/);
+    await assert.rejects(checkProxmox(client), /runs Proxmox VE 8\.3\.5, .* Upgrade it to 8\.4 or newer/);
     server.close();
   });
 });

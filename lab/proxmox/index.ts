@@ -5,7 +5,9 @@ import type { ProxmoxCluster } from './cluster.js';
 import { Router } from './http/router.js';
 import { listen } from './http/server.js';
 import { accessRoutes } from './routes/access.js';
+import { cephRoutes } from './routes/ceph.js';
 import { clusterRoutes } from './routes/cluster.js';
+import { firewallRoutes } from './routes/firewall.js';
 import { guestRoutes } from './routes/guest.js';
 import { mappingRoutes } from './routes/mappings.js';
 import { membershipRoutes } from './routes/memberships.js';
@@ -47,6 +49,8 @@ export async function startProxmox(
     taskRoutes,
     qemuRoutes,
     guestRoutes,
+    firewallRoutes,
+    cephRoutes,
     mappingRoutes,
     poolRoutes,
   ];

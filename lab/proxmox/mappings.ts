@@ -32,7 +32,8 @@ export class PciMappings {
     return devices;
   }
 
-  private addDevice(host: string, device: ProxmoxHost['pci'][number]): void {
+  /** `pvesh create /cluster/mapping/pci` */
+  addDevice(host: string, device: ProxmoxHost['pci'][number]): void {
     const { id, path, subsystemId, iommuGroup, mapping: name, description } = device;
     const entry = `id=${id},iommugroup=${iommuGroup},node=${host},path=${path},subsystem-id=${subsystemId}`;
     const mapping = this.mappings.get(name) ?? { id: name, description, map: [] };

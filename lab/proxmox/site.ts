@@ -2,6 +2,7 @@ import type { World } from '../world/world.js';
 import { Access } from './access/access.js';
 import { refusal } from './errors.js';
 import { Figures } from './figures.js';
+import { Firewalls } from './firewalls.js';
 import { Hosts } from './hosts.js';
 import { LockFiles } from './locks.js';
 import { AbsentDevices, PciMappings } from './mappings.js';
@@ -46,6 +47,14 @@ export class Site {
   readonly absentDevices = new AbsentDevices();
   readonly pools = new Pools();
   readonly memberships = new Memberships();
+  readonly firewalls = new Firewalls();
+  readonly ceph = {
+    failedOsds: new Set<number>(),
+    /** Further health checks, by their code. */
+    checks: new Map<string, { message: string; severity?: 'HEALTH_ERR'; muted?: boolean }>(),
+    /** Images that Ceph believes to be open, as it does for 30 s after their VM was killed. */
+    watched: new Set<string>(),
+  };
   readonly tokens = new Tokens();
   readonly access: Access;
   readonly guests: Guests = {};
@@ -93,7 +102,8 @@ export class Site {
   /** Removes a volume. @throws PveError when a running VM uses it on block storage; a directory doesn't check. */
   removeVolume(volume: Volume): void {
     const { type } = this.volumes.storage(volume.storage);
-    if (type !== 'dir' && this.holderOf(volume)) throw refusal(busyText(type, volume.name));
+    if (type !== 'dir' && (this.holderOf(volume) || this.ceph.watched.has(volume.volid)))
+      throw refusal(busyText(type, volume.name));
     this.volumes.free(volume);
   }
 

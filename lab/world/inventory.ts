@@ -4,6 +4,8 @@ export interface Inventory {
   release?: ProxmoxRelease;
   hosts: ProxmoxHost[];
   storages: ProxmoxStorage[];
+  /** Hosts with one OSD of Ceph each. The first three have the monitors. Absent: RBD storages are external. */
+  ceph?: string[];
   /** The bridge that has the hosts' addresses. The others have none. */
   uplink?: { bridge: string; prefix: number; gateway: string; nameservers: string[] };
   /** The datacenter option `next-id`. */

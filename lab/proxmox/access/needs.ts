@@ -13,7 +13,6 @@ const CONFIGURE =
 const NEEDS: Record<string, string[]> = {
   [`GET ${VM}/config`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/pending`]: ['/vms/{vmid} VM.Audit'],
-  [`GET ${VM}/firewall/rules`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/snapshot`]: ['/vms/{vmid} VM.Audit'],
   [`GET ${VM}/status/current`]: ['/vms/{vmid} VM.Audit'],
   [`PUT ${VM}/config`]: [`/vms/{vmid} ${CONFIGURE}`],
@@ -39,6 +38,7 @@ const NEEDS: Record<string, string[]> = {
   'POST /nodes/{node}/storage/{storage}/download-url': ['/storage/{storage} Datastore.AllocateTemplate'],
   'GET /nodes/{node}/status': ['/nodes/{node} Sys.Audit'],
   'GET /nodes/{node}/dns': ['/nodes/{node} Sys.Audit'],
+  'GET /nodes/{node}/hardware/pci': ['/ Sys.Audit|Sys.Modify'],
   'GET /cluster/status': ['/ Sys.Audit'],
   'GET /cluster/backup': ['/ Sys.Audit'],
   'POST /cluster/backup': ['/ Sys.Modify'],

@@ -19,8 +19,6 @@ export const guestRoutes: Route[] = [
     run: (call) => readConfig(vmOf(call), call.params.flag('current')),
   },
   { method: 'GET', path: `${VM}/pending`, params: {}, run: (call) => readPending(vmOf(call)) },
-  // The lab has no firewall.
-  { method: 'GET', path: `${VM}/firewall/rules`, params: {}, run: (call) => (vmOf(call), []) },
   {
     method: 'GET',
     path: `${VM}/snapshot`,

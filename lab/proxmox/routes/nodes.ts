@@ -27,6 +27,25 @@ export const nodeRoutes: Route[] = [
     params: {},
     run: ({ site, vars }) => hostStatus(site, vars.node!),
   },
+  {
+    method: 'GET',
+    path: '/nodes/{node}/hardware/pci',
+    params: { 'pci-class-blacklist': 'string?' },
+    run: ({ site, vars }) =>
+      site.hosts.reach(vars.node!).pci.map(({ path, id, subsystemId, iommuGroup, description }) => {
+        const [vendor, device, subVendor, subDevice] = `${id}:${subsystemId}`.split(':').map((part) => `0x${part}`);
+        const subsystem = { subsystem_vendor: subVendor, subsystem_device: subDevice };
+        return {
+          id: path,
+          class: '0x030000',
+          vendor,
+          device,
+          device_name: description,
+          ...subsystem,
+          iommugroup: iommuGroup,
+        };
+      }),
+  },
   // The lab has no containers.
   { method: 'GET', path: '/nodes/{node}/lxc', params: {}, run: ({ site, vars }) => (site.hosts.reach(vars.node!), []) },
   {

@@ -4,6 +4,25 @@ import type { Task } from '../tasks.js';
 export const taskRoutes: Route[] = [
   {
     method: 'GET',
+    path: '/nodes/{node}/tasks',
+    params: { vmid: 'integer?', typefilter: 'string?', limit: 'integer?' },
+    run: ({ site, vars, params }) =>
+      site.tasks
+        .list(vars.node)
+        .filter(({ id, exitstatus }) => exitstatus !== undefined && [undefined, id].includes(params.optional('vmid')))
+        .filter(({ type }) => [undefined, type].includes(params.optional('typefilter')))
+        .slice(0, params.number('limit') ?? 50)
+        .map(({ upid, node, type, id, starttime, exitstatus }) => ({
+          upid,
+          node,
+          type,
+          id,
+          starttime,
+          status: exitstatus,
+        })),
+  },
+  {
+    method: 'GET',
     path: '/nodes/{node}/tasks/{upid}/status',
     params: {},
     run: ({ site, vars }) => {

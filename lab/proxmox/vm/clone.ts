@@ -40,6 +40,7 @@ export function cloneVm(site: Site, source: Vm, order: CloneOrder, user: string)
       checkClone(site, source, order);
       if ((source.power !== undefined) !== running) throw refusal('unexpected state change');
       const vm = site.vms.reserve(order.newid, source.host, 'clone');
+      site.firewalls.copy(source.vmid, vm.vmid);
       await copy(site, source, vm, order, handle);
       site.announce('vm.created', vm, user);
     };

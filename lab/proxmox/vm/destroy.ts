@@ -39,6 +39,7 @@ export function removeVm(site: Site, vm: Vm, by: string): void {
   site.vms.remove(vm);
   site.pools.remove(vm.vmid);
   site.access.forgetVm(vm.vmid);
+  site.firewalls.remove(vm.vmid);
   if (vm.lock !== 'create' && vm.lock !== 'clone') site.announce('vm.deleted', vm, by);
 }
 

@@ -31,15 +31,20 @@ export function vmGuards(
   const canBeCreated = new pulumi.ResourceHook(
     'vm-id-is-free',
     async ({ newInputs }: HookArgs) => {
-      const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, previewIdIsOurs } = operations();
+      const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, freeCloudInitDrive, previewIdIsOurs } =
+        operations();
       const vm = guardedVm(newInputs);
       const { acceptUsedIds, planOnly } = runContext();
       if (!pulumi.runtime.isDryRun()) {
         await assertIdIsFree(await access(), vm);
         await assertDisksAreFree(await access(), vm);
+        const removed = await freeCloudInitDrive(await access(), vm, false);
+        if (removed !== undefined)
+          await pulumi.log.info(`[${vm.name}] deleted the leftover cloud-init drive ${removed}`);
       } else if (acceptUsedIds !== true) {
         const unknown = await previewIdIsOurs(await access(), vm);
         if (unknown !== undefined) return pulumi.log.warn(unknown);
+        await freeCloudInitDrive(await access(), vm, true);
       }
       // The plan of a rollout reports the same as blockers.
       if (planOnly !== true) await assertHostHasParts(await access(), vm);
@@ -99,6 +104,7 @@ function guardedVm(inputs: unknown): GuardedVm {
     type,
   } = (field(inputs, 'cpu') ?? {}) as { cores?: number; sockets?: number; type?: string };
   const nics = (field(inputs, 'networkDevices') ?? []) as { bridge: string; mtu?: number }[];
+  const cloudInitStorage = field(field(inputs, 'initialization'), 'datastoreId');
   const pool = (field(inputs, 'poolId') ?? '') as string;
   return {
     vmId: Number(field(inputs, 'vmId')),
@@ -120,6 +126,7 @@ function guardedVm(inputs: unknown): GuardedVm {
     directories: mappingsIn(inputs, 'virtiofs'),
     ...(pool !== '' && { pool }),
     ...(smbios?.uuid !== undefined && { uuid: smbios.uuid }),
+    ...(typeof cloudInitStorage === 'string' && { cloudInitStorage }),
   };
 }
 

@@ -12,6 +12,7 @@ import { LOST_STATE } from '../runtime/runbooks.js';
 import { realClock } from '../runtime/clock.js';
 import { messageOf, mismatchText } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/hostDevices.js';
+import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
 import { proxOps, remedyText } from '../runtime/remedy.js';
 
 export interface ProxmoxAccess {
@@ -35,6 +36,8 @@ export interface GuardedVm extends VmDevices {
   bridges: string[];
   /** SMBIOS system UUID, when it is given. */
   uuid?: string;
+  /** Absent for a template, which has no cloud-init drive. */
+  cloudInitStorage?: string;
 }
 
 /**
@@ -66,6 +69,22 @@ export async function assertDisksAreFree({ endpoint, token }: ProxmoxAccess, vm:
         `found VM ${other.row.vmid} on ${other.row.node}. No VM was created. Next: ${remedyText({ fix: other.detach })}`,
     );
   }
+}
+
+/**
+ * Deletes the cloud-init drive that an earlier VM with this id has left behind. A preview only checks that it may.
+ * @returns the volume that was deleted. @throws Error if it is not provably ours.
+ */
+export async function freeCloudInitDrive(
+  { endpoint, token }: ProxmoxAccess,
+  { cloudInitStorage: storage, ...vm }: GuardedVm,
+  isPreview: boolean,
+): Promise<string | undefined> {
+  if (storage === undefined) return undefined;
+  const api = new ProxmoxWriter(endpoint, token, realClock);
+  if (!isPreview) return removeLeftoverDrive(api, { ...vm, storage }, realClock);
+  await findLeftoverDrive(api, { ...vm, storage });
+  return undefined;
 }
 
 let listing: Promise<ProxmoxRow[]> | undefined;

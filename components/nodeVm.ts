@@ -3,7 +3,7 @@ import type * as pulumi from '@pulumi/pulumi';
 import { describeMachine, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/bootConfiguration';
-import { dataDiskOf, firstAddress, systemDiskOf, vmHardware } from '../config/vmHardware';
+import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/vmHardware';
 
 /**
  * Properties that Proxmox changes only while the VM is off. `prox-ops roll` restarts the node for most of them. Any other
@@ -74,7 +74,7 @@ export function nodeVmArgs(
   const args: proxmox.VmLegacyArgs = {
     // First, so that no argument of the stack file can override what follows.
     ...vmHardware(config, node),
-    disks: [systemDiskOf(node), ...dataDisks],
+    disks: [systemDiskOf(node), ...dataDisks, ...scratchDisks(node)],
     ...(node.pool !== undefined && { poolId: node.pool }),
     vmId: node.vmId,
     name: node.found?.vmName ?? node.name,
@@ -122,7 +122,10 @@ export function nodeDescription(
  * configuration. Removing a data disk replaces the VM, because the replicas on it must be evacuated first. A larger disk is
  * resized in place.
  */
-export function replacingPaths({ dataDisks, nics, found, upgraded, inPlace }: NodePlan): string[] {
+export function replacingPaths(node: NodePlan): string[] {
+  const { dataDisks, nics, found, upgraded, inPlace } = node;
+  // A node has only one of the two kinds.
+  const scratch = scratchDisks(node);
   // The run has chosen to keep the VM, and stops it if that is needed.
   if (inPlace) return [];
   const image = upgraded === true ? [] : ['description'];
@@ -134,19 +137,26 @@ export function replacingPaths({ dataDisks, nics, found, upgraded, inPlace }: No
     ...CUTS_OFF,
     ...nics.flatMap((_, index) => OF_NIC.map((key) => `networkDevices[${index}].${key}`)),
     ...OF_DISK.map((key) => `disks[0].${key}`),
-    ...ofDataDisks(dataDisks, [...OF_DISK, 'pathInDatastore']),
-    `disks[${dataDisks.length + 1}]`,
+    ...ofFurtherDisks(dataDisks, [...OF_DISK, 'pathInDatastore']),
+    // Only the serial number shows that the slot had a data disk.
+    ...ofFurtherDisks(scratch, [...OF_DISK, 'serial']),
+    `disks[${dataDisks.length + scratch.length + 1}]`,
   ];
 }
 
-function ofDataDisks(disks: NodePlan['dataDisks'], keys: string[]): string[] {
+function ofFurtherDisks(disks: unknown[], keys: string[]): string[] {
   return disks.flatMap((_, index) => keys.map((key) => `disks[${index + 1}].${key}`));
 }
 
 /** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those of adopted VMs. */
-export function ignoredPaths({ dataDisks, found, kept, inPlace }: NodePlan): string[] {
+export function ignoredPaths(node: NodePlan): string[] {
+  const { dataDisks, found, kept, inPlace } = node;
   // DataDiskSize grows the data disk.
-  const speeds = ['disks[0].speed', ...ofDataDisks(dataDisks, ['speed', 'size'])];
+  const speeds = [
+    'disks[0].speed',
+    ...ofFurtherDisks(dataDisks, ['speed', 'size']),
+    ...ofFurtherDisks(scratchDisks(node), ['speed']),
+  ];
   const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
   const seen = [...speeds, ...(found ? found.keep : clone)];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.

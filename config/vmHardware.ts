@@ -5,6 +5,7 @@ import { familyOf } from './ip';
 import type { DataDiskPlan } from './placement';
 import type { NicPlan, NodePlan } from './plan';
 import type { StackConfig } from './schema';
+import { SCRATCH, scratchDisksOf } from './scratchDisks';
 import { extensionsOf } from './variants';
 import { systemDiskSlot } from './vmArguments';
 
@@ -44,7 +45,11 @@ export function vmHardware(config: StackConfig, node: NodePlan, volumes: string[
     vga: { type: 'serial0', ...vm.vga },
     smbios: { ...vm.smbios, uuid: node.uuid },
     networkDevices: node.nics.map((nic, index) => ({ ...vm.networkDevices?.[`net${index}`], ...networkDevice(nic) })),
-    disks: [systemDiskOf(node), ...node.dataDisks.map((disk, index) => dataDiskOf(config, node, disk, volumes[index]))],
+    disks: [
+      systemDiskOf(node),
+      ...node.dataDisks.map((disk, index) => dataDiskOf(config, node, disk, volumes[index])),
+      ...scratchDisks(node),
+    ],
     hostpcis: node.pci.map((mapping, index) => {
       const device = `hostpci${index}`;
       return { device, mapping, pcie: true, rombar: true, ...vm.hostpcis?.[device] };
@@ -81,6 +86,13 @@ export function dataDiskOf(
   return { ...disk, datastoreId, pathInDatastore, serial: serialOf(slot), backup: proxmox.backupDataDisks === true };
 }
 
+export function scratchDisks(node: NodePlan): Disk[] {
+  return scratchDisksOf(node).map(({ slot, size, storage }) => {
+    const options = { ...diskAt(`scsi${slot}`, node), ...node.vm.disks?.[`scsi${slot}`] };
+    return { ...options, size, datastoreId: storage, serial: `${SCRATCH}${slot}` };
+  });
+}
+
 function diskAt(slot: string, { vm }: NodePlan): Disk {
   const isScsi = slot.startsWith('scsi');
   return { interface: slot, iothread: !isScsi || vm.scsiHardware !== 'virtio-scsi-pci', discard: 'on', ssd: isScsi };
@@ -91,4 +103,9 @@ export function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics
   if (dhcp) return { ipv4: { address: 'dhcp' } };
   const fixed = { address: nics[0]?.address ?? address, gateway };
   return familyOf(address) === 4 ? { ipv4: fixed } : { ipv6: fixed };
+}
+
+/** Whether the rules of its VM in Proxmox have an effect. */
+export function usesFirewall({ vm }: Pick<NodePlan, 'vm'>): boolean {
+  return Object.values(vm.networkDevices ?? {}).some(({ firewall }) => firewall === true);
 }

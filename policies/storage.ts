@@ -1,4 +1,5 @@
 import { DRBD } from '../config/conditions';
+import { SCRATCH } from '../config/scratchDisks';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { nodes, type Node } from './support/nodes';
@@ -12,7 +13,9 @@ export const linstorNodeDataDisk = stackPolicy(
     if (stackFacts()?.linstor === undefined) return;
     unknowns.each(nodes(stack), (node) => {
       const disks = node.vm?.props.disks ?? [];
-      const hasDataDisk = Array.from(disks).some(({ interface: name }) => name !== 'scsi0' && name !== 'virtio0');
+      const hasDataDisk = Array.from(disks).some(
+        (disk) => disk.interface !== 'scsi0' && disk.interface !== 'virtio0' && !disk.serial?.startsWith(SCRATCH),
+      );
       const satellite = isSatellite(node);
       if (satellite && !hasDataDisk)
         report(

@@ -3,6 +3,7 @@ import { dataDisksOf } from '../placement';
 import { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
+import { scratchDisksOf } from '../scratchDisks';
 import { installDisk, vmArgumentsOf } from '../vmArguments';
 import { rule, type Rule } from './rule';
 
@@ -20,7 +21,8 @@ export const DATA_DISK_RULES: Rule[] = [
     receivedPatches(config).flatMap(({ at, patch, nodes }) => {
       const traps = nodes.map(([name, node]) => {
         const sizes = dataDisksOf(config, node).map(({ size }) => size);
-        if (sizes.length === 0) return tpmTrap(config, node, patch);
+        if (sizes.length === 0)
+          return tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, scratchSizes(config, node));
         return dataDiskTrap(config, node, patch) ?? tpmTrap(config, node, patch) ?? sizeTrap(name, node, patch, sizes);
       });
       const trap = traps.find((one) => one !== undefined);
@@ -33,12 +35,19 @@ export const DATA_DISK_RULES: Rule[] = [
 export function volumesWithoutDisk(config: Part): Problem[] {
   return receivedPatches(config).flatMap(({ at, patch, nodes }: Received) => {
     const names = nodes
-      .filter(([, node]) => needsDataDisk(node, patch) && dataDisksOf(config, node).length === 0)
+      .filter(
+        ([, node]) =>
+          needsDataDisk(node, patch) && dataDisksOf(config, node).length + scratchSizes(config, node).length === 0,
+      )
       .map(([name]) => name);
     if (names.length === 0) return [];
     const found = `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`;
     return [new Problem(at, `a dataDisk for the volume ${String(patch['name'])}`, found)];
   });
+}
+
+function scratchSizes(config: Part, node: NodeConfig): number[] {
+  return scratchDisksOf({ vm: vmArgumentsOf(config, node), storage: '' }).map(({ size }) => size);
 }
 
 function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
@@ -79,14 +88,14 @@ function sizeTrap(name: string, node: NodeConfig, patch: Patch, sizes: number[])
   const least = valueAt(patch, ['provisioning', 'minSize']);
   const largest = Math.max(...sizes);
   // The partition table needs some of the disk.
-  if (!needsDataDisk(node, patch) || bytesOf(least) < largest * GIB) return undefined;
+  if (sizes.length === 0 || !needsDataDisk(node, patch) || bytesOf(least) < largest * GIB) return undefined;
   return [`a minSize below the ${largest} GiB of the largest data disk of ${name}`, String(least)];
 }
 
 /** A device that is passed through may bring disks that the stack file does not list. */
 function needsDataDisk({ pci, usb }: NodeConfig, patch: Patch): boolean {
   const selector = selectorOf(patch) ?? '';
-  const isElsewhere = /!\s*system_disk|_data\d*'|-scsi[1-9]/.test(selector);
+  const isElsewhere = /!\s*system_disk|_(data|scratch)\d*'|-scsi[1-9]/.test(selector);
   return OWN_VOLUME.test(String(patch['kind'])) && isElsewhere && pci.length + usb.length === 0;
 }
 
@@ -105,7 +114,7 @@ function isInTpm(key: Patch): boolean {
 }
 
 /** `10GB`, `1.5 TiB`, or a number of bytes. 0 for anything else, which talosctl validates later. */
-function bytesOf(size: unknown): number {
+export function bytesOf(size: unknown): number {
   const [, number = '0', unit = '', binary] = /^([\d.]+) *(?:([kmgtp])(i)?)?b?$/i.exec(String(size)) ?? [];
   const power = unit === '' ? 0 : 'kmgtp'.indexOf(unit.toLowerCase()) + 1;
   return (Number(number) || 0) * (binary ? 1024 : 1000) ** power;

@@ -62,6 +62,8 @@ export const HOST_RULES: Rule[] = [
   rule(['proxmox', 'roles', 'nodes'], (config) => [...mappings(config, 'pci'), ...mappings(config, 'usb')]),
 ];
 
+const PCI_ADDRESS = /^([\da-f]{4}:)?[\da-f]{2}:[\da-f]{2}/i;
+
 /** A mapping has devices on each of its hosts. Each serves one VM, unless it is split into mediated devices. */
 function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind: 'pci' | 'usb'): Problem[] {
   const what = `${kind.toUpperCase()} mapping`;
@@ -71,6 +73,14 @@ function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind
       const at = ['nodes', name, kind, index];
       // A host need not list its USB mappings: the preflight asks Proxmox.
       const devices = kind === 'usb' && host.usb.length === 0 ? 1 : host[kind].filter((one) => one === mapping).length;
+      if (kind === 'pci' && PCI_ADDRESS.test(mapping))
+        return [
+          new Problem(
+            at,
+            'the name of a PCI mapping, because Proxmox lets no API token attach a device by its address',
+            mapping,
+          ),
+        ];
       if (devices === 0)
         return [new Problem(at, `a ${what} of ${host.name} (${host[kind].join(', ') || 'it has none'})`, mapping)];
       if (kind === 'pci' && vmArgumentsOf(config, node).hostpcis?.[`hostpci${index}`]?.mdev !== undefined) return [];

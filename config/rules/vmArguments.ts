@@ -1,8 +1,9 @@
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
-import { dataDisksOf, hardwareOf } from '../placement';
+import { dataDisksOf, hardwareOf, placeOf } from '../placement';
 import { planNics, type NicPlan } from '../plan';
 import { Problem } from '../problem';
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
+import { scratchDisksOf } from '../scratchDisks';
 import type { VmArguments } from '../shapes/vm';
 import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../vmArguments';
 import { nodesOf, rule, type Rule } from './rule';
@@ -10,6 +11,8 @@ import { nodesOf, rule, type Rule } from './rule';
 /** @param path below `vm`, with dots. */
 type Wrong = [path: string, expected: string, found: string | number];
 type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
+
+const LAST_SLOT = 30;
 
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
 export const VM_ARGUMENT_RULES: Rule[] = [
@@ -22,6 +25,7 @@ export const VM_ARGUMENT_RULES: Rule[] = [
         ...machine(vm, node),
         ...memory(vm, hardwareOf(config, node)),
         ...disks(vm),
+        ...scratchDisks(config, name, node, vm),
         ...shares(vm),
         ...models(vm, nics),
       ].map(([path, expected, found]) => new Problem(origin(config, name, node, path), expected, String(found)));
@@ -43,8 +47,12 @@ function origin(config: Part, name: string, { role }: NodeConfig, path: string):
 /** Arguments for several nodes may name a device that only some of them have. */
 function absentDevices(config: Part, node: NodeConfig, nics: NicPlan[]): Wrong[] {
   const numbered = (kind: string, devices: unknown[]): string[] => devices.map((_, index) => `${kind}${index}`);
+  // A size of 0 takes the scratch disk of the role away.
+  const sized = Object.entries(vmArgumentsOf(config, node).disks ?? {}).flatMap(([slot, disk]) =>
+    'size' in disk ? slot : [],
+  );
   const present = [
-    ['disks', ['system', ...dataDisksOf(config, node).map(({ slot }) => `scsi${slot}`)]],
+    ['disks', ['system', ...dataDisksOf(config, node).map(({ slot }) => `scsi${slot}`), ...sized]],
     ['networkDevices', numbered('net', nics)],
     ['hostpcis', numbered('hostpci', node.pci)],
     ['usbs', numbered('usb', node.usb)],
@@ -101,6 +109,30 @@ function disks(vm: VmArguments): Wrong[] {
   // The provider does not send it, and would report a difference each time.
   if (systemDiskSlot(vm) === 'virtio0' && vm.disks?.system?.ssd === true)
     wrong.push(['disks.system.ssd', 'false on virtio0', 'true']);
+  return wrong;
+}
+
+/** The storage checks count everything outside of the system disk as kept if a node has a data disk. */
+function scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArguments): Wrong[] {
+  const storages = config.proxmox.hosts.find((host) => host.name === node.host)?.storages;
+  const usual = placeOf(config, node, 'storage');
+  const wrong = Object.entries(vm.disks ?? {}).flatMap(([slot, disk]): Wrong[] =>
+    'datastoreId' in disk && !('size' in disk)
+      ? [[`disks.${slot}.datastoreId`, 'a size with it, for a scratch disk', 'none']]
+      : [],
+  );
+  for (const { slot, size, storage } of scratchDisksOf({ vm, storage: usual })) {
+    const at = `disks.scsi${slot}`;
+    if (slot > LAST_SLOT) wrong.push([at, `a slot up to scsi${LAST_SLOT}`, `scsi${slot}`]);
+    if (dataDisksOf(config, node).length > 0)
+      wrong.push([
+        `${at}.size`,
+        `0 for ${name}, because data on a scratch disk would count as kept on a node with a data disk`,
+        size,
+      ]);
+    if (storage !== usual && storages?.includes(storage) === false)
+      wrong.push([`${at}.datastoreId`, `one of the storages of ${node.host} (${storages.join(', ')})`, storage]);
+  }
   return wrong;
 }
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { cpuType } from './cpuType';
-import { flag, form, mappingId, oneOf, text, whole } from './scalars';
+import { flag, form, mappingId, oneOf, storage, text, whole } from './scalars';
 
 /*
  * Arguments of the Proxmox provider's VM, by their own names. This is a list of what is allowed. It leaves out what has
@@ -44,6 +44,12 @@ const systemDisk = some({
   replicate: flag.describe('Whether Proxmox replication includes it.'),
 });
 
+const furtherDisk = some({
+  ...diskOptions,
+  size: whole(0).describe('GiB. Makes it a scratch disk, which is deleted with the VM. 0: none.'),
+  datastoreId: storage.describe('Storage of a scratch disk. Default: that of the system disk.'),
+});
+
 const numaNode = z.strictObject({
   device: form(/^numa[0-7]$/, 'numa0 to numa7').describe('Slot.'),
   cpus: ranges.describe('Its virtual cores.'),
@@ -75,8 +81,8 @@ export const vmArguments = some({
     units: whole(1, 262_144).describe('Weight against other VMs.'),
   }).describe('CPU.'),
   disks: some({ system: systemDisk.describe('The system disk.') })
-    .catchall(some(diskOptions))
-    .describe('Disks: `system`, and data disks by slot (`scsi1`).'),
+    .catchall(furtherDisk)
+    .describe('Disks: `system`, and data disks or scratch disks by slot (`scsi1`).'),
   efiDisk: some({ type: oneOf('2m', '4m').describe('Size. Default: 4m.') }).describe('EFI disk, with `bios: ovmf`.'),
   hostpcis: bySlot(
     'hostpci',

@@ -3,6 +3,7 @@ import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { bootNeeds } from '../../config/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
+import { scratchDisksOf } from '../../config/scratchDisks';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './plan';
 import { keepsVm } from './settings';
@@ -68,8 +69,9 @@ function actionOf({ action }: PlannedNode): NodeChange['action'] {
     : action;
 }
 
-function disksOf({ hardware, storage, dataDisks }: NodePlan): { storage: string; size: number }[] {
-  return [{ storage, size: hardware.disk }, ...dataDisks.map((disk) => ({ storage: disk.storage, size: disk.size }))];
+function disksOf({ hardware, storage, dataDisks, vm }: NodePlan): { storage: string; size: number }[] {
+  const further = [...dataDisks, ...scratchDisksOf({ vm, storage })];
+  return [{ storage, size: hardware.disk }, ...further.map((disk) => ({ storage: disk.storage, size: disk.size }))];
 }
 
 function devicesOf({ pci, usb, vm, pool, nics, dataDisks }: NodePlan): Pick<NodeChange, 'pci'> & Partial<NodeChange> {

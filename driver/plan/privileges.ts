@@ -6,6 +6,7 @@ import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { placeOf } from '../../config/placement';
+import { scratchDisksOf } from '../../config/scratchDisks';
 
 /** Privileges by path. 1: the privilege also applies below the path. */
 type Permissions = Record<string, Record<string, 0 | 1> | undefined>;
@@ -39,7 +40,9 @@ export function neededPrivileges(config: StackConfig): Needed[] {
     ...nodes.flatMap(({ vmId, dataDisks }) =>
       dataDisks.flatMap(({ slot }) => on(`/vms/${holderId(vmId, slot)}`, MAKE)),
     ),
-    ...nodes.flatMap((node) => [node, ...node.dataDisks].flatMap(({ storage }) => on(`/storage/${storage}`, STORE))),
+    ...nodes.flatMap((node) =>
+      [node, ...node.dataDisks, ...scratchDisksOf(node)].flatMap(({ storage }) => on(`/storage/${storage}`, STORE)),
+    ),
     ...templates.flatMap((template) => [
       ...on(`/storage/${placeOf(config, template, 'storage')}`, STORE),
       ...on(`/storage/${placeOf(config, template, 'imageStorage')}`, IMPORT),

@@ -21,6 +21,11 @@ describe('policies/storage', () => {
       () => satellite('k8s-work-1', false),
       /k8s-work-1: expected satellite: true on its NodeReady resource, because the node has a data disk, found false/,
     );
+    passes('a scratch disk on a node without a satellite', () =>
+      withProps(cluster(), 'k8s-ctrl-1-vm', {
+        disks: [{ interface: 'scsi0' }, { interface: 'scsi1', serial: 'scratch1' }],
+      }),
+    );
     passes('a cluster without LINSTOR', () => {
       configureStack((raw) => {
         delete raw['linstor'];

@@ -13,6 +13,7 @@ import type { Findings } from './findings';
 import { at, strings, text } from './liveCluster';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
+import { scratchSlotOf } from './scratchDisk';
 
 export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
@@ -161,7 +162,9 @@ function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mappi
     });
   });
   const backupDataDisks =
-    pairs.some(({ options }) => numbered(options, 'scsi').some(({ value }) => value['backup'] !== '0')) || undefined;
+    pairs
+      .filter((pair) => scratchSlotOf(pair) === undefined)
+      .some(({ options }) => numbered(options, 'scsi').some(({ value }) => value['backup'] !== '0')) || undefined;
   return {
     hosts,
     ...usual,

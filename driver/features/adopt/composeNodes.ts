@@ -8,6 +8,7 @@ import { furtherNics, nicsOf } from './composeNetwork';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
+import { scratchSlotOf } from './scratchDisk';
 
 const TAG = /^[a-z0-9_][a-z0-9_.+-]*$/;
 /** Talos gives it to every control plane. */
@@ -21,7 +22,9 @@ export function placesOf(pair: Pair): Places {
 }
 
 /** By slot, from scsi1. A physical disk has no storage. */
-function dataDisksOf({ options }: Pair): ({ size: number; storage: string } | undefined)[] {
+function dataDisksOf(pair: Pair): ({ size: number; storage: string } | undefined)[] {
+  if (scratchSlotOf(pair) !== undefined) return [];
+  const { options } = pair;
   const disks: ReturnType<typeof dataDisksOf> = [];
   for (const { key, value } of numbered(options, 'scsi')) {
     const [slot, { size, storage }] = [Number(key.slice('scsi'.length)), value];
@@ -89,6 +92,7 @@ export function composeNode(
     pci: mappings('hostpci'),
     usb: mappings('usb'),
     hardware: overrides(hardwareOf(pair), { dataDisk: 0, ...role }),
+    vm: scratchDiskOf(pair),
     bios: options['bios']?.[''],
     onBoot: options['onboot']?.[''] === '1' ? undefined : false,
     startup: argumentsFor('startup', options['startup'] ?? {}),
@@ -97,6 +101,14 @@ export function composeNode(
     taints: { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) },
     release,
   });
+}
+
+function scratchDiskOf(pair: Pair): Mapping | undefined {
+  const slot = scratchSlotOf(pair);
+  if (slot === undefined) return undefined;
+  const { size, storage } = pair.options[slot] ?? {};
+  const place = storage !== placesOf(pair).storage && { datastoreId: storage };
+  return { disks: { [slot]: { size: Number(size), ...place } } };
 }
 
 /** A worker can get taints only from its kubelet. */

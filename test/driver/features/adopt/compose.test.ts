@@ -132,6 +132,37 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
   });
 
+  describe('a further disk', () => {
+    const volume = (kind: string, match: string, maxSize = '8GiB') => ({
+      kind,
+      name: 'one',
+      provisioning: { diskSelector: { match }, maxSize },
+    });
+    const first = (size: string, ...volumes: Record<string, unknown>[]): unknown[] => {
+      const cluster = live();
+      Object.assign(cluster.proxmox.vms[0]?.config ?? {}, { scsi1: `ceph:vm-100-disk-1,size=${size}` });
+      cluster.nodes[0]?.documents.push(...volumes);
+      const { vm: options, hardware } = validate(composed(cluster).result.raw).nodes['node-1'] ?? {};
+      return [options?.disks, hardware?.dataDisk];
+    };
+    const swap = volume('SwapVolumeConfig', '!system_disk');
+
+    it('is a scratch disk if it holds only swap', () => {
+      for (const one of [swap, volume('SwapVolumeConfig', 'disk.dev_path == "/dev/sdb"')])
+        assert.deepEqual(first('10G', one), [{ scsi1: { size: 10 } }, undefined]);
+    });
+
+    it('is a data disk if it may hold anything else', () => {
+      const others = [
+        [],
+        [swap, volume('UserVolumeConfig', '!system_disk')],
+        [volume('SwapVolumeConfig', 'system_disk', '400GiB')],
+        [volume('SwapVolumeConfig', 'disk.transport == "virtio"')],
+      ];
+      for (const volumes of others) assert.deepEqual(first('500G', ...volumes), [undefined, 500]);
+    });
+  });
+
   it('stores differences of a single node only for that node', () => {
     const cluster = live();
     Object.assign(cluster.proxmox.vms[0]?.config ?? {}, {

@@ -1,0 +1,38 @@
+import { kindOf, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
+import type { Mapping } from '../../../config/reading/values';
+import { bytesOf } from '../../../config/rules/dataDisks';
+import { mainDocument, objects } from '../../plan/machines/documents';
+import { at, text } from './liveCluster';
+import type { Pair } from './pairing';
+
+const GIB = 2 ** 30;
+
+/**
+ * The slot of the VM's only further disk, if its machine configuration shows that it holds nothing but swap or EPHEMERAL.
+ * In doubt it is a data disk, which is never deleted.
+ */
+export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'documents'>): string | undefined {
+  const [slot = '', ...more] = Object.keys(options).filter((key) => kindOf(key) === 'diskN' && key !== SYSTEM_DISK);
+  const size = Number(options[slot]?.['size']) * GIB;
+  if (more.length > 0 || !/^scsi[1-9]/.test(slot) || !(size > 0)) return undefined;
+  if (objects(at(mainDocument(documents), 'machine', 'disks')).length > 0) return undefined;
+  const volumes = documents.filter((one) => /VolumeConfig$/.test(String(one['kind'])) && mayBeOnIt(one));
+  const isOnIt = (volume: Mapping): boolean => {
+    const { maxSize, minSize } = at(volume, 'provisioning') as Mapping;
+    return /!\s*system_disk/.test(selectorOf(volume) ?? '') || bytesOf(maxSize ?? minSize) * 2 >= size;
+  };
+  return volumes.every(holdsNoData) && volumes.some(isOnIt) ? slot : undefined;
+}
+
+/** A volume without a selector is on the system disk, unless Talos discovers it. */
+function mayBeOnIt(volume: Mapping): boolean {
+  return 'discovery' in volume || ![undefined, 'system_disk'].includes(selectorOf(volume));
+}
+
+function holdsNoData({ kind, name }: Mapping): boolean {
+  return kind === 'SwapVolumeConfig' || (kind === 'VolumeConfig' && name === 'EPHEMERAL');
+}
+
+function selectorOf(volume: Mapping): string | undefined {
+  return text(at(volume, 'provisioning', 'diskSelector', 'match'));
+}

@@ -2,11 +2,13 @@ import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
 import { planHostDrain, type HostPlan } from '@prox-ops/operations/preflight/host';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { cephBeforeHostDrain, hasNoout } from '@prox-ops/operations/preflight/hostCeph';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { connectCluster } from '../../engine/access';
+import { connectCluster, proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readClusterSnapshot } from '../../plan/rolloutContext';
@@ -27,12 +29,16 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   const snapshot = await readClusterSnapshot(stack, config);
   if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
   const { deps } = clusterPorts(stack);
-  return planHostDrain(snapshot, {
-    ...preflightRequest({ nodes: [], prepare: [] }, config),
+  const request = preflightRequest({ nodes: [], prepare: [] }, config);
+  const plan = planHostDrain(snapshot, {
+    ...request,
     host,
     nodes: planCluster(config).nodes.map(targetOf),
     gone: (holder) => deps.processes.gone(holder),
   });
+  if (plan.findings.some(({ topic }) => topic === 'lock' || topic === 'reachability')) return plan;
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  return { ...plan, findings: [...plan.findings, ...(await cephBeforeHostDrain(proxmox, host, request.settings))] };
 }
 
 export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warnings', Finding[]> {
@@ -104,6 +110,12 @@ export async function resumeHost(run: ReplacementOptions, host: string, givesUp 
     );
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   await cleanUpAfterCrash(run, config);
+  const ceph = await proxmox.ceph?.().catch(unreadable);
+  if (ceph && hasNoout(ceph, host)) {
+    const message =
+      'Ceph still has the flag noout, so it replaces no failed OSD. After the last host, run: ceph osd unset noout';
+    run.log.emit({ type: 'notice', subject: host, message });
+  }
   return ExitCode.ok;
 }
 

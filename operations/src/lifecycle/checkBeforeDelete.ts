@@ -12,6 +12,7 @@ import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
+import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { trustedStorage } from '../storageSteps/stepStorage.js';
@@ -44,6 +45,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
     if (node) await noteDeletedDisks(step, node);
     await refuseAbsentDevices(step);
+    await refuseWeakCeph(step);
     if (await endMemberships(step)) return checkBeforeDelete(step);
     // Its kubelet may have registered a deleted node again, which then got pods.
     const registered = node ? undefined : await readNode(step);

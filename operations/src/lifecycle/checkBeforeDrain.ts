@@ -8,6 +8,7 @@ import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js'
 import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { alwaysEvacuates, keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
+import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm } from '../vm/plannedVm.js';
@@ -41,6 +42,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     await checkDataDisk(step);
     await refuseAbsentDevices(step);
   }
+  if (hasVm) await refuseWeakCeph(step);
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);

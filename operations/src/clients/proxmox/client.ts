@@ -1,4 +1,5 @@
 import { realClock } from '../../runtime/clock.js';
+import { type HostCeph, readCeph } from './ceph.js';
 import { ProxmoxError, requestProxmox } from './request.js';
 import { type ProxmoxRow, readGuests, type ResourceRow, machines } from './guests.js';
 import { ProxmoxMemberships, type VmMemberships } from './memberships.js';
@@ -28,6 +29,8 @@ export type HostState = 'online' | 'offline' | 'removed';
 /** The part of the Proxmox API that steps use. */
 export type Proxmox = Pick<ProxmoxClient, 'vm' | 'isOff' | 'hostState' | 'site' | 'memberships'> & {
   readonly writer: Pick<ProxmoxWriter, 'call' | 'task' | 'untilUnlocked'>;
+  /** Absent: the hosts run no Ceph. */
+  ceph?: ProxmoxClient['ceph'];
 };
 
 /**
@@ -35,7 +38,7 @@ export type Proxmox = Pick<ProxmoxClient, 'vm' | 'isOff' | 'hostState' | 'site' 
  * NODE_EXTRA_CA_CERTS or of the stack file (`trustProxmoxCertificate`).
  */
 export class ProxmoxClient {
-  /** What a VM loses when it is deleted: HA, replication, pool, access. */
+  /** What a VM loses when it is deleted: HA, replication, pool, access, firewall. */
   readonly memberships: VmMemberships;
   /** For changes of VMs. */
   readonly writer: ProxmoxWriter;
@@ -98,6 +101,11 @@ export class ProxmoxClient {
   /** Hosts, guests, storages and PCI mappings. */
   async site(): Promise<ProxmoxSite> {
     return readSite(this);
+  }
+
+  /** The Ceph that runs on the hosts, if any. @param host also asks whether Ceph can do without this host. */
+  ceph(host?: string): Promise<HostCeph | undefined> {
+    return readCeph(this, host);
   }
 
   /** Sends a GET request. @param path below /api2/json. @throws ProxmoxError. */

@@ -7,6 +7,7 @@ import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { fenced, readRolloutLease, releaseLease } from '../../lease/rolloutLease.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { majorityFindings } from '../../preflight/etcd.js';
+import { refuseWeakCeph } from '../../preflight/hostCeph.js';
 import { refuseBlockers } from '../../runtime/finding.js';
 import type { Method } from '../../procedure/changeNodes.js';
 import type { Progress } from '../../procedure/recovery.js';
@@ -52,7 +53,13 @@ export class HostDrain implements Method {
     await this.untilStopped((node) => node.underLease('drain', cordonNode));
     await this.untilStopped((node) => node.leave(stepsFor('drain')));
     await this.untilStopped((node) => node.phase('etcd quorum', () => node.underLease('etcd', checkBeforeStop)));
-    await this.untilStopped((node) => node.underLease('etcd', (step) => this.assertMajority(step)));
+    await this.untilStopped((node) =>
+      node.underLease('etcd', async (step) => {
+        await this.assertMajority(step);
+        // The drains may have taken minutes.
+        if (node === this.running.at(-1)) await refuseWeakCeph(step);
+      }),
+    );
   }
 
   /** Also those that are off: Proxmox HA may not know yet that they must stay off. */

@@ -1,0 +1,158 @@
+import type { CephCheck, HostCeph } from '../clients/proxmox/ceph.js';
+import type { Proxmox } from '../clients/proxmox/client.js';
+import { ATTACHED, fileIn } from '../dataDisk/holder.js';
+import type { Settings } from '../runtime/contract.js';
+import { listed } from '../runtime/errors.js';
+import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
+import { proxOps } from '../runtime/remedy.js';
+import type { Step } from '../step/step.js';
+import { INCOMPLETE, isAcceptable, isHarmless, isRecovery } from '../storage/rookCeph/health.js';
+
+const { blocker, warning } = findingsAbout('storage');
+
+type Source = Pick<Proxmox, 'ceph' | 'vm'>;
+type Accepted = Pick<Settings, 'acceptedCephWarnings'>;
+
+const OBJECT = 'Ceph on the Proxmox hosts';
+/** The code with which `acceptedCephWarnings` accepts a Ceph that does not answer. */
+const NO_STATUS = 'NO_STATUS';
+const REPAIR = 'wait until Ceph has recovered, or repair it (ceph health detail)';
+
+/** A VM that will be deleted. */
+interface Deleted {
+  name: string;
+  vmId: number;
+  /** Of the disks of its next VM. */
+  storages?: string[];
+}
+
+/**
+ * A deleted VM takes no copy away from Ceph, so missing copies only warn. What blocks is a Ceph that cannot read and write:
+ * the node would stay away. @throws ProxmoxError if Proxmox does not answer.
+ */
+export async function cephBeforeDelete(proxmox: Source, vms: Deleted[], settings: Accepted): Promise<Finding[]> {
+  const ceph = vms.length > 0 ? await proxmox.ceph?.() : undefined;
+  if (!ceph) return [];
+  const checks = relevant(ceph, settings).filter(({ isMuted }) => !isMuted);
+  if (checks.length === 0 && !ceph.unread) return [];
+  const affected: string[] = [];
+  for (const { name, vmId, storages = [] } of vms) {
+    const drives = Object.entries((await proxmox.vm(vmId))?.config ?? {}).filter(([key]) => ATTACHED.test(key));
+    const used = [...storages, ...drives.map(([, drive]) => fileIn(drive)?.split(':')[0] ?? '')];
+    if (used.some((storage) => ceph.storages.includes(storage))) affected.push(name);
+  }
+  if (affected.length === 0) return [];
+  const refusal = `No VM is deleted for ${listed(affected)}`;
+  if (ceph.unread) return unread(ceph.unread, refusal, settings);
+  const grave = checks.filter(stopsDisks);
+  if (grave.length === 0) return onlyWarn(checks);
+  const mute = `If no pool of these VMs is affected: ${grave.map(({ code }) => `ceph health mute ${code}`).join('; ')}`;
+  return [refuse(refusal, 'Ceph may be unable to delete and create disks', grave.map(inWords), `${REPAIR}. ${mute}`)];
+}
+
+/** Whether Ceph can do without the monitors and OSDs of a host. @throws ProxmoxError if Proxmox does not answer. */
+export async function cephBeforeHostDrain(proxmox: Source, host: string, settings: Accepted): Promise<Finding[]> {
+  const ceph = await proxmox.ceph?.(host);
+  if (!ceph) return [];
+  const refusal = `${host} must stay up`;
+  if (ceph.unread) return unread(ceph.unread, refusal, settings);
+  const own = ceph.daemons.filter((daemon) => daemon.host === host);
+  if (own.length === 0) return [];
+  const checks = relevant(ceph, settings);
+  const grave = checks.filter((check) => stopsDisks(check) || lacksCopiesElsewhere(check, ceph, host));
+  const monitors = ceph.daemons.filter(({ kind }) => kind === 'mon');
+  const left = monitors.filter((monitor) => monitor.isUp && monitor.host !== host).length;
+  const needed = [
+    ...(left * 2 > monitors.length ? [] : [`${left} of ${monitors.length} monitors left`]),
+    ...ceph.needed,
+  ];
+  const orStop = `Or stop the whole cluster: ${proxOps('shutdown')}`;
+  if (grave.length > 0)
+    return [refuse(refusal, 'Ceph is already weakened', grave.map(inWords), `${REPAIR}${toAccept(grave)}. ${orStop}`)];
+  if (needed.length > 0)
+    return [
+      refuse(refusal, 'all disks on Ceph would hang without it', needed, `add copies or monitors elsewhere. ${orStop}`),
+    ];
+  const rebuilds = own.some(({ kind, isUp }) => kind === 'osd' && isUp) && !hasNoout(ceph, host);
+  return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
+}
+
+/** The same rules for a step: before its host is drained, or its VM is deleted. @throws PreconditionFailed. */
+export async function refuseWeakCeph({ session: { proxmox }, node, ctx, settings }: Step): Promise<void> {
+  if (ctx.host !== undefined) refuseBlockers(await cephBeforeHostDrain(proxmox, ctx.host, settings));
+  else if (!ctx.keepsVm) refuseBlockers(await cephBeforeDelete(proxmox, [node], settings));
+}
+
+/** Whether Ceph keeps the OSDs of the host although they are down, instead of copying their data to other hosts. */
+export function hasNoout({ checks }: HostCeph, host: string): boolean {
+  return checks.some(({ code, message, details }) =>
+    code === 'OSDMAP_FLAGS'
+      ? message.includes('noout')
+      : code === 'OSD_FLAGS' && details.some((line) => line.startsWith(`host ${host} `) && line.includes('noout')),
+  );
+}
+
+/** Without reminders, accepted warnings, and the flags that people set for maintenance. */
+function relevant({ checks }: HostCeph, { acceptedCephWarnings = [] }: Accepted): CephCheck[] {
+  return checks.filter((check) => {
+    const { code, isMuted } = check;
+    if (isAcceptable(code) && (isMuted || acceptedCephWarnings.includes(code))) return false;
+    return stopsDisks(check) || !(isHarmless(code) || code.endsWith('_FLAGS'));
+  });
+}
+
+function stopsDisks({ code, message, isError }: CephCheck): boolean {
+  const isPaused = code === 'OSDMAP_FLAGS' && message.includes('pause');
+  return isError || isPaused || code === 'PG_AVAILABILITY' || code === 'POOL_FULL';
+}
+
+/** A host whose own OSD has failed must be able to go down for the repair. Monitors are counted on their own. */
+function lacksCopiesElsewhere({ code }: CephCheck, { daemons }: HostCeph, host: string): boolean {
+  const down = daemons.filter(({ kind, isUp }) => kind === 'osd' && !isUp);
+  const isOwnFault = down.length > 0 && down.every((osd) => osd.host === host);
+  return INCOMPLETE.includes(code) && !(isOwnFault && isRecovery(code));
+}
+
+/** A token that may not read the status blocks nothing: earlier releases did not ask Ceph. */
+function unread({ reason, isDenied }: NonNullable<HostCeph['unread']>, refusal: string, settings: Accepted): Finding[] {
+  const about = { object: OBJECT, expected: 'its status', found: reason };
+  if (isDenied) {
+    const message = 'Ceph is not checked, because the API token may not read its status.';
+    return [warning({ ...about, message, remedy: 'check it with ceph status, or give the token Sys.Audit on /' })];
+  }
+  if (settings.acceptedCephWarnings?.includes(NO_STATUS)) return [];
+  const message = `${refusal}, because Ceph does not report its status: ${reason}`;
+  return [blocker({ ...about, message, remedy: `repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}` })];
+}
+
+function refuse(refusal: string, why: string, facts: string[], remedy: string): Finding {
+  const found = listed(facts);
+  const message = `${refusal}, because ${why}: ${found}.`;
+  return blocker({ object: OBJECT, expected: 'a Ceph that keeps serving its disks', found, message, remedy });
+}
+
+function onlyWarn(checks: CephCheck[]): Finding[] {
+  if (checks.length === 0) return [];
+  const found = listed(checks.map(inWords));
+  const message = `Ceph has warnings, but its disks stay usable: ${found}.`;
+  return [warning({ object: OBJECT, expected: 'HEALTH_OK', found, message, remedy: 'ceph health detail shows why' })];
+}
+
+function withoutNoout(host: string): Finding {
+  return warning({
+    object: OBJECT,
+    expected: 'the flag noout',
+    found: 'it is not set',
+    message: `If ${host} is down for more than ten minutes, Ceph copies its data to the other hosts.`,
+    remedy: 'to prevent that, run ceph osd set noout before you reboot it, and ceph osd unset noout afterwards',
+  });
+}
+
+function toAccept(checks: Pick<CephCheck, 'code'>[]): string {
+  const codes = checks.map(({ code }) => code);
+  return codes.every(isAcceptable) ? `, or add ${codes.join(', ')} to rollout.acceptedCephWarnings` : '';
+}
+
+function inWords({ code, message }: CephCheck): string {
+  return `${code} (${message})`;
+}

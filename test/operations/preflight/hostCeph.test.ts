@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import type { HostCeph } from '../../../operations/src/clients/proxmox/ceph';
+import { leave, ProxmoxError } from '../../../operations/src/index';
+import { cephBeforeDelete, cephBeforeHostDrain } from '../../../operations/src/preflight/hostCeph';
+import type { Finding } from '../../../operations/src/runtime/finding';
+import { Lab } from '../../lab/proxmox/harness';
+import { World } from '../support/world';
+import { proxmoxOf, type LabProxmox } from '../vm/inLab';
+
+describe('Ceph on the Proxmox hosts', () => {
+  let lab: Lab;
+  let proxmox: LabProxmox;
+  const ceph = () => lab.cluster.site.ceph;
+  const text = (findings: Finding[]): string =>
+    findings.map((one) => `${one.severity}: ${one.message} -> ${one.remedy}`).join('\n');
+  const drain = async (host: string, accepted: string[] = []): Promise<string> =>
+    text(await cephBeforeHostDrain(proxmox, host, { acceptedCephWarnings: accepted }));
+  const remove = async (vmId: number, accepted: string[] = []): Promise<string> =>
+    text(await cephBeforeDelete(proxmox, [{ name: 'w1', vmId }], { acceptedCephWarnings: accepted }));
+  const [ON_CEPH, ON_LVM] = [100, 101];
+
+  before(async () => {
+    lab = await Lab.start();
+    lab.cluster.byHand.create({ name: 'w1', host: 'baldar', vmid: ON_CEPH, options: { scsi0: 'vms-ceph:1' } });
+    lab.cluster.byHand.create({ name: 'w2', host: 'baldar', vmid: ON_LVM, options: { scsi0: 'local-lvm:1' } });
+  });
+  after(() => lab.close());
+  beforeEach(() => {
+    // The host that answers the API, baldar, has no Ceph.
+    lab.world.inventory.ceph = ['heimdall', 'odin', 'thor'];
+    proxmox = proxmoxOf(lab);
+    ceph().failedOsds.clear();
+    ceph().checks.clear();
+  });
+
+  it('is not asked about if the hosts run none', async () => {
+    delete lab.world.inventory.ceph;
+    assert.deepEqual([await drain('odin'), await remove(ON_CEPH)], ['', '']);
+  });
+
+  it('advises noout for a host with OSDs, and takes neither that flag nor a reminder for a problem', async () => {
+    assert.match(await drain('odin'), /^warning: .*ceph osd set noout[^\n]*$/);
+    ceph().checks.set('OSDMAP_FLAGS', { message: 'noout flag(s) set' }).set('RECENT_CRASH', { message: '1 daemons' });
+    assert.deepEqual([await drain('odin'), await remove(ON_CEPH)], ['', '']);
+  });
+
+  it('lets only the host with the failed OSD go down, and a host without Ceph', async () => {
+    ceph().failedOsds.add(1);
+    assert.match(await drain('thor', ['OSD_DOWN', 'PG_DEGRADED']), /^blocker: thor must stay up.*OSD_DOWN/);
+    assert.match(await drain('odin'), /^warning: [^\n]*OSD_DOWN[^\n]*$/);
+    assert.equal(await drain('baldar'), '');
+  });
+
+  it('keeps every host up while it recovers from the reboot of the last one, also if that is muted', async () => {
+    ceph().checks.set('PG_DEGRADED', { message: '12 pgs degraded', muted: true });
+    assert.match(await drain('odin'), /^blocker: .*12 pgs degraded/);
+  });
+
+  it('keeps a host up that its monitors or pools need', async () => {
+    lab.world.inventory.ceph = ['odin', 'thor'];
+    assert.match(await drain('odin'), /^blocker: .*1 of 2 monitors left; osd\.0: unsafe to stop.*prox-ops shutdown/);
+  });
+
+  it('only warns of missing copies before a VM is deleted', async () => {
+    ceph().failedOsds.add(1);
+    assert.match(await remove(ON_CEPH), /^warning: [^\n]*PG_DEGRADED[^\n]*$/);
+  });
+
+  it('keeps the VMs on it while it cannot write, until that is muted', async () => {
+    for (const [code, check] of [
+      ['PG_AVAILABILITY', { message: '1 pg inactive' }],
+      ['OSD_FULL', { message: '1 full osd(s)', severity: 'HEALTH_ERR' }],
+      ['OSDMAP_FLAGS', { message: 'pauserd,pausewr flag(s) set' }],
+    ] as const) {
+      ceph().checks.set(code, check);
+      assert.match(await remove(ON_CEPH), new RegExp(`^blocker: No VM is deleted for w1.*ceph health mute ${code}$`));
+      assert.equal(await remove(ON_LVM), '');
+      ceph().checks.set(code, { ...check, muted: true });
+      assert.equal(await remove(ON_CEPH), '');
+    }
+  });
+
+  it('blocks when it does not answer, until that is accepted', async () => {
+    proxmox = proxmoxOf(lab, (request) => {
+      if (request.includes('/ceph/')) throw new ProxmoxError('500 got timeout', 500);
+    });
+    for (const found of [await drain('odin'), await remove(ON_CEPH)])
+      assert.match(found, /^blocker: .*got timeout.*NO_STATUS/);
+    assert.deepEqual([await drain('odin', ['NO_STATUS']), await remove(ON_CEPH, ['NO_STATUS'])], ['', '']);
+  });
+
+  it('only warns if the token may not read its status', async () => {
+    proxmox = proxmoxOf(lab, (request) => {
+      if (request.includes('/ceph/')) throw new ProxmoxError('403 Permission check failed', 403);
+    });
+    for (const found of [await drain('odin'), await remove(ON_CEPH)])
+      assert.match(found, /^warning: Ceph is not checked/);
+  });
+});
+
+describe('the steps of a node whose VM is on the Ceph of the hosts', () => {
+  const inactive = { code: 'PG_AVAILABILITY', message: '9 pgs inactive', details: [], isError: false, isMuted: false };
+  let world: World;
+  let state: HostCeph;
+  const run = (step: Parameters<typeof leave>[0], more: object = {}): Promise<void> => {
+    const { ctx, deps } = world.run('first');
+    return world.clock.run(leave(step, world.inputs('w1'), { ...ctx, ...more }, deps));
+  };
+
+  beforeEach(() => {
+    world = new World();
+    state = {
+      storages: ['rbd'],
+      checks: [],
+      daemons: [{ kind: 'osd', id: '0', host: 'pve1', isUp: true }],
+      needed: [],
+    };
+    Object.assign(world.proxmox, { ceph: () => Promise.resolve(state) });
+    Object.assign(world.proxmox.vms.get(8011)!, { config: { scsi0: 'rbd:vm-8011-disk-0,size=100G' } });
+  });
+
+  it('ask before the drain, unless the VM is kept', async () => {
+    state.checks.push(inactive);
+    await assert.rejects(run('turn'), /9 pgs inactive/);
+    await run('turn', { keepsVm: true });
+  });
+
+  it('ask again before the VM is deleted', async () => {
+    for (const step of ['turn', 'drain', 'evacuation'] as const) await run(step);
+    state.checks.push(inactive);
+    await assert.rejects(run('gate'), /9 pgs inactive/);
+  });
+
+  it('ask whether Ceph needs the host that is drained', async () => {
+    state.needed.push('osd.0: unsafe to stop');
+    await assert.rejects(run('turn', { keepsVm: true, host: 'pve1', batch: ['w1'] }), /unsafe to stop/);
+  });
+});

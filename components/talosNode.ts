@@ -13,6 +13,7 @@ import { taintsOf } from '../config/taints';
 import { vmHardware } from '../config/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
+import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
@@ -39,6 +40,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private readonly vm: proxmox.VmLegacy;
   private readonly identity: NodeIdentity;
   private readonly settingsGuards: SettingsGuards;
+  private readonly firewall: FirewallHooks;
   /** Of its data disks. */
   private readonly volumes: pulumi.Output<string>[];
 
@@ -51,6 +53,7 @@ export class TalosNode extends pulumi.ComponentResource {
     this.volumes = args.node.dataDisks.map((disk) => this.createDataDisk(disk).volume);
     this.identity = this.createIdentity();
     this.settingsGuards = this.createSettingsGuards();
+    this.firewall = firewallHooks(args.node, args.access, args.config.rollout.leaseNamespace);
     this.vm = this.createVm();
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
     this.configured = this.createConfiguration();
@@ -152,7 +155,7 @@ export class TalosNode extends pulumi.ComponentResource {
       ignoreChanges: ignoredPaths(node),
       dependsOn: after(others, [this.identity, ...valid, templates.template(node.template)]),
       hooks: {
-        ...guards.vm,
+        beforeCreate: [...(guards.vm.beforeCreate ?? []), ...this.firewall.beforeVm],
         beforeUpdate: [...(guards.vm.beforeUpdate ?? []), this.settingsGuards.beforeVm],
         afterUpdate: [this.settingsGuards.afterVm],
       },
@@ -181,7 +184,10 @@ export class TalosNode extends pulumi.ComponentResource {
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm],
-        hooks: { beforeCreate: [this.args.booted], beforeUpdate: [this.settingsGuards.beforeConfiguration] },
+        hooks: {
+          beforeCreate: [...this.firewall.beforeConfiguration, this.args.booted],
+          beforeUpdate: [this.settingsGuards.beforeConfiguration],
+        },
       },
     );
   }

@@ -1,6 +1,7 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
-import { dataDiskFindings } from '@prox-ops/operations/preflight/dataDisks';
+import { dataDiskFindings, unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
+import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
@@ -11,6 +12,7 @@ import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
+import { firewallNeeds } from './firewall';
 import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
@@ -83,6 +85,7 @@ export async function preflightReport(
     ...(await admission(stack, request, context)),
     ...machines.findings,
     ...(await keptDisks(stack, request, context)),
+    ...(await ofDeletedVms(stack, request, context)),
     ...(await usedAddresses(
       request.changes.filter(({ vmId }) => !halfMade.includes(vmId)),
       context.config,
@@ -156,4 +159,27 @@ async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: R
   if (!context.token) return [];
   const api = clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack)).writer;
   return dataDiskFindings(api, cluster.name, changes, proxmox.backupDataDisks);
+}
+
+/** A node that is already out of service must return, so only its steps ask about it. */
+async function ofDeletedVms(
+  stack: Stack,
+  { changes, settings }: PreflightRequest,
+  { config, token, snapshot }: RolloutContext,
+): Promise<Finding[]> {
+  if (!token || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return [];
+  const out = snapshot.kubernetes.value.lease?.inProgress.map(({ node }) => node) ?? [];
+  const deleted = changes
+    .filter(
+      ({ name, action, metal, keepsVm: stays }) =>
+        ['replace', 'remove'].includes(action) && !metal && !stays && !out.includes(name),
+    )
+    .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
+  if (deleted.length === 0) return [];
+  const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
+  return [
+    ...((await cephBeforeDelete(proxmox, deleted, settings).catch(unreadable)) ?? []),
+    ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
+  ];
 }

@@ -20,7 +20,7 @@ import { compareVm } from './vm';
 export interface Sources {
   config: StackConfig;
   state: Pick<StackState, 'ofNode'>;
-  proxmox: Pick<ProxmoxClient, 'vm' | 'get'>;
+  proxmox: Pick<ProxmoxClient, 'vm'>;
   talos: Pick<TalosCli, 'machineConfiguration' | 'specs'>;
   nextConfiguration: (node: NodePlan) => Promise<string>;
   /** The values that the stack file has as secrets. */
@@ -99,11 +99,7 @@ async function readVm({ proxmox }: Sources, { vmId, name }: Record<string, unkno
   };
   const vm = await proxmox.vm(Number(vmId)).catch(unreadable);
   if (!vm?.config || vm.name !== name) return undefined;
-  const options = liveOptions(vm.config, vm.vmid);
-  if (!Object.values(options).some(({ firewall }) => firewall === '1')) return options;
-  // Proxmox keeps them in a separate file, and deletes it with the VM.
-  const rules = await proxmox.get<unknown[]>(`/nodes/${vm.host}/qemu/${vm.vmid}/firewall/rules`).catch(unreadable);
-  return rules?.length ? { ...options, firewall: { rules: String(rules.length) } } : options;
+  return liveOptions(vm.config, vm.vmid);
 }
 
 async function compareTalos(

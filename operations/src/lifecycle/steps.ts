@@ -15,7 +15,7 @@ import { Downloads } from '../node/downloads.js';
 import { joinReady } from './waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
 import { checkBeforeDelete } from './checkBeforeDelete.js';
-import { restoreMemberships } from '../vm/memberships.js';
+import { restoreFirewallFirst, restoreMemberships } from '../vm/memberships.js';
 import { waitUntilComplete } from '../storageSteps/keptStorage.js';
 import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from '../storageSteps/dataDisks.js';
 import { ownChecksAfter } from '../checks/own/steps.js';
@@ -184,6 +184,7 @@ export async function join(
     const act = async (): Promise<JoinResult> => {
       // It has its new VM, or returns with its old one because the user has aborted.
       if (progress.wantsNewVm) await recordProgress(step, { wantsNewVm: false });
+      if (stepName === STEP.NodeReady) await restoreFirewallFirst(step, progress.memberships);
       const boots = await restoreDataDisk(step);
       if (isDeferredToRun(step, stepName)) {
         step.report('deferred: the run does this later, one node at a time');

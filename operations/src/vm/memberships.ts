@@ -1,3 +1,4 @@
+import { hasAllOf } from '../clients/proxmox/firewall.js';
 import { isSame, type Memberships, type VmMemberships } from '../clients/proxmox/memberships.js';
 import type { Clock } from '../runtime/contract.js';
 import type { Step } from '../step/step.js';
@@ -5,6 +6,7 @@ import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';
 import { until, type Look } from '../runtime/waiting.js';
+import { plannedVm } from './plannedVm.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
 const HA_LETS_GO = 120;
@@ -16,7 +18,7 @@ const BETWEEN_TRIES = 10_000;
 const TEMPORARY = /\block\b|timeout|quorum|quorate/;
 
 /**
- * Call right before the VM is deleted. Proxmox drops its pool and access entries with it, and refuses to delete a VM
+ * Call right before the VM is deleted. Proxmox drops its pool, access entries and firewall with it, and refuses to delete a VM
  * that is an HA resource or replicated. The lease keeps these settings until they are restored on the next VM with the
  * same id. @returns whether it has waited for the end of a replication, which takes minutes.
  */
@@ -28,6 +30,8 @@ export async function endMemberships(step: Step): Promise<boolean> {
   const now = await memberships.read(vmId);
   const jobs = new Map([...(earlier?.replication ?? []), ...(now.replication ?? [])].map((job) => [job.id, job]));
   const saved: Memberships = { ...earlier, ...now, ...(jobs.size > 0 && { replication: [...jobs.values()] }) };
+  // A new VM that is rolled back may have got only a part of its firewall.
+  if (earlier?.firewall && !hasAllOf(earlier.firewall, now.firewall)) saved.firewall = earlier.firewall;
   if (Object.keys(saved).length === 0) return false;
   await recordProgress(step, { memberships: saved });
   await fenced(step, () => memberships.end(vmId, saved));
@@ -65,7 +69,10 @@ export async function waitUntilReleased(
     );
   if (replication)
     await wait(REPLICATION_ENDS, `on the host of the VM, pvesr status shows why. ${withoutTarget(vmId)}`, async () => {
-      const targets = (await memberships.read(vmId)).replication?.map(({ target }) => target).join(', ');
+      const targets = (await memberships.readAll([vmId]))
+        .get(vmId)
+        ?.replication?.map(({ target }) => target)
+        .join(', ');
       return targets === undefined
         ? { done: undefined }
         : { waiting: `Proxmox to delete the replicated disks on ${targets}` };
@@ -94,12 +101,19 @@ export async function restoreMemberships(step: Step): Promise<void> {
     step.report(`${LEFT_TO_DO}Proxmox refused to restore a setting. Run on a Proxmox host: ${command}`);
 }
 
-function inBoth({ ha, replication = [], pool, access = [] }: Memberships, now: Memberships): Memberships {
+/** Call when the machine joins, in case `NewFirewall` could not read the lease. `restoreMemberships` reports refusals. */
+export async function restoreFirewallFirst(step: Step, { firewall }: Memberships = {}): Promise<void> {
+  if (firewall && (await plannedVm(step)))
+    await fenced(step, () => step.session.proxmox.memberships.restore(step.node.vmId, { firewall }));
+}
+
+function inBoth({ ha, replication = [], pool, access = [], firewall }: Memberships, now: Memberships): Memberships {
   return {
     ...(ha && now.ha && { ha }),
     replication: replication.filter(({ id }) => now.replication?.some((job) => job.id === id)),
     ...(pool !== undefined && pool === now.pool && { pool }),
     access: access.filter((entry) => now.access?.some((other) => isSame(entry, other))),
+    ...(firewall && hasAllOf(firewall, now.firewall) && { firewall }),
   };
 }
 
@@ -110,11 +124,12 @@ export async function reportBackupJobs(step: Step): Promise<void> {
     step.report(`${LEFT_TO_DO}Proxmox backup job ${job} still names VM ${vmId}: remove it there`);
 }
 
-function inWords({ ha, replication = [], pool, access = [] }: Memberships): string {
+function inWords({ ha, replication = [], pool, access = [], firewall }: Memberships): string {
   return [
     ...(ha ? ['HA resource'] : []),
     ...replication.map(({ id }) => `replication job ${id}`),
     ...(pool === undefined ? [] : [`pool ${pool}`]),
     ...access.map(({ ugid, roleid }) => `role ${roleid} of ${ugid}`),
+    ...(firewall ? ['firewall'] : []),
   ].join(', ');
 }

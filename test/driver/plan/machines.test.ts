@@ -82,7 +82,6 @@ async function plan({
     state: { ofNode: () => Object.entries(inputs).map(([type, own]) => ({ urn: '', type, inputs: own })) },
     proxmox: {
       vm: (vmid) => Promise.resolve({ vmid, name: 'c1', host: '', uuid: '', config: { ...builtVm(before), ...vm } }),
-      get: <T>() => Promise.resolve([{ action: 'DROP' }] as T),
     },
     talos: {
       machineConfiguration: () =>
@@ -136,9 +135,9 @@ describe('plan: the live machine and the next one', () => {
       assert.deepEqual((await plan({ vm, accept: [`c1:${setting}`] })).blocked, []);
     });
 
-  it('blocks for firewall rules and for an extension that the stack file lacks', async () => {
+  it('blocks for the firewall of a NIC and for an extension that the stack file lacks', async () => {
     const { blocked } = await plan({ vm: { net0: `${net0},firewall=1` }, extension: 'zfs' });
-    assert.deepEqual(blocked, ['firewall.rules', 'net0.firewall', 'extensions']);
+    assert.deepEqual(blocked, ['net0.firewall', 'extensions']);
   });
 
   it('shows what was removed from the stack file, and does not block', async () => {

@@ -1,3 +1,5 @@
+import { type Firewall, readFirewall, restoreFirewall } from './firewall.js';
+import { machines } from './guests.js';
 import { ProxmoxError } from './request.js';
 import type { ProxmoxWriter } from './writer.js';
 
@@ -15,6 +17,7 @@ export interface Memberships {
   pool?: string;
   /** Entries of the access control list for only this VM. */
   access?: AccessEntry[];
+  firewall?: Firewall;
 }
 
 export interface AccessEntry {
@@ -31,10 +34,13 @@ export class ProxmoxMemberships {
   constructor(private readonly api: ProxmoxWriter) {}
 
   async read(vmId: number): Promise<Memberships> {
-    return (await this.readAll([vmId])).get(vmId) ?? {};
+    const [all, vms] = await Promise.all([this.readAll([vmId]), machines(this.api)]);
+    const vm = vms.find(({ vmid }) => vmid === vmId);
+    const firewall = vm && (await readFirewall(this.api, vm));
+    return { ...all.get(vmId), ...(firewall && { firewall }) };
   }
 
-  /** Reads several VMs with the same number of requests. */
+  /** Reads several VMs with the same number of requests, and so without their firewalls. */
   async readAll(vmIds: readonly number[]): Promise<Map<number, Memberships>> {
     const [resources, jobs, entries, guests] = await Promise.all([
       this.api.call<Options[]>('GET', '/cluster/ha/resources'),
@@ -64,7 +70,7 @@ export class ProxmoxMemberships {
    * deleted its copies, within minutes.
    */
   async end(vmId: number, { ha, replication = [] }: Memberships): Promise<void> {
-    const now = await this.read(vmId);
+    const now = (await this.readAll([vmId])).get(vmId) ?? {};
     if (ha && now.ha) await this.removeHa(`/cluster/ha/resources/vm:${vmId}`);
     // With `force`, the copies would stay on the target. The next VM could not be replicated, and HA would boot the old disk.
     for (const { id } of replication)
@@ -96,10 +102,12 @@ export class ProxmoxMemberships {
   }
 
   /** Safe to repeat. @returns for each refused request, the command to run manually and the error. */
-  async restore(vmId: number, { ha, replication = [], pool, access = [] }: Memberships): Promise<string[]> {
+  async restore(vmId: number, { ha, replication = [], pool, access = [], firewall }: Memberships): Promise<string[]> {
+    const vm = firewall && (await machines(this.api)).find(({ vmid }) => vmid === vmId);
+    const refused = firewall && vm ? await restoreFirewall(this.api, vm, firewall) : [];
     // Before the other read: a job that Proxmox removes between the two must count as missing.
     const jobs = replication.length > 0 ? await this.api.call<Options[]>('GET', '/cluster/replication') : [];
-    const now = await this.read(vmId);
+    const now = (await this.readAll([vmId])).get(vmId) ?? {};
     const isPresent = ({ id }: Options): boolean => now.replication?.some((job) => job.id === id) === true;
     const isMarked = ({ id }: Options): boolean => jobs.some((job) => job.id === id && 'remove_job' in job);
     const missing: [path: string, options: Options, command: string][] = [
@@ -109,7 +117,6 @@ export class ProxmoxMemberships {
       ...(pool !== undefined && now.pool === undefined ? [poolMember(pool, vmId)] : []),
       ...access.filter((entry) => !now.access?.some((other) => isSame(entry, other))).map((one) => aclEntry(one, vmId)),
     ];
-    const refused: string[] = [];
     for (const [call, options, command] of missing) {
       const [method, path] = call.split(' ') as [string, string];
       const query = new URLSearchParams(options as Record<string, string>);

@@ -1,0 +1,17 @@
+import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
+import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
+import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import type { NodePlan } from '../../config/plan';
+import { usesFirewall } from '../../config/vmHardware';
+import { on, type Needed } from './privileges';
+
+/** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
+export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<Needed[]> {
+  const firewalls = await Promise.all(
+    replaced.filter(usesFirewall).map((vm) => readFirewall(api, vm).catch(unreadable)),
+  );
+  const addresses = firewalls
+    .flatMap((firewall) => firewall?.rules ?? [])
+    .flatMap(({ source, dest }) => [source, dest]);
+  return addresses.some((address) => String(address).startsWith('+sdn/')) ? on('/sdn', 'SDN.Audit') : [];
+}

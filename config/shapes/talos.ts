@@ -78,7 +78,9 @@ export const talos = z
       ),
     importSecrets: text
       .optional()
-      .describe('Path of an existing secrets.yaml, from the project directory, to keep the identity of a cluster.'),
+      .describe(
+        'Path of an existing secrets.yaml, from the project directory, to keep the identity of a cluster. sops may have encrypted it.',
+      ),
   })
   .describe('Talos Linux.');
 

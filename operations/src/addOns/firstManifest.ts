@@ -79,13 +79,12 @@ export async function adminRequests(kubeconfig: string): Promise<AdminRequest> {
   const config = readKubeconfig(kubeconfig);
   const access: RequestOptions = {};
   await config.applyToHTTPSOptions(access);
-  const headers = {
-    ...(access.headers as Record<string, string> | undefined),
-    'content-type': 'application/apply-patch+yaml',
-  };
+  const credentials = access.headers as Record<string, string> | undefined;
   return (path, object) => {
     const url = new URL(`${config.getCurrentCluster()?.server ?? ''}${path}`);
     if (object) url.searchParams.set('fieldManager', FIELD_MANAGER);
+    // The API server refuses a GET that has this type.
+    const headers = { ...credentials, ...(object && { 'content-type': 'application/apply-patch+yaml' }) };
     const options = { ...access, ...urlToHttpOptions(url), method: object ? 'PATCH' : 'GET', headers };
     return exchange(request, options, object && JSON.stringify(object), REQUEST_TIMEOUT, true);
   };

@@ -99,6 +99,50 @@ export function dhcpLab(network: LabNetwork): HandmadeSpec {
   };
 }
 
+/**
+ * Dual stack with IPv6 first and an IPv6 VIP. The etcd of each control plane advertises a loopback address. The VIP is ::1, the
+ * only IPv6 address of this computer's loopback, so only one such lab can run at a time. Nothing connects to the others.
+ */
+export function ipv6FirstLab(network: LabNetwork): HandmadeSpec {
+  const node = (name: string, role: HandmadeNode['role'], last: number, host: string): HandmadeNode => {
+    const address = network.map(`10.20.67.${last}`);
+    const [mac, gateway, loopback] = [`bc:24:11:00:06:0${last}`, network.map('10.20.66.1'), `fd00:fe::1${last}/128`];
+    const nic = {
+      ...{ deviceSelector: { hardwareAddr: mac }, dhcp: false, addresses: [`::1${last}/64`, `${address}/23`] },
+      routes: [
+        { network: '::/0', gateway: 'fe80::1' },
+        { network: '0.0.0.0/0', gateway },
+      ],
+      ...(role === 'controlplane' && { vip: { ip: '::1' } }),
+    };
+    const interfaces = [nic, { interface: 'dummy0', dummy: true, addresses: [loopback] }];
+    const cluster = {
+      network: { podSubnets: ['fd00:42::/56', '10.42.0.0/16'], serviceSubnets: ['fd00:43::/112', '10.43.0.0/16'] },
+      ...(role === 'controlplane' && { etcd: { advertisedSubnets: [loopback] } }),
+    };
+    return {
+      ...{ name, role, host, address, vmid: 600 + last, extensions: [AGENT] },
+      options: {
+        ...{ scsihw: 'virtio-scsi-single', ostype: 'l26', agent: '1', cpu: 'host', cores: '4', memory: '8192' },
+        scsi0: 'local-lvm:0',
+        net0: `virtio=${mac.toUpperCase()},bridge=vmbr1`,
+        ide2: 'local-lvm:cloudinit',
+        ipconfig0: `ip=${address}/23,gw=${gateway}`,
+      },
+      patches: [hostname(name), { machine: { network: { interfaces } }, cluster }],
+    };
+  };
+  return {
+    ...{ clusterName: 'six', endpoint: 'https://[::1]:6443', ...RELEASE },
+    nodes: [
+      node('cp01', 'controlplane', 1, 'baldar'),
+      node('cp02', 'controlplane', 2, 'odin'),
+      node('cp03', 'controlplane', 3, 'baldar'),
+      node('wk01', 'worker', 4, 'odin'),
+    ],
+  };
+}
+
 /** Dual stack, a storage and an image for each node, two data disks, USB, a storage network, NUMA, UEFI and a TPM. */
 export function talhelperLab(network: LabNetwork): HandmadeSpec {
   const vip = network.map('10.20.67.20');

@@ -45,11 +45,12 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
   const networks: Record<string, Mapping> = {};
   const roles = { controlplane: roleHardware(pairs, 'controlplane'), worker: roleHardware(pairs, 'worker') };
   const cluster = composeCluster(pairs, findings);
+  const ipv6Subnet = text(at(cluster, 'ipv6', 'subnet'));
   const nodes = pairs.map((pair): [string, Mapping] => {
     const { name, role, talos } = pair.node;
     const own = { role: roles[role], places: placesOn(pair.vm.host, pairs), variant: variants.of[name] ?? 'standard' };
     const release = talos === releases.a.talos ? undefined : 'b';
-    return [name, composeNode(pair, { ...own, clusterName: cluster.name, networks, release })];
+    return [name, composeNode(pair, { ...own, clusterName: cluster.name, ipv6Subnet, networks, release })];
   });
   const raw = filled({
     cluster,
@@ -106,10 +107,11 @@ function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: st
       ...path,
     );
   const firstOf = (...lists: unknown[]): string[] | undefined => lists.map(strings).find(({ length }) => length > 0);
+  const network = clusterNetwork(pairs, main, findings);
   return {
     name: text(at(main, 'cluster', 'clusterName')) ?? '',
-    ...apiAddress(main),
-    ...clusterNetwork(pairs, main, findings),
+    ...apiAddress(main, network),
+    ...network,
     nameservers: firstOf(
       at(main, 'machine', 'network', 'nameservers'),
       objects(ofKind('ResolverConfig', 'nameservers')).map(({ address }) => address),

@@ -1,5 +1,5 @@
-import { addressText, contains, familyOf, networkOf, parseNetwork, urlHost } from '../../../config/ip';
-import type { Mapping } from '../../../config/reading/values';
+import { addressText, contains, familyOf, networkOf, parseNetwork, shortForm, urlHost } from '../../../config/ip';
+import { mapping, type Mapping } from '../../../config/reading/values';
 import { INTERFACES, mainDocument, objects } from '../../plan/machines/documents';
 import type { Findings } from './findings';
 import { at, strings, text } from './liveCluster';
@@ -61,14 +61,12 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
     strings(at(main, 'cluster', 'network', key)),
   );
   const podSubnet = ofFamily(pods, 6);
-  const global = [...firsts, ...pairs.map(({ node }) => node)]
-    .flatMap(({ addresses }) => addresses)
-    .find((one) => /^(?!fe80).*:.*\/64$/.test(one) && !contains(parseNetwork(podSubnet ?? '::/128'), one.slice(0, -3)));
   const ipv6 = {
-    subnet: global && networkOf(global),
+    subnet: ipv6Subnet(pairs, podSubnet),
     gateway: ofFamily(gateways, 6),
     podSubnet,
     serviceSubnet: ofFamily(services, 6),
+    first: familyOf(services[0] ?? '') === 6 || undefined,
   };
   return {
     subnet,
@@ -81,6 +79,30 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
     serviceSubnets: [ofFamily(services) ?? '10.96.0.0/12'],
     ipv6: familyOf(subnet) === 4 && ipv6.subnet && ipv6.podSubnet && ipv6.serviceSubnet ? ipv6 : undefined,
   };
+}
+
+/** The IPv6 network of the first NICs. Of several, that of the kubelets. */
+function ipv6Subnet(pairs: Pair[], podSubnet = '::/128'): string | undefined {
+  const networksOf = (addresses: string[]): string[] =>
+    addresses
+      .filter((one) => /^(?!fe80).*:.*\/(?!128)/i.test(one) && !contains(parseNetwork(podSubnet), bare(one)))
+      .map(networkOf)
+      // A node gets a derived address only in a /64.
+      .filter((subnet) => subnet.endsWith('/64') || pairs.every((pair) => ipv6In(subnet, pair)));
+  const fixed = networksOf(pairs.flatMap((pair) => nicsOf(pair)[0]?.addresses ?? []));
+  const subnets = fixed.length > 0 ? fixed : networksOf(pairs.flatMap(({ node }) => node.addresses));
+  return subnets.find((one) => pairs.some(({ node }) => contains(parseNetwork(one), node.ipv6 ?? '::'))) ?? subnets[0];
+}
+
+/** The address that a node has in an IPv6 network: that of its kubelet, or else a fixed one of its first NIC. */
+export function ipv6In(subnet: string | undefined, pair: Pair): string | undefined {
+  const own = strings([pair.node.ipv6, ...(nicsOf(pair)[0]?.addresses ?? []).map(bare)]);
+  const address = own.find((one) => subnet !== undefined && contains(parseNetwork(subnet), one));
+  return address && shortForm(address);
+}
+
+function bare(cidr: string): string {
+  return cidr.split('/')[0] ?? '';
 }
 
 /** A new VM gets the node's address on its first NIC, and must be reachable there before it is configured. */
@@ -102,9 +124,15 @@ function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[]
   return [];
 }
 
-/** The keys `vip` and `endpoint`. The endpoint must not change, because the tokens of service accounts name it. */
-export function apiAddress(main: Mapping): Mapping {
-  const [vip] = strings(objects(at(main, ...INTERFACES)).map((entry) => at(entry, 'vip', 'ip')));
+/**
+ * The keys `vip` and `endpoint`. The endpoint must not change, because the tokens of service accounts name it.
+ * @param network from `clusterNetwork`. A VIP outside its subnets stays in a patch.
+ */
+export function apiAddress(main: Mapping, network: Mapping): Mapping {
+  const subnets = strings([network['subnet'], mapping(network['ipv6'])['subnet']]).filter((one) => one !== '');
+  const vip = strings(objects(at(main, ...INTERFACES)).map((entry) => at(entry, 'vip', 'ip'))).find((address) =>
+    subnets.some((subnet) => contains(parseNetwork(subnet), address)),
+  );
   const endpoint = text(at(main, 'cluster', 'controlPlane', 'endpoint'))?.replace(/(?<!:\d+\/?)\/?$/, ':443');
   return { vip, endpoint: endpoint === `https://${urlHost(vip ?? '')}:6443` ? undefined : endpoint };
 }

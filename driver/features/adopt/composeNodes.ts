@@ -4,7 +4,7 @@ import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument, objects } from '../../plan/machines/documents';
-import { furtherNics, nicsOf } from './composeNetwork';
+import { furtherNics, ipv6In, nicsOf } from './composeNetwork';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';
 import { filled, mostCommon, numbered } from './properties';
@@ -60,6 +60,8 @@ export function roleHardware(pairs: Pair[], role: 'controlplane' | 'worker'): Ma
 
 export interface NodeContext {
   clusterName: string;
+  /** Only with dual stack. */
+  ipv6Subnet: string | undefined;
   role: Mapping;
   /** Those of its host. */
   places: Places;
@@ -71,7 +73,7 @@ export interface NodeContext {
 /** A node in the stack file. */
 export function composeNode(
   pair: Pair,
-  { clusterName, role, places, networks, variant, release }: NodeContext,
+  { clusterName, ipv6Subnet, role, places, networks, variant, release }: NodeContext,
 ): Mapping {
   const { node, vm, options } = pair;
   const machine = at(mainDocument(pair.documents), 'machine');
@@ -83,6 +85,7 @@ export function composeNode(
     vmId: vm.vmId,
     host: vm.host,
     address: node.address,
+    ipv6: ipv6In(ipv6Subnet, pair),
     uuid: vm.uuid,
     mac: nicsOf(pair)[0]?.mac,
     ...furtherNics(pair, networks),

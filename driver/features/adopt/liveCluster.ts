@@ -13,6 +13,8 @@ export interface LiveNode extends LiveImage {
   role: 'controlplane' | 'worker';
   /** The kubelet's address. */
   address: string;
+  /** The kubelet's IPv6 address, if it has one. */
+  ipv6?: string | undefined;
   /** Addresses of all interfaces in CIDR notation. */
   addresses: string[];
   links?: Link[];
@@ -68,6 +70,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     name: metadata.name,
     role: at(mainDocument(documents), 'machine', 'type') === 'worker' ? 'worker' : 'controlplane',
     address,
+    ipv6: own.find((one) => familyOf(one) === 6),
     addresses: addresses.map((found) => found.address),
     links,
     bootedWithUki: security?.['bootedWithUKI'] === true,

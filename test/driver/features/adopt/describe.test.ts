@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
-import { stableUuid } from '../../../../config/plan';
+import { planCluster, stableUuid } from '../../../../config/plan';
 import { compose } from '../../../../driver/features/adopt/compose';
 import { describeMachines } from '../../../../driver/features/adopt/describe';
 import { Findings } from '../../../../driver/features/adopt/findings';
@@ -14,7 +14,7 @@ import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
 import { generateFiles } from '../../../../lab/handmade/cluster';
 import { LabNetwork } from '../../../../lab/world/network';
 import { ensureTools } from '../../../../tools/index';
-import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../../../support/handmade';
+import { dhcpLab, ipv6FirstLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../../../support/handmade';
 
 const HOSTS = ['baldar', 'odin'].map((name) => ({
   ...{ name, memory: 65_536, free: 0, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
@@ -118,6 +118,31 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const { lost, config } = await adopted(metalLab);
     assert.deepEqual([lost, config.talos.kernelArgs], [[], { standard: ['-net.ifnames'] }]);
     assert.match(JSON.stringify(config.talos.patches), /"install":\{"extraKernelArgs":\["-net\.ifnames"\]/);
+  });
+
+  it('keeps IPv6 first, its VIP and the addresses without a patch, and the loopback addresses of etcd with one', async () => {
+    const { lost, config } = await adopted(ipv6FirstLab);
+    const { vip, endpoint, ipv6 } = config.cluster;
+    assert.deepEqual([lost, vip, endpoint, ipv6?.first], [[], '::1', undefined, true]);
+    const { nodes, first } = planCluster(config);
+    assert.deepEqual(
+      nodes.map(({ nics }) => nics[0]?.ipv6),
+      ['::11/64', '::12/64', '::13/64', '::14/64'],
+    );
+    const patches = JSON.stringify([config.talos.patches, nodes.map((node) => node.patches)]);
+    assert.doesNotMatch(patches, /podSubnets|serviceSubnets|validSubnets|vip|hardwareAddr/);
+    assert.deepEqual(first.etcdAddresses, ['::11', 'fd00:fe::11']);
+  });
+
+  it('keeps an IPv6 VIP in a patch if Kubernetes has only IPv4', async () => {
+    const withIpv6Vip: typeof dhcpLab = (network) => {
+      const spec = dhcpLab(network);
+      const interfaces = [{ interface: 'eth0', addresses: ['fd00:1::11/64'], vip: { ip: 'fd00:1::9' } }];
+      spec.nodes[0].patches.push({ machine: { network: { interfaces } } });
+      return { ...spec, endpoint: 'https://[fd00:1::9]:6443' };
+    };
+    const { lost, config } = await adopted(withIpv6Vip);
+    assert.deepEqual([lost, config.cluster.vip, config.cluster.endpoint], [[], undefined, 'https://[fd00:1::9]:6443']);
   });
 
   it('keeps IPv6, disks and devices, and names the one that has no key', async () => {

@@ -2,9 +2,7 @@ import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/operations/checks/runner';
-import { connect } from '@prox-ops/operations/clients/session';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
-import { realClock } from '@prox-ops/operations/runtime/clock';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
 import { planCluster } from '../../../config/plan';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
@@ -13,6 +11,7 @@ import { CommandError, ExitCode } from '../../run/exit';
 import { printable } from '../../run/format';
 import { secrets } from '../../run/secretFilter';
 import { watchInterrupts } from '../../run/interrupts';
+import { clusterPorts } from '../../engine/ports';
 import { readableStack } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
@@ -57,12 +56,13 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
   if (node !== undefined && !planned)
     throw new CommandError(`The stack file has no node ${node}. It has ${nodes.map(({ name }) => name).join(', ')}.`);
   const access = await clusterAccess(stack, config);
-  const session = await connect(access, realClock);
+  const { deps, clock } = clusterPorts(stack);
+  const session = await deps.connect(access, clock);
   const context = {
     session,
     access,
     settings: settingsOfSteps(stack, config),
-    clock: realClock,
+    clock,
     ...(probe && { probe: probeOnRequest(session, access, signal, node) }),
     ...(node !== undefined && { only: node }),
   };

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { product } from '../../simulation/product';
+import { Scenario } from '../../simulation/scenario';
+
+const { healthOf } = product('build/driver/cli/commands/health');
+
+describe('prox-ops health NODE', () => {
+  /** The report as text, in a cluster where a person has cordoned w1. */
+  async function health(node?: string): Promise<string> {
+    const site = await Scenario.start({ nodes: ['w1'] });
+    site.world.api.change('/api/v1/nodes/w1', { spec: { unschedulable: true } });
+    let shown = '';
+    const run = site['run']('laptop', 'health', async ({ stack }) => {
+      shown = await healthOf(stack, { node }).then(
+        ({ ok, summary, logs }) => `${ok} ${JSON.stringify(logs)} ${summary}`,
+        (error: Error) => error.message,
+      );
+      return 'exit code 0';
+    });
+    await site.expect(0, run);
+    return shown;
+  }
+
+  it('reports on that node alone', async () => {
+    assert.match(await health('w1'), /^false \[\] w1: \d\/\d checks passed; nodes: w1: cordoned$/);
+    assert.match(await health('c1'), /^true \[\] c1: /);
+    assert.match(await health(), /^true undefined \d\/\d checks passed/);
+  });
+
+  it('refuses a node that the stack file does not have', async () => {
+    assert.match(await health('w99'), /^The stack file has no node w99\. It has c1, /);
+  });
+});

@@ -116,7 +116,7 @@ function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
 function apiOutage(nodes: InspectedNode[]): Outage[] {
   const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
   if (!only || others.length > 0) return [];
-  const reasons = ['it has only one control plane'];
+  const reasons = ['this is the only control plane'];
   return [{ workload: 'the Kubernetes API', node: only.name, until: 'the node is back', reasons }];
 }
 

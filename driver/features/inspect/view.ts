@@ -31,7 +31,7 @@ export function inspectionText(context: string, found: Inspection): string {
     ...heading(context, found),
     ...section('BLOCKERS', blockerLines(found), none),
     ...section('DATA AT RISK', dataLines(found, none)),
-    ...section('APPLICATIONS THAT WOULD BE DOWN, IN BOTH WAYS', outageLines(found.outages), none),
+    ...section('APPLICATIONS THAT WOULD BE DOWN (in place and in a replacement)', outageLines(found.outages), none),
     ...section('WARNINGS', byWay(found, 'warnings')),
     ...section(
       'NOT CHECKED',
@@ -72,21 +72,25 @@ function indented(lines: string[]): string[] {
 }
 
 /** Losses and downtime have their own sections. */
-function shared(findings: Finding[]): Map<string, Shared> {
+function shared(findings: Finding[]): Shared[] {
   const others = findings.filter(({ effect }) => effect === undefined);
-  const groups = groupedBy(others, (one) => [one.object, mismatchText(one), one.remedy].join('\n'));
-  return new Map(
-    [...groups].map(([key, same]) => [
-      key,
-      { ...same[0]!, nodes: [...new Set(same.flatMap(({ node }) => node ?? []))] },
-    ]),
-  );
+  return [...groupedBy(others, (one) => `${problemOf(one)} ${one.remedy}`).values()].map((same) => ({
+    ...same[0]!,
+    nodes: [...new Set(same.flatMap(({ node }) => node ?? []))],
+  }));
+}
+
+/** The remedy of one problem may depend on the way. */
+function problemOf(finding: Finding): string {
+  return `${finding.object} ${mismatchText(finding)}`;
 }
 
 function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplacement: string[] = []): string[] {
-  const [inPlace, replacement] = [shared(found.inPlace[list]), shared(found.replacement[list])];
-  const lines = (own: Map<string, Shared>, other: Map<string, Shared>, inBoth: boolean): string[] =>
-    [...own].flatMap(([key, finding]) => (other.has(key) === inBoth ? findingLines(finding) : []));
+  const [inPlace, replacement] = [found.inPlace[list], found.replacement[list]];
+  const lines = (own: Finding[], others: Finding[], inBoth: boolean): string[] => {
+    const keys = new Set(others.map((one) => `${one.node} ${problemOf(one)}`));
+    return shared(own.filter((one) => keys.has(`${one.node} ${problemOf(one)}`) === inBoth)).flatMap(findingLines);
+  };
   return [
     ...under(WAYS.both, lines(inPlace, replacement, true)),
     ...under(WAYS.inPlace, lines(inPlace, replacement, false)),
@@ -124,7 +128,7 @@ function dataLines({ emptyDirs, replacement }: Inspection, none: string): string
     ),
     ...explained(
       unclear === '' ? [] : [`! ${unclear}`],
-      'A drain deletes their emptyDir volumes. That is harmless if the files are temporary.',
+      'A drain deletes the emptyDir volumes of these workloads. That is harmless if the files are temporary.',
     ),
   ];
   const lost = lossLines(replacement);
@@ -141,20 +145,27 @@ function explained(items: string[], ...explanation: string[]): string[] {
   return items.length > 0 ? [...items, ...explanation.map((line) => `    ${line}`)] : [];
 }
 
-/** Each volume once, and each remedy once, after the volumes that it is for. */
+/** Each volume once. A reason and a remedy follow all volumes that they are for. */
 function lossLines({ lost }: Outlook): string[] {
-  const blocking = lost.toSorted((a, b) => Number(a.dispensable !== undefined) - Number(b.dispensable !== undefined));
-  return [...groupedBy(blocking, ({ dispensable, remedy }) => dispensable ?? remedy)].flatMap(([remedy, copies]) => [
-    ...[...groupedBy(copies, ({ name }) => name)].flatMap(([name, same]) => {
+  const sorted = lost.toSorted((a, b) => Number(a.dispensable !== undefined) - Number(b.dispensable !== undefined));
+  return [...groupedBy(sorted, ({ dispensable, remedy }) => dispensable ?? remedy)].flatMap(([remedy, copies]) => {
+    const volumes = [...groupedBy(copies, ({ name }) => name)].map(([name, same]) => {
       const { usedBy, why, dispensable } = same[0]!;
+      const users = usedBy.length > 0 ? `used by ${usedBy.join(', ')}` : 'which no pod uses now';
       const others = [...new Set(same.map(({ node }) => node))].slice(1);
-      return explained(
-        [`${dispensable === undefined ? '✗' : '!'} ${name}, used by ${usedBy.join(', ') || 'no pod now'}`],
-        `${sentence(why)}${others.length > 0 ? ` The same applies to ${others.join(', ')}.` : ''}`,
-      );
-    }),
-    `-> ${remedy}`,
-  ]);
+      return {
+        title: `${dispensable === undefined ? '✗' : '!'} ${name}, ${users}`,
+        reason: `${sentence(why)}${others.length > 0 ? ` The same applies to ${others.join(', ')}.` : ''}`,
+      };
+    });
+    const lines = [...groupedBy(volumes, ({ reason }) => reason)].flatMap(([reason, same]) =>
+      explained(
+        same.map(({ title }) => title),
+        reason,
+      ),
+    );
+    return [...lines, `-> ${remedy}`];
+  });
 }
 
 function keptLines({ storage }: Outlook): string[] {
@@ -193,7 +204,7 @@ function isIncomplete({ notChecked }: Inspection): boolean {
 
 function result(found: Inspection): string[] {
   const verdict = (outlook: Outlook): string => {
-    const blockers = shared(outlook.blockers).size + lostVolumes(outlook);
+    const blockers = shared(outlook.blockers).length + lostVolumes(outlook);
     if (blockers > 0) return `blocked by ${count(blockers, 'problem')}.`;
     return isIncomplete(found) ? 'not known, because the checks marked with ? could not run.' : 'nothing blocks it.';
   };

@@ -91,6 +91,7 @@ function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
     object: `pod ${fullName(pod)}`,
     expected: 'at most one PodDisruptionBudget for a pod',
     found: `${names.length}: ${names.join(', ')}; the API cannot evict it`,
+    message: `Kubernetes refuses to evict this pod, because several PodDisruptionBudgets cover it: ${names.join(', ')}.`,
     remedy: 'change the selector of one of them',
   });
 }
@@ -172,6 +173,7 @@ function notNow(about: Pick<Finding, 'node' | 'object'>, budget: Budget, covered
     ...about,
     expected,
     found: `${state}; ${broken.join('; ')}`,
+    message: `The drain would never end, because this budget needs its broken pods to be healthy: ${broken.join('; ')}.`,
     remedy: `fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}`,
   });
 }

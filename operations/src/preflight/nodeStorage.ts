@@ -219,10 +219,12 @@ function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
 export function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]): Finding[] {
   const pods = away.filter((pod) => uses(pod, copy.name)).map(fullName);
   if (pods.length === 0) return [];
+  const found = `only ${node} has its data, but ${listed(pods)} would run on another node during the drain`;
   return [
     blocker({
       ...unavailable(node, describeCopy(copy)),
-      found: `only ${node} has its data, but ${listed(pods)} would run on another node during the drain`,
+      found,
+      message: `The workload would be without this volume: ${found}.`,
       remedy: `give it a copy on another node; or stop its workload during the rollout, or bind it to ${node} (nodeSelector)`,
     }),
   ];

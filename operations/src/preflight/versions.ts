@@ -101,6 +101,7 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
     object: 'Talos',
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
+    message: `Talos cannot go from ${now} to ${release?.talos}, because it supports one minor release at a time. Install ${between} first.`,
     remedy: `run ${proxOps(`release ${between}.x`)} and ${proxOps('roll')}, then this update`,
   });
 }

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import { connect, type AddressInfo } from 'node:net';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
+import { realClock } from '@prox-ops/operations/runtime/clock';
 import { inspectCluster, type Inspection, type Target } from '../../../../driver/features/inspect/inspect';
 import { readOnly } from '../../../../driver/features/inspect/readOnly';
 import { inspectionText } from '../../../../driver/features/inspect/view';
@@ -48,7 +51,7 @@ describe('prox-ops inspect', () => {
     assert.deepEqual(await verdicts(), [true, true]);
     const shown = await text();
     assert.match(shown, /^admin@home: 3 control planes, 3 workers, Talos v1.13.0, Kubernetes v1.36.3/);
-    assert.match(shown, /BLOCKERS None found.*IN BOTH WAYS None found.*NOT CHECKED.*Proxmox/);
+    assert.match(shown, /BLOCKERS None found.*WOULD BE DOWN [^:]*None found.*NOT CHECKED.*Proxmox/);
   });
 
   it('separates what holds for both ways from what holds only for a replacement', async () => {
@@ -107,11 +110,12 @@ describe('prox-ops inspect', () => {
   it('does not excuse a broken node because its name comes first', async () => {
     world.ready('c1', false);
     assert.match(await text(), /✗ node c1 No healthy node is drained while c1 is not Ready: kubelet is down/);
+    assert.doesNotMatch(await text(), /Only in place/);
   });
 
   it('checks the path to the releases that are named', async () => {
     assert.deepEqual(await verdicts({ talos: 'v1.14.0' }), [true, true]);
-    assert.match(await text({ talos: 'v1.15.0' }), /✗ Talos, on c1, c2, c3, w1, w2, w3 .*so v1.14 first/);
+    assert.match(await text({ talos: 'v1.15.0' }), /✗ Talos, on c1, c2, c3, w1, w2, w3 .*Install v1.14 first/);
     assert.match(await text({ kubernetes: 'v1.37.0' }), /Talos v1.13.0 does not support Kubernetes v1.37.0/);
   });
 
@@ -131,6 +135,42 @@ describe('prox-ops inspect', () => {
     for (const name of NODES) node(name).status.nodeInfo.osImage = 'Ubuntu 24.04';
     world.kubernetes.onDryRun = () => assert.fail('a dry run');
     await assert.rejects(inspect(), /No node of this cluster runs Talos/);
+  });
+
+  describe('with LINSTOR', () => {
+    beforeEach(() => {
+      const labels = { 'app.kubernetes.io/component': 'linstor-controller' };
+      world.pod('controller', 'w1', { metadata: of('Deployment', 'linstor', labels) });
+      for (const name of ['w1', 'w2']) world.linstor.replica('pvc-1', name);
+    });
+
+    it('finds the controller, and only reads from it', async () => {
+      const { kubernetes, talos, linstor } = world;
+      const answers: Record<string, unknown> = {
+        '/v1/nodes': await linstor.nodes(),
+        '/v1/view/resources': await linstor.resources(),
+        '/v1/view/storage-pools': await linstor.pools(),
+        '/v1/resource-definitions': await linstor.definitions(),
+        '/v1/controller/version': { rest_api_version: await linstor.restVersion() },
+        '/v1/controller/properties': {},
+      };
+      const methods = new Set<string | undefined>();
+      const server = createServer(({ method, url = '' }, response) => {
+        methods.add(method);
+        response.end(JSON.stringify(answers[url] ?? []));
+      });
+      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+      kubernetes.openPort = () => Promise.resolve(connect((server.address() as AddressInfo).port, '127.0.0.1'));
+      const clients = { kubernetes, talos, apiServers: talos.apiServers };
+      const found = await inspectCluster(clients, {}, realClock).finally(() => server.close());
+      assert.deepEqual([found.inPlace.ready, found.replacement.ready, [...methods]], [true, true, ['GET']]);
+      assert.match(inspectionText('home', found), /The data of LINSTOR on w1, w2 stays on a data disk/);
+    });
+
+    it('is not ready if the controller does not answer', async () => {
+      assert.deepEqual(await verdicts(), [false, false]);
+      assert.match(await text(), /None found, but see NOT CHECKED.*\? The volumes in LINSTOR/);
+    });
   });
 
   describe('with a kubeconfig that may only read', () => {

@@ -1,4 +1,5 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { typeToken } from '@prox-ops/operations/runtime/table';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { RunBackups } from '../../features/backup/automatic';
@@ -48,6 +49,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await applyWithoutDrain(run, config, { plan, changes });
     let withoutNetwork = false;
     let installsGitOps = false;
+    let hasSkippedEntry = false;
     await update(
       stack,
       {
@@ -56,6 +58,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
           logProgress(session, event);
           withoutNetwork ||= awaitsCni(event);
           installsGitOps ||= isGitOps(event);
+          hasSkippedEntry ||= skipsEntry(event);
         },
         signal: session.signal,
         message: 'prox-ops up',
@@ -74,6 +77,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
         message: config.bootstrap?.length ? NEXT_HEALTH : NEXT_CNI,
       });
     else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: NEXT_USE });
+    if (hasSkippedEntry) session.log.emit({ type: 'notice', subject: 'prox-ops:bootstrap', message: NOT_INSTALLED });
     if (installsGitOps && config.gitops)
       session.log.emit({ type: 'notice', subject: 'applications', message: NEXT_APPLICATIONS[config.gitops.tool] });
     return ExitCode.ok;
@@ -90,6 +94,8 @@ const NEXT_APPLICATIONS = {
   argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
 };
 const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: npx prox-ops health`;
+const NOT_INSTALLED =
+  'the new entries were not installed, because the cluster already exists. A rebuild installs them.';
 const NEXT_HEALTH = 'no node is Ready until a CNI runs. If prox-ops:bootstrap has yours: npx prox-ops health --wait';
 
 /** Whether a node has joined without a network, which `cluster.cni: none` allows in a first build. */
@@ -98,9 +104,16 @@ function awaitsCni({ resOutputsEvent }: EngineEvent): boolean {
   return found?.network === AWAITS_CNI && resOutputsEvent?.metadata.op === 'create';
 }
 
+/** By its last object: the component itself may be from an earlier run that failed. */
 function isGitOps({ resOutputsEvent }: EngineEvent): boolean {
-  const { op, type } = resOutputsEvent?.metadata ?? {};
-  return op === 'create' && type === 'prox-ops:addons:GitOps';
+  const { op, urn = '' } = resOutputsEvent?.metadata ?? {};
+  return op === 'create' && /\$prox-ops:addons:GitOps\$.*-source$/.test(urn);
+}
+
+/** Whether an entry of `prox-ops:bootstrap` was added to an existing cluster. */
+function skipsEntry({ resOutputsEvent }: EngineEvent): boolean {
+  const { op, type, new: created } = resOutputsEvent?.metadata ?? {};
+  return op === 'create' && type === typeToken('Mark') && created?.outputs['isSet'] === false;
 }
 
 /** After an interrupted `rebuild --snapshot`, an update would bootstrap an empty etcd instead. */

@@ -16,6 +16,7 @@ import { ImageFactory, TalosFleet } from '../talos/index.js';
 import type { ToolName } from '../../tools/index.js';
 import { issue } from '../world/certificates.js';
 import type { Machine, World } from '../world/world.js';
+import { BareMetal } from '../world/bare-metal.js';
 
 /** Milliseconds between scans of files and process lists for leaked secrets. Events trigger scans as well. */
 const SCAN_INTERVAL = 1_000;
@@ -37,6 +38,7 @@ export interface Composition {
   monitor: SafetyMonitor;
   images: ImageFactory;
   proxmox: ProxmoxCluster;
+  metal: BareMetal;
   talos: TalosFleet;
   linstor: LinstorController;
   kubernetes: KubernetesCluster;
@@ -69,6 +71,7 @@ function createParts(
 ): Parts {
   const images = new ImageFactory(world);
   const proxmox = new ProxmoxCluster(world, { resolveImage: (url) => images.resolveImage(url) });
+  const metal = new BareMetal(world, proxmox);
   const linstor = new LinstorController(world);
   const kubernetes: KubernetesCluster = new KubernetesCluster(world, {
     machines: () => talos,
@@ -87,14 +90,14 @@ function createParts(
     machine: (node) => talos.byNode(node),
   });
   const talos: TalosFleet = new TalosFleet(world, {
-    hypervisors: proxmox,
+    hypervisors: metal,
     kubernetes: new ObservedKubernetes(kubernetes, service),
     storage: linstor,
     images,
     talosctl: tools.talosctl,
   });
   closers.add(() => talos.close());
-  return { images, proxmox, talos, linstor, kubernetes, armed: service.armed };
+  return { images, proxmox, metal, talos, linstor, kubernetes, armed: service.armed };
 }
 
 function makeMonitor(world: World, directory: LabDirectory, credentials: Credentials): SafetyMonitor {

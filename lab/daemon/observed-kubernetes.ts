@@ -47,6 +47,10 @@ export class ObservedKubernetes implements Kubernetes {
     this.cluster.kubeletDown(node);
   }
 
+  nodeDeleted(node: string): boolean {
+    return this.cluster.nodeDeleted?.(node) === true;
+  }
+
   nodeReady(node: string): boolean {
     return this.cluster.nodeReady(node);
   }

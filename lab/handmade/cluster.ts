@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import type { HandmadeNode, HandmadeSpec } from './spec.js';
+import { canonicalSchematic } from '../talos/factory/schematics.js';
 
 /** Runs talosctl where it reaches the machines. @returns what it printed. @throws if it fails. */
 export type Talosctl = (...args: string[]) => Promise<string>;
@@ -31,7 +32,8 @@ export async function generateFiles(talosctl: Talosctl, spec: HandmadeSpec, fold
     );
   await generate('talosconfig', 'talosconfig');
   await talosctl('config', 'endpoint', spec.nodes[0].address, '--talosconfig', join(folder, 'talosconfig'));
-  for (const { name, role, patches } of spec.nodes) {
+  for (const { name, role, patches: own, metal, extensions } of spec.nodes) {
+    const patches = metal ? [installPatch(extensions, spec.talos), ...own] : own;
     const files = patches.map((_, index) => join(folder, `${name}.${index}.patch`));
     await Promise.all(files.map((file, index) => writeFile(file, stringify(patches[index]))));
     await generate(
@@ -43,6 +45,12 @@ export async function generateFiles(talosctl: Talosctl, spec: HandmadeSpec, fold
       ]),
     );
   }
+}
+
+/** A machine without a VM installs the image that it has booted. */
+function installPatch(officialExtensions: string[], talos: string): object {
+  const { id } = canonicalSchematic(stringify({ customization: { systemExtensions: { officialExtensions } } }));
+  return { machine: { install: { disk: '/dev/sda', image: `factory.talos.dev/metal-installer/${id}:${talos}` } } };
 }
 
 /** Makes a cluster of machines in maintenance mode, with talosctl only. @returns the path of its talosconfig. */

@@ -3,11 +3,29 @@ import type { Composition } from '../daemon/compose.js';
 import type { HandmadeSpec } from './spec.js';
 
 /** Creates and starts the VMs, as an administrator does with `scp` and `qm`. They wait in maintenance mode. */
-export function makeMachines({ proxmox, images }: Pick<Composition, 'proxmox' | 'images'>, spec: HandmadeSpec): void {
+export function makeMachines(
+  { proxmox, metal: computers, images }: Pick<Composition, 'proxmox' | 'metal' | 'images'>,
+  spec: HandmadeSpec,
+): void {
   const { byHand, site } = proxmox;
   for (const pool of new Set(spec.nodes.flatMap((node) => node.pool ?? []))) site.pools.create(pool);
-  for (const { name, host, vmid, pool, options, extensions: officialExtensions, ...system } of spec.nodes) {
+  for (const {
+    name,
+    host,
+    vmid,
+    pool,
+    options,
+    extensions: officialExtensions,
+    metal,
+    address,
+    ...system
+  } of spec.nodes) {
     const schematic = images.register(stringify({ customization: { systemExtensions: { officialExtensions } } }));
+    if (metal) {
+      const image = { schematic, version: spec.talos, platform: 'metal' as const };
+      computers.add({ ...metal, name, id: vmid, address: `${address}/${metal.prefix}`, image });
+      continue;
+    }
     const image = `import/${name}.raw`;
     byHand.putImage(host, 'local', image, {
       ...(system.installer === undefined

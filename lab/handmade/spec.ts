@@ -1,8 +1,12 @@
+import type { Computer } from '../world/bare-metal.js';
+
 /** A node of a cluster that was built without prox-ops. */
 export interface HandmadeNode {
   /** Host name and Kubernetes node name. */
   name: string;
   role: 'controlplane' | 'worker';
+  /** It has no VM. Then `vmid` is from 1 to 99, and `host` and `options` are empty. */
+  metal?: Pick<Computer, 'uuid' | 'mac' | 'gateway' | 'dataDisk'> & { prefix: number };
   vmid: number;
   host: string;
   address: string;

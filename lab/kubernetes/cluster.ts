@@ -143,6 +143,10 @@ export class KubernetesCluster implements Kubernetes {
     return found !== undefined && isReady(found);
   }
 
+  nodeDeleted(node: string): boolean {
+    return this.kubelets.serving(node) !== undefined && this.current?.session.nodes.get(node) === undefined;
+  }
+
   pids(): Partial<Record<Program, number>> {
     return this.current?.controlPlane.pids() ?? {};
   }

@@ -27,6 +27,8 @@ export interface WatchedVm {
   uuid: string;
   running: boolean;
   template: boolean;
+  /** It is no VM, and still runs when its node was removed. */
+  metal?: true | undefined;
   /** Created through the API after the monitor was armed. */
   late: boolean;
 }
@@ -211,7 +213,7 @@ export class Fleet {
   private forgetIfGone(name: string): void {
     const node = this.plan.get(name);
     const vm = node && this.vms.get(node.vmid);
-    if (!node || this.kubernetes.has(name) || (vm && isNameOf(vm.name, node))) return;
+    if (!node || this.kubernetes.has(name) || (vm && !vm.metal && isNameOf(vm.name, node))) return;
     if (this.touchedByHand.has(name)) return;
     this.plan.delete(name);
     this.removed.set(name, node);
@@ -232,8 +234,8 @@ function kubernetesReasons({ ready, cordoned }: NodeStatus): string[] {
   return [...(ready ? [] : ['not Ready']), ...(cordoned ? ['cordoned'] : [])];
 }
 
-function pick({ vmid, name, generation, uuid, template }: Extract<Recorded, { type: 'vm.created' }>) {
-  return { vmid, name, generation, uuid, template };
+function pick({ vmid, name, generation, uuid, template, metal }: Extract<Recorded, { type: 'vm.created' }>) {
+  return { vmid, name, generation, uuid, template, ...(metal && { metal }) };
 }
 
 function isNameOf(vmName: string, node: Pick<PlannedNode, 'name' | 'vmName'>): boolean {

@@ -13,6 +13,7 @@ import type { RealFleet } from './fleet.js';
 import type { Image } from './images.js';
 import type { RealMachine } from './machine.js';
 import type { Traffic } from './traffic.js';
+import type { BareMetal } from '../world/bare-metal.js';
 
 export interface RealStatus extends Pick<LabStatus, 'failures'> {
   /** The running ones. A new VM with the same id has a higher generation. Memory is in MiB. */
@@ -31,6 +32,7 @@ export interface RealComposition {
   environment: LabEnvironment;
   board: Board;
   proxmox: ProxmoxCluster;
+  metal: BareMetal;
   images: ImageFactory;
   fleet: RealFleet;
   traffic: Traffic;
@@ -54,7 +56,7 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
     'POST /images': ({ name, image }) => void lab.addedImages.set(String(name), image as Image),
     'POST /handmade': ({ spec }) => makeMachines(lab, spec as HandmadeSpec),
     'POST /vm': ({ vmid }) => lab.proxmox.site.vms.find(Number(vmid))?.config,
-    'POST /power-cut': ({ node }) => lab.proxmox.guestPowerOff(machine(node).hardware.vmid),
+    'POST /power-cut': ({ node }) => lab.metal.guestPowerOff(machine(node).hardware.vmid),
     'POST /machine/get': ({ address, kind }) => ({
       resources: dataDiskResources(machine(address).hardware, String(kind)),
     }),

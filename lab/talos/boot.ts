@@ -275,6 +275,7 @@ export class EmulatedBoot implements Boot {
     const served = this.api.serve(configuration);
     served.catch(() => undefined);
     if (isNew) await world.clock.delay(world.durations.install, this.signal);
+    if (isNew && this.guest.hardware.metal) return this.install(configuration);
     if (!this.rebooted && world.faults.occurs('boot-stalls', this.guest.node)) await forever(this.signal);
     this.up = true;
     this.node.start(this.configuration ?? configuration);
@@ -282,6 +283,14 @@ export class EmulatedBoot implements Boot {
     this.fleet.changed();
     this.refresh();
     await served;
+  }
+
+  /** A VM boots from a disk image. Any other machine has booted from a medium, and must install Talos first. */
+  private install({ v1alpha1 }: MachineConfiguration): void {
+    const { disk, image = '' } = v1alpha1.machine?.install ?? {};
+    if (disk !== '/dev/sda') throw new Error(`the installer has erased ${disk}, which is not the system disk`);
+    this.disk.installed = this.fleet.images.resolveInstaller(image);
+    this.finish('reboot');
   }
 
   private writeSysctls(configuration: MachineConfiguration): void {

@@ -31,7 +31,7 @@ interface V1Alpha1 {
     type?: string;
     ca?: Keys;
     certSANs?: string[];
-    install?: { grubUseUKICmdline?: boolean; extraKernelArgs?: string[] };
+    install?: { disk?: string; image?: string; grubUseUKICmdline?: boolean; extraKernelArgs?: string[] };
     kubelet?: {
       image?: string;
       nodeIP?: { validSubnets?: string[] };

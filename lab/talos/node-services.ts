@@ -66,10 +66,8 @@ export class NodeServices {
   }
 
   private leaveCluster(): void {
-    const { fleet, guest } = this.boot;
     this.disconnectKubelet();
-    if (this.satellite) fleet.storage.satelliteDown(guest.node);
-    this.satellite = false;
+    this.stopSatellite();
     this.staticPods.remove();
     this.boot.etcd?.stop();
   }
@@ -175,13 +173,20 @@ export class NodeServices {
     const deadline = world.clock.now() + world.durations.kubelet + world.durations.satellite;
     for (;;) {
       const ready = kubernetes.nodeReady(this.boot.guest.node);
-      if (ready || world.clock.now() >= deadline) this.startSatellite();
+      // Only a machine without a VM still runs when prox-ops deletes its Node.
+      if (this.boot.guest.hardware.metal && kubernetes.nodeDeleted?.(this.boot.guest.node)) this.stopSatellite();
+      else if (ready || world.clock.now() >= deadline) this.startSatellite();
       if (ready !== this.nodeReady) {
         this.nodeReady = ready;
         this.boot.fleet.changed();
       }
       await world.clock.delay(NODE_POLL_INTERVAL, signal);
     }
+  }
+
+  private stopSatellite(): void {
+    if (this.satellite) this.boot.fleet.storage.satelliteDown(this.boot.guest.node);
+    this.satellite = false;
   }
 
   private startSatellite(): void {

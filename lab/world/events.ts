@@ -24,6 +24,8 @@ export type WorldEvent =
       template: boolean;
       generation: number;
       by?: string;
+      /** It is a machine without a VM. */
+      metal?: true;
     }
   /** An API client requested a stop: 'stop' cuts the power, 'shutdown' asks the guest to shut down. */
   | {

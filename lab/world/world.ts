@@ -50,6 +50,8 @@ export interface VirtualDisk {
 /** A VM's hardware as its guest sees it. Owned by lab/proxmox, read-only for others. */
 export interface Hardware {
   vmid: number;
+  /** It is no VM, see `BareMetal`. */
+  metal?: true;
   /** Unique per VM: a VM that is recreated with the same id has a new generation. */
   generation: number;
   name: string;
@@ -165,6 +167,8 @@ export interface Kubernetes {
   /** A kubeconfig as Talos issues it, with a new client certificate for O=system:masters, CN=admin. */
   adminKubeconfig(): Promise<string>;
   nodeReady(node: string): boolean;
+  /** Whether the Node was deleted while its kubelet runs. That kubelet stops all pods, and does not register again. */
+  nodeDeleted?(node: string): boolean;
 }
 
 /** The LINSTOR controller and its satellites, emulated by lab/linstor. */

@@ -12,6 +12,10 @@ export interface RollRequest {
   /** Default: their VMs are replaced. A reboot is of the first node. host: they share a host, which is drained and resumed.
    * shutdown: the whole cluster is stopped and started. See also `SETTINGS`. */
   method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | SettingsMethod;
+  /** These nodes have no VM. */
+  metal?: string[];
+  /** `linstor.alwaysEvacuate` */
+  alwaysEvacuate?: true;
   /** The VMs of these nodes are resources of Proxmox HA. */
   ha?: true;
   /** Hosts start their other VMs when they boot. */

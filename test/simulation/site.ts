@@ -95,7 +95,7 @@ export class SimulatedSite implements Site {
           node.hardware.memory,
         );
     this.backend.entries = entriesOf(this.world, this.file, request);
-    if (request.method === 'kubernetes') this.world.showApiServerVersions();
+    if (request.method === 'kubernetes' || request.metal) this.world.showApiServerVersions();
     if (changesSettings(request.method)) this.file.changeSettings(request.method);
     else if (!['reboot', 'host', 'shutdown'].includes(request.method ?? '')) this.file.edit('active: a', 'active: b');
     if (request.manual) this.world.truth.rollback = 'manual';
@@ -355,8 +355,12 @@ interface Options {
 const built = new Map<string, Entry[]>();
 
 /** The state after a build. Of nodes that no run touches, it only has their addresses. */
-function entriesOf(world: World, file: StackFile, { nodes, oneControlPlane, method }: RollRequest): Entry[] {
-  const key = `${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
+function entriesOf(
+  world: World,
+  file: StackFile,
+  { nodes, oneControlPlane, method, metal, alwaysEvacuate }: RollRequest,
+): Entry[] {
+  const key = `${metal?.join()} ${alwaysEvacuate} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
   const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;

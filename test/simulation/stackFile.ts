@@ -23,7 +23,7 @@ const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
 export class StackFile {
   text = TEXT;
 
-  constructor({ method, manual, oneControlPlane, nodes }: RollRequest) {
+  constructor({ method, manual, oneControlPlane, nodes, metal = [], alwaysEvacuate }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
       this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
       this.edit('strategy: replace', 'strategy: in-place');
@@ -33,6 +33,13 @@ export class StackFile {
       this.edit(/^( +- \{ name: )thor(.*\n)/m, `$&$1${HOST}$2`);
       for (const node of nodes) this.edit(new RegExp(`( ${node}: .*host: )\\w+`), `$1${HOST}`);
     }
+    for (const node of metal) {
+      const disks = node.startsWith('w') ? '[/dev/sdb]' : '[]';
+      const keys = `metal: {installDisk: /dev/sda, dataDisks: ${disks}}, uuid: 00000000-0000-4000-8000-000000000$2`;
+      this.edit(new RegExp(`( ${node}: .*)vmId: (\\d+), host: \\w+`), `$1${keys}`);
+    }
+    if (!this.text.includes('vmId')) this.edit(/^ {2}prox-ops:(proxmox|roles):\n( {4}.*\n)+/gm, '');
+    if (alwaysEvacuate) this.edit('guardEnabled: true', '$&\n    alwaysEvacuate: true');
     if (manual) this.edit('strategy:', 'rollback: manual, strategy:');
     if (oneControlPlane) this.edit(/^ +c[23]:.*\n/gm, '');
   }

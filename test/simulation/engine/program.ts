@@ -86,16 +86,18 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       { inputs: common, kind: role, times: config.rollout },
       text ?? '',
     );
+  const vmGoal = {
+    urn: vm,
+    type: VM_TYPE,
+    parent,
+    inputs: vmInputs(config, node, made),
+    provider: vmProvider(world, process, node, host.replace.includes(vm)),
+  };
+  const ids = node.metal ? {} : { vm };
   const steps = [...LIFECYCLE].reverse().filter(({ step }) => step !== 'etcd' || role === 'controlplane');
   return [
     { urn: urn(IDENTITY_TYPE, 'identity'), type: IDENTITY_TYPE, parent, inputs: common, provider: IDENTITY },
-    {
-      urn: vm,
-      type: VM_TYPE,
-      parent,
-      inputs: vmInputs(config, node, made),
-      provider: vmProvider(world, process, node, host.replace.includes(vm)),
-    },
+    ...(node.metal ? [] : [vmGoal]),
     {
       urn: urn(CONFIGURATION_TYPE, 'config'),
       type: CONFIGURATION_TYPE,
@@ -107,7 +109,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
         satellite: node.satellite,
         ...(text && { machineConfigurationInput: text }),
       },
-      ids: { vm },
+      ids,
       provider: configurationProvider(world, process, node, guard),
     },
     ...steps.map(({ step }) => ({
@@ -115,7 +117,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
       type: lifecycleType(step),
       parent,
       inputs: { ...common, release: made, ...(step === 'turn' && { deletesOnlyItself: true }) },
-      ids: { vm },
+      ids,
       provider: stepProvider(step, host, ports),
     })),
   ];

@@ -246,14 +246,18 @@ function proxmoxOf(world: World, process: Process): Proxmox {
   const refused = (why: string): Error => new ProxmoxError(`Proxmox did not answer ${why}`);
   const ask = <T>(request: string, act: () => T, writes = false): Promise<T> =>
     process.ask('proxmox', request, writes, act, refused);
+  const askAbout = <T>(vmId: number, request: string, act: () => T): Promise<T> => {
+    if (vmId === 0) world.truth.violate(`Proxmox was asked about a node without a VM: ${request}`);
+    return ask(request, act);
+  };
   return {
     vm: (vmId) =>
-      ask(`GET VM ${vmId}`, () => {
+      askAbout(vmId, `GET VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
         const locked = vm?.lock !== undefined && { config: { lock: vm.lock } };
         return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid, ...locked };
       }),
-    isOff: (vmId) => ask(`GET VM ${vmId} status`, () => machines.vms.get(vmId)?.running !== true),
+    isOff: (vmId) => askAbout(vmId, `GET VM ${vmId} status`, () => machines.vms.get(vmId)?.running !== true),
     writer: new ProxmoxTasks(world, process) as unknown as Proxmox['writer'],
     hostState: (host) => ask('GET hosts', () => (world.hosts.includes(host) ? 'online' : 'offline')),
     site: () => ask('GET resources', () => world.site()),

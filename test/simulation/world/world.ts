@@ -47,7 +47,7 @@ export class World implements Surroundings {
     /** Whether data disks outlive the VMs of their nodes. */
     readonly keepsDisks = false,
   ) {
-    this.hosts = [...new Set(plan.nodes.map(({ host }) => host))];
+    this.hosts = [...new Set(plan.nodes.flatMap(({ host }) => host || []))];
     this.workloads.onVolume = (volume, node, used) => this.linstor.use(volume, node, used);
     for (const template of plan.templates) this.addTemplate(template);
   }
@@ -107,7 +107,9 @@ export class World implements Surroundings {
   }
 
   private addNode(node: NodePlan, release: Release): void {
-    const { name, role, vmId, host, address, uuid, satellite } = node;
+    const { name, role, host, address, uuid, satellite } = node;
+    // Proxmox does not know a machine without a VM, and no request has a negative id.
+    const vmId = node.metal ? -1 - this.plan.nodes.indexOf(node) : node.vmId;
     const vm = this.machines.clone({ vmId, name, host, address, release });
     Object.assign(vm, { uuid, running: true, stage: 'running', bootId: `boot-${vm.generation}` } satisfies Partial<Vm>);
     vm.node = { name, role, satellite };
@@ -155,15 +157,17 @@ export class World implements Surroundings {
     return {
       quorate: true,
       hosts: this.hosts.map((name) => ({ name, online: true, memory: 512 * GIB, memoryUsed: 64 * GIB })),
-      guests: [...this.machines.vms.values()].map((vm) => ({
-        vmid: vm.vmId,
-        name: vm.name,
-        host: vm.host,
-        template: vm.template === true,
-        running: vm.running,
-        memory: 8 * GIB,
-        ...(vm.lock !== undefined && { lock: vm.lock }),
-      })),
+      guests: [...this.machines.vms.values()]
+        .filter(({ vmId }) => vmId > 0)
+        .map((vm) => ({
+          vmid: vm.vmId,
+          name: vm.name,
+          host: vm.host,
+          template: vm.template === true,
+          running: vm.running,
+          memory: 8 * GIB,
+          ...(vm.lock !== undefined && { lock: vm.lock }),
+        })),
       storages: this.hosts.flatMap((host) => ['ceph', 'local'].map((name) => ({ name, host, ...storage }))),
       mappings: new Map(),
     };

@@ -21,6 +21,7 @@ import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
 import type { DataDiskPlan } from '../config/placement';
+import { ownMachineWait } from './lifecycle/bootWait';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {
   guards: VmGuards;
@@ -32,12 +33,14 @@ export interface TalosNodeArgs extends MachineConfigurationArgs {
 
 /**
  * One node: its identity, its VM, its machine configuration, and (after `guard`) its lifecycle resources. Creating them
- * lets the node join the cluster, deleting them lets it leave.
+ * lets the node join the cluster, deleting them lets it leave. A node without a VM has nothing that could replace them.
  */
 export class TalosNode extends pulumi.ComponentResource {
   readonly configured: talos.machine.ConfigurationApply;
   private readonly machine: pulumi.Output<string>;
-  private readonly vm: proxmox.VmLegacy;
+  private readonly vm: proxmox.VmLegacy | undefined;
+  /** The id of its VM, or a constant. */
+  private readonly machineId: pulumi.Output<string>;
   private readonly identity: NodeIdentity;
   private readonly settingsGuards: SettingsGuards;
   private readonly firewall: FirewallHooks;
@@ -54,7 +57,8 @@ export class TalosNode extends pulumi.ComponentResource {
     this.identity = this.createIdentity();
     this.settingsGuards = this.createSettingsGuards();
     this.firewall = firewallHooks(args.node, args.access, args.config.rollout.leaseNamespace);
-    this.vm = this.createVm();
+    this.vm = args.node.metal ? undefined : this.createVm();
+    this.machineId = this.vm?.id ?? pulumi.output('metal');
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
     this.configured = this.createConfiguration();
   }
@@ -77,7 +81,7 @@ export class TalosNode extends pulumi.ComponentResource {
         kubernetes: node.release.kubernetes,
         schematic: schematicOf(this.args),
       },
-      vm: this.vm.id,
+      vm: this.machineId,
     };
     const taints = node.role === 'worker' ? taintsOf(node.taints) : [];
     let last = controlPlane;
@@ -108,7 +112,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private createDataDiskSize({ slot, size }: DataDiskPlan): void {
     const { name: node, vmId, host } = targetOf(this.args.node);
     const disk = { node, vmId, host, size, ...(slot > 1 && { slot }) };
-    new DataDiskSize(disk, this.vm.id, this.proxmoxAccess(), { parent: this });
+    new DataDiskSize(disk, this.machineId, this.proxmoxAccess(), { parent: this });
   }
 
   private proxmoxAccess(): pulumi.Output<ProxmoxAccess> {
@@ -127,7 +131,7 @@ export class TalosNode extends pulumi.ComponentResource {
   private createIdentity(): NodeIdentity {
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
-    const devices = deviceSlots(plannedOptions(vmHardware(config, node)));
+    const devices = node.metal ? {} : deviceSlots(plannedOptions(vmHardware(config, node)));
     const args = { node: this.target(), macs, devices, access, settings: stepSettings(config) };
     return new NodeIdentity(`${node.name}-identity`, args, { parent: this });
   }
@@ -166,7 +170,9 @@ export class TalosNode extends pulumi.ComponentResource {
   private createConfiguration(): talos.machine.ConfigurationApply {
     const { node, secrets } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
-    const address = this.vm.id.apply(() => node.address);
+    const address = this.machineId.apply(() => node.address);
+    const { nodeReadyTimeout } = this.args.config.rollout;
+    const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     return new talos.machine.ConfigurationApply(
       `${node.name}-config`,
       {
@@ -175,7 +181,7 @@ export class TalosNode extends pulumi.ComponentResource {
         machineConfigurationInput: this.machine,
         applyMode: applyMode(node.release.talos),
         // Set all three: if one is missing, the provider fails after it has configured the machine.
-        timeouts: { create: `${this.args.config.rollout.nodeReadyTimeout}s`, update: '5m', delete: '5m' },
+        timeouts: { create: `${nodeReadyTimeout}s`, update: '5m', delete: '5m' },
       },
       {
         parent: this,
@@ -183,9 +189,9 @@ export class TalosNode extends pulumi.ComponentResource {
         deleteBeforeReplace: true,
         replaceOnChanges: ['node'],
         ignoreChanges: ignoredOfConfiguration(node),
-        dependsOn: [this.vm],
+        dependsOn: [this.vm ?? this.identity],
         hooks: {
-          beforeCreate: [...this.firewall.beforeConfiguration, this.args.booted],
+          beforeCreate: [...this.firewall.beforeConfiguration, booted],
           beforeUpdate: [this.settingsGuards.beforeConfiguration],
         },
       },

@@ -12,6 +12,7 @@ export const linstorNodeDataDisk = stackPolicy(
   ({ stack, unknowns, report }) => {
     if (stackFacts()?.linstor === undefined) return;
     unknowns.each(nodes(stack), (node) => {
+      if (node.metal) return;
       const disks = node.vm?.props.disks ?? [];
       const hasDataDisk = Array.from(disks).some(
         (disk) => disk.interface !== 'scsi0' && disk.interface !== 'virtio0' && !disk.serial?.startsWith(SCRATCH),

@@ -108,7 +108,7 @@ export async function preflightReport(
 
 function missingFor({ nodes }: Pick<RollPlan, 'nodes'>, { config, token, snapshot }: RolloutContext): Finding[] {
   if (!token) return [];
-  const replaced = nodes.filter((node) => node.action !== 'add' && !keepsVm(node));
+  const replaced = nodes.filter((node) => node.action !== 'add' && !keepsVm(node) && !node.metal);
   const needed = replaced.flatMap(({ vmId }) =>
     membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version),
   );
@@ -158,7 +158,12 @@ async function keptDisks(stack: Stack, { changes }: PreflightRequest, context: R
   const { cluster, proxmox } = context.config;
   if (!context.token) return [];
   const api = clusterPorts(stack).proxmox(proxmox.endpoint, await proxmoxToken(stack)).writer;
-  return dataDiskFindings(api, cluster.name, changes, proxmox.backupDataDisks);
+  return dataDiskFindings(
+    api,
+    cluster.name,
+    changes.filter(({ metal }) => !metal),
+    proxmox.backupDataDisks,
+  );
 }
 
 /** A node that is already out of service must return, so only its steps ask about it. */

@@ -16,7 +16,10 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
   const { linstor } = config;
   const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config) };
   return {
-    changes: plan.nodes.map((node) => nodeChange(node, cluster)),
+    changes: plan.nodes.map((node) => ({
+      ...nodeChange(node, cluster),
+      ...(settings.alwaysEvacuate && actionOf(node) !== 'kubernetes' && { alwaysEvacuates: true as const }),
+    })),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
     settings,
     kubeletArgs: config.talos.kubelet.extraArgs,
@@ -28,6 +31,7 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   const { name, role, vmId, vmName, vmHost, vmAddress, from } = node;
   const action = actionOf(node);
   const optional = {
+    ...(node.metal && { metal: true as const }),
     ...(from !== undefined && { from }),
     ...(vmName !== undefined && { vmName }),
     ...(vmHost !== undefined && { vmHost }),

@@ -29,7 +29,8 @@ const IMPORT = 'Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit';
 
 /** All privileges that the machines of this stack file need. */
 export function neededPrivileges(config: StackConfig): Needed[] {
-  const { nodes, templates } = planCluster(config);
+  const { nodes: all, templates } = planCluster(config);
+  const nodes = all.filter(({ metal }) => !metal);
   const moves = config.proxmox.hosts.length > 1 ? ' VM.Migrate' : '';
   return [
     // Without Pool.Audit, the pool of a VM is not visible, and its replacement would not be added to it.

@@ -23,6 +23,7 @@ import { realRoutes } from './routes.js';
 import { controlSocket, MEMORY, openSandbox } from './sandbox.js';
 import { GATEWAY, realInventory, PORTS } from './site.js';
 import { Traffic } from './traffic.js';
+import { BareMetal } from '../world/bare-metal.js';
 
 /** Starts a lab whose VMs are real Talos nodes. This process must have the `NAMESPACES` of sandbox.ts. */
 export function startRealLab(options: RealLabOptions): Promise<Pick<Closers, 'close'>> {
@@ -41,13 +42,14 @@ export function startRealLab(options: RealLabOptions): Promise<Pick<Closers, 'cl
     world.events.subscribe((event) => board.apply(event));
     const images = new ImageFactory(world);
     const proxmox = new ProxmoxCluster(world, { resolveImage: builtImages(images, parts) });
-    const fleet = new RealFleet(world, { hypervisors: proxmox, images, parts, cgroup, consoles: directory.logs });
+    const metal = new BareMetal(world, proxmox);
+    const fleet = new RealFleet(world, { hypervisors: metal, images, parts, cgroup, consoles: directory.logs });
     await listenAsSite(world, { images, proxmox }, credentials, closers);
     const addedImages = await serveMachines(parts, closers);
     const traffic = new Traffic(directory, options.tools.kubectl);
     closers.add(() => traffic.close());
     const environment = realEnvironment(options, directory, world);
-    const routes = realRoutes({ environment, board, proxmox, images, fleet, traffic, addedImages });
+    const routes = realRoutes({ environment, board, proxmox, metal, images, fleet, traffic, addedImages });
     const server = new ControlServer(credentials.controlToken, routes);
     closers.add(() => server.close());
     await server.listenOnSocket(controlSocket(process.pid));

@@ -21,6 +21,7 @@ import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import { findingLines } from '../../show/plan';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
@@ -130,6 +131,10 @@ async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<E
 
 function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): void {
   const names = hosts.map(({ name }) => name);
+  if (names.length === 0)
+    throw new CommandError(
+      `This cluster has no Proxmox hosts. To reboot a node with all guards, run ${proxOps('reboot NODE')}.`,
+    );
   if (!names.includes(host))
     throw new CommandError(`Expected a host of the stack (${names.join(', ')}), found ${host}.`);
 }

@@ -43,7 +43,7 @@ export class ProxmoxClient {
   /** For changes of VMs. */
   readonly writer: ProxmoxWriter;
 
-  /** @param endpoint https://host:8006 @param token USER@REALM!ID=UUID */
+  /** @param endpoint https://host:8006; empty for a cluster without VMs, which has no hosts and no guests. @param token USER@REALM!ID=UUID */
   constructor(
     readonly endpoint: string,
     readonly token: string,
@@ -67,6 +67,7 @@ export class ProxmoxClient {
 
   /** All guests that the token can see. */
   async list(): Promise<ProxmoxRow[]> {
+    if (this.endpoint === '') return [];
     return readGuests(this, await this.get<ResourceRow[]>('/cluster/resources'));
   }
 
@@ -100,6 +101,7 @@ export class ProxmoxClient {
 
   /** Hosts, guests, storages and PCI mappings. */
   async site(): Promise<ProxmoxSite> {
+    if (this.endpoint === '') return { quorate: true, hosts: [], guests: [], storages: [], mappings: undefined };
     return readSite(this);
   }
 

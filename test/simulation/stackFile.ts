@@ -35,7 +35,8 @@ export class StackFile {
     }
     for (const node of metal) {
       const disks = node.startsWith('w') ? '[/dev/sdb]' : '[]';
-      const keys = `metal: {installDisk: /dev/sda, dataDisks: ${disks}}, uuid: 00000000-0000-4000-8000-000000000$2`;
+      const mac = `mac: '02:00:00:00:0${node.startsWith('w') ? 1 : 0}:0${node.slice(1)}'`;
+      const keys = `${mac}, metal: {installDisk: /dev/sda, dataDisks: ${disks}}, uuid: 00000000-0000-4000-8000-000000000$2`;
       this.edit(new RegExp(`( ${node}: .*)vmId: (\\d+), host: \\w+`), `$1${keys}`);
     }
     if (!this.text.includes('vmId')) this.edit(/^ {2}prox-ops:(proxmox|roles):\n( {4}.*\n)+/gm, '');

@@ -43,7 +43,10 @@ export class ProxmoxClient {
   /** For changes of VMs. */
   readonly writer: ProxmoxWriter;
 
-  /** @param endpoint https://host:8006; empty for a cluster without VMs, which has no hosts and no guests. @param token USER@REALM!ID=UUID */
+  /**
+   * @param endpoint https://host:8006. Empty for a cluster without VMs, which has no hosts and no guests.
+   * @param token USER@REALM!ID=UUID
+   */
   constructor(
     readonly endpoint: string,
     readonly token: string,

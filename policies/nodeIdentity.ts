@@ -140,7 +140,8 @@ export const addressesInNetworks = resourcePolicy(
     if (!facts || facts.nodes[name]?.metal || facts.adopted?.nodes[name]?.keepConfiguration === true) return;
     const subnets = [facts.cluster.subnet, ...Object.values(facts.networks).map(({ subnet }) => subnet)];
     const ofSameFamily = (address: string): boolean => familyOf(address) === familyOf(facts.cluster.subnet);
-    for (const address of configuredAddresses(resource.props).filter(ofSameFamily))
+    // A loopback address is routed to its node, and is on no network.
+    for (const address of configuredAddresses(resource.props, { loopbacks: false }).filter(ofSameFamily))
       if (!subnets.some((subnet) => contains(parseNetwork(subnet), address)))
         report(
           `${name}: expected addresses in ${subnets.join(', ')}, found ${address}. Set nodes.${name}.networks, or declare ` +

@@ -1,6 +1,7 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { hostOf } from '../../config/ip';
+import { ipv6Of } from '../../config/nodeAddresses';
 import type { StackConfig } from '../../config/schema';
 
 type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'>;
@@ -8,11 +9,13 @@ type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'>;
 /** Changes of the control plane whose own address is the endpoint of the Kubernetes API. */
 export function endpointFindings(
   changes: Change[],
-  { cluster: { vip, endpoint }, nodes }: Pick<StackConfig, 'cluster' | 'nodes'>,
+  { cluster, nodes }: Pick<StackConfig, 'cluster' | 'nodes'>,
 ): Finding[] {
-  const change = changes.find(({ role, vmAddress }) => {
+  const { vip, endpoint } = cluster;
+  const change = changes.find(({ name, role, vmAddress }) => {
     if (role !== 'controlplane' || vmAddress === undefined) return false;
-    return endpoint === undefined ? vip === undefined : hostOf(endpoint) === vmAddress;
+    const ipv6 = ipv6Of({ cluster }, { ...nodes[name], address: vmAddress });
+    return endpoint === undefined ? vip === undefined : [vmAddress, ipv6].includes(hostOf(endpoint));
   });
   if (!change) return [];
   const { name: node, address, vmAddress } = change;

@@ -49,6 +49,7 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   return {
     ...common,
     address: planned.address,
+    ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host: planned.host,
     release: node.keepsRelease
       ? { talos: node.to, kubernetes: node.kubernetes?.from ?? planned.release.kubernetes }

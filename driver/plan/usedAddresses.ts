@@ -27,7 +27,7 @@ export async function usedAddresses(
   const owners = isFirstBuild ? [...added, { name: 'cluster.vip', address: cluster.vip }] : [...added, ...moved];
   const found = owners.map(async ({ name, address }): Promise<Finding[]> => {
     // On loopback, this computer answers.
-    if (address === undefined || address.startsWith('127.')) return [];
+    if (address === undefined || address.startsWith('127.') || address === '::1') return [];
     const [all, ...answers] = await Promise.all([UNUSED_PORT, ...PORTS].map((port) => accepts(address, port)));
     const port = PORTS[answers.indexOf(true)];
     if (all === true || port === undefined) return [];

@@ -2,7 +2,8 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { StackConfig } from '../../config/schema';
-import { CONFIGURATION_TYPE } from '../engine/state';
+import { CONFIGURATION_TYPE, readState } from '../engine/state';
+import { ipFamilyFindings } from '../plan/ipFamilies';
 import { machineReport } from '../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
@@ -49,6 +50,11 @@ export async function refuseMissingPrivileges(token: string, config: StackConfig
 /** Without a preflight, `up` adds nodes. @throws CommandError if another device has the address of one. */
 export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): Promise<void> {
   refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
+}
+
+/** Without a preflight, `up` and `rollback` configure nodes. @throws CommandError if IPv4 and IPv6 would change places. */
+export async function refuseOtherIpFamily(stack: ReplacementOptions['stack'], config: StackConfig): Promise<void> {
+  refuse(ipFamilyFindings(config, await readState(stack)));
 }
 
 /** Without a preflight, `up` configures nodes. @throws CommandError if one would lose a setting that the state lacks. */

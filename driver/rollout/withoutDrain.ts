@@ -6,7 +6,7 @@ import { readState } from '../engine/state';
 import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { groupedBy } from '../run/format';
-import { refuseLostSettings } from './blockers';
+import { refuseLostSettings, refuseOtherIpFamily } from './blockers';
 import { changeBatch } from './changeBatch';
 import { tryReadLease } from './lease';
 import { completePlan, withWatchTimes } from './nodeOrder';
@@ -47,6 +47,7 @@ export async function planUp(
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
+  await refuseOtherIpFamily(stack, config);
   const plan = await completePlan(stack, current, { config, state: await readState(stack) }, {});
   const nodes = withStrategy(plan.nodes, config, { approveMajor: true }).map(withoutReboot);
   refuseRollout(nodes);

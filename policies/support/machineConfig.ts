@@ -7,7 +7,7 @@ export interface MachineConfig {
   machine?: {
     install?: { image?: string };
     kubelet?: { image?: string };
-    network?: { interfaces?: { addresses?: string[] }[] };
+    network?: { interfaces?: { interface?: string; dummy?: boolean; addresses?: string[] }[] };
   };
 }
 
@@ -37,9 +37,12 @@ export function machineAddresses(node: Node): string[] {
 }
 
 /** Interface addresses in the inputs of a machine configuration, without their prefix. */
-export function configuredAddresses(props: Record<string, unknown>): string[] {
+export function configuredAddresses(props: Record<string, unknown>, { loopbacks = true } = {}): string[] {
   const text = props.machineConfigurationInput as string | undefined;
   if (text === undefined) return [];
   const interfaces = parseMachineConfig(text).machine?.network?.interfaces ?? [];
-  return interfaces.flatMap(({ addresses }) => addresses ?? []).map((address) => address.split('/')[0] ?? '');
+  return interfaces
+    .filter((link) => loopbacks || !(link.dummy === true || link.interface === 'lo'))
+    .flatMap(({ addresses }) => addresses ?? [])
+    .map((address) => address.split('/')[0] ?? '');
 }

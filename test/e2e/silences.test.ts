@@ -26,7 +26,7 @@ const { WebSocketServer } = require('ws') as {
 };
 
 const MINUTE = 60_000;
-const ADDRESSES = { w1: '10.0.0.1', w6: 'fd00::6' };
+const ADDRESSES = { w1: ['10.0.0.1'], w6: ['10.0.0.6', 'fd00::6'] };
 const ALERTS = {
   NotReady: { node: 'w1' },
   ExporterDown: { instance: '10.0.0.1:9100' },

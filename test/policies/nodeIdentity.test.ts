@@ -131,6 +131,14 @@ describe('policies/nodeIdentity', () => {
       });
     passes('the networks of the stack file', cluster);
     passes('no interface', () => withProps(cluster(), 'k8s-work-1-config', { machineConfigurationInput: undefined }));
+    for (const link of ['interface: lo', 'interface: dummy0, dummy: true'])
+      passes(`a loopback address with ${link}`, () =>
+        withProps(cluster(), 'k8s-work-1-config', {
+          machineConfigurationInput: secret(
+            `machine: {network: {interfaces: [{${link}, addresses: [10.255.0.4/32]}]}}`,
+          ),
+        }),
+      );
     passes('an IPv6 address, which the stack file cannot declare', () => interfaces('"fd00::1/64"'));
     fails(
       'one of two addresses outside the networks',

@@ -1,5 +1,5 @@
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import type { Node } from '@prox-ops/operations/clients/kubernetesObjects';
+import { talosAddress, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
 import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
@@ -124,7 +124,7 @@ function described({ metadata, status }: Node): InspectedNode {
   return {
     name: metadata.name,
     role: metadata.labels?.['node-role.kubernetes.io/control-plane'] === undefined ? 'worker' : 'controlplane',
-    address: status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? metadata.name,
+    address: talosAddress({ status }) ?? metadata.name,
     talos: /^Talos \((v[^)]+)\)/.exec(status?.nodeInfo?.osImage ?? '')?.[1] ?? '',
     kubernetes: status?.nodeInfo?.kubeletVersion ?? '',
   };

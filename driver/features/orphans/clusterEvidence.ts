@@ -1,4 +1,4 @@
-import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import { talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { LinstorNode, LinstorResource } from '@prox-ops/operations/clients/linstor/types';
 import { connect, type Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
@@ -27,9 +27,8 @@ export async function gatherCluster(access: ClusterAccess): Promise<ClusterEvide
   await Promise.all([
     ask(found, 'Kubernetes', async () => {
       found.nodes = (await session.kubernetes.list<KubernetesNode>('/api/v1/nodes')) ?? [];
-    }),
+    }).then(() => ask(found, 'etcd', () => gatherEtcd(found, session, access.controlPlanes))),
     ask(found, 'LINSTOR', () => gatherLinstor(found, session)),
-    ask(found, 'etcd', () => gatherEtcd(found, session, access.controlPlanes)),
   ]);
   return found;
 }
@@ -47,7 +46,9 @@ async function gatherEtcd(found: ClusterEvidence, { talos }: Session, controlPla
   for (const { id } of view.members.filter((member) => view.live.has(member.id))) found.answering.set(id, 'it answers');
   const silent = view.members.filter(({ id }) => !view.live.has(id));
   for (const member of silent) {
-    for (const address of hostsOf(member)) {
+    // This computer may have no route to the address that the member advertises.
+    const node = found.nodes?.find(({ metadata }) => metadata.name === member.hostname);
+    for (const address of new Set([...hostsOf(member), (node && talosAddress(node)) ?? []].flat())) {
       const answer = await answerAt(talos, address, member.id);
       if (answer !== undefined) found.answering.set(member.id, answer);
     }

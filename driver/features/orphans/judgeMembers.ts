@@ -1,4 +1,4 @@
-import { holds, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
+import { holds, talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { EtcdMember } from '@prox-ops/operations/clients/talosOutput';
 import { assertQuorumWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/storage/linstor/rules';
@@ -165,8 +165,9 @@ function proofOf(name: string, node: KubernetesNode | undefined, own: Own, histo
   return run === undefined ? undefined : `run ${run} of this stack had it`;
 }
 
-function machineOf({ metadata, status }: KubernetesNode): Machine {
-  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '';
+function machineOf(node: KubernetesNode): Machine {
+  const { metadata, status } = node;
+  const address = talosAddress(node) ?? '';
   return { name: metadata.name, uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '', address };
 }
 

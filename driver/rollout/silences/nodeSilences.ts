@@ -38,7 +38,7 @@ export class NodeSilences {
     private readonly session: Pick<Session, 'log' | 'runId' | 'holder'>,
     private readonly alertmanager: Alertmanager,
     private readonly settings: Pick<SilenceSettings, 'labels' | 'alerts' | 'match'>,
-    private readonly addresses: Record<string, string>,
+    private readonly addresses: Record<string, string[]>,
     private readonly times: SilenceTimes = TIMES,
   ) {
     this.timer = setInterval(() => this.queue(), times.renewal).unref();
@@ -99,8 +99,8 @@ export class NodeSilences {
   /** An alert must meet all matchers of a silence, so each label needs a separate one. */
   private matchersOf(node: string): Matcher[][] {
     const { labels, alerts, match } = this.settings;
-    const address = this.addresses[node];
-    const names = address === undefined ? [node] : [node, address, ...(address.includes(':') ? [`[${address}]`] : [])];
+    const hosts = (this.addresses[node] ?? []).flatMap((one) => (one.includes(':') ? [one, `[${one}]`] : [one]));
+    const names = [node, ...hosts];
     const own = [
       ...labels.map((name) => ({ name, value: `${anyOf(names)}(:[0-9]+)?` })),
       ...(alerts.length > 0 ? [{ name: 'alertname', value: anyOf(alerts) }] : []),

@@ -1,6 +1,7 @@
 import { IDENTITY_VARIABLE } from '@prox-ops/operations/clients/identity';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { firstNicAddresses } from '../../../config/nodeAddresses';
 import { connectKubernetes } from '../../engine/access';
 import { decryptedConfig } from '../../engine/stackSecrets';
 import type { Session } from '../../run/session';
@@ -21,6 +22,8 @@ export async function startSilences(stack: Stack, session: Session): Promise<Nod
   const transport =
     url === undefined ? serviceTransport(connect, { ...settings, service, isInCluster }) : urlTransport(url);
   const login = (await decryptedConfig(stack))['prox-ops:alertmanagerLogin']?.value.trim();
-  const addresses = Object.fromEntries(Object.entries(config.nodes).map(([name, { address }]) => [name, address]));
+  const addresses = Object.fromEntries(
+    Object.entries(config.nodes).map(([name, node]) => [name, firstNicAddresses(config, node)]),
+  );
   return new NodeSilences(session, new Alertmanager(transport, login), settings, addresses);
 }

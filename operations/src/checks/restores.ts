@@ -1,5 +1,12 @@
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
-import { fullName, type KubeObject, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
+import {
+  talosAddress,
+  fullName,
+  type KubeObject,
+  type Node,
+  type Pod,
+  type Volume,
+} from '../clients/kubernetesObjects.js';
 import { TalosError, type TalosCli } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { skipped, verdict, type Check, type CheckContext } from '../cluster/check.js';
@@ -116,7 +123,7 @@ class Restores {
     this.isCopying = movers.length > 0;
     const measured = movers.map(async (pod) => {
       const node = nodes.find(({ metadata }) => metadata.name === pod.spec?.nodeName);
-      const address = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+      const address = node && talosAddress(node);
       const volume = volumeOf(pod, volumes);
       const path = volume && pathOf(volume, pod);
       if (!volume || address === undefined || path === undefined) return;

@@ -1,4 +1,4 @@
-import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { holds, talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
 import { isChecked, verdict, type Check } from '../cluster/check.js';
@@ -11,7 +11,7 @@ export const userVolumesCheck: Check = {
   run: async (ctx) => {
     const { kubernetes, talos } = ctx.session;
     const nodes = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).flatMap((node) => {
-      const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+      const address = talosAddress(node);
       const { name } = node.metadata;
       return address !== undefined && holds(node, 'Ready') && isChecked(ctx, name) ? [{ name, address }] : [];
     });

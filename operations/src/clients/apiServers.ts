@@ -41,7 +41,9 @@ export function apiServersOf(
       const vip = hostname.replace(/^\[|\]$/g, '');
       // The endpoint of an adopted cluster may be the node's own address.
       if (vip === address) return false;
-      return (await talos.linkAddresses(address)).some((found) => found.address.split('/')[0] === vip);
+      // It may also be the node's own IPv6 address, which has the prefix of its network.
+      const alone = `${vip}/${vip.includes(':') ? 128 : 32}`;
+      return (await talos.linkAddresses(address)).some((found) => found.address === alone);
     },
   };
 }

@@ -107,6 +107,12 @@ export function holds(object: { status?: { conditions?: Condition[] } }, type: s
   );
 }
 
+/** Where prox-ops reaches the machine of a node. With dual stack that is its IPv4 address, also if IPv6 comes first. */
+export function talosAddress({ status }: { status?: Node['status'] }): string | undefined {
+  const own = (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map(({ address }) => address);
+  return own.find((address) => !address.includes(':')) ?? own[0];
+}
+
 /** `namespace/name`, or only the name if there is no namespace. */
 export function fullName({ metadata }: KubeObject): string {
   return metadata.namespace === undefined ? metadata.name : `${metadata.namespace}/${metadata.name}`;

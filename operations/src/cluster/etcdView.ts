@@ -1,5 +1,6 @@
 import type { Talos } from '../clients/talos.js';
 import type { EtcdMember, EtcdStatus } from '../clients/talosOutput.js';
+import type { NodeTarget } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 
 /** The state of etcd, as its running members report it. */
@@ -66,9 +67,12 @@ export function isHealthy({ live }: EtcdView, member: EtcdMember): boolean {
  * The etcd member of a node; undefined if it has none.
  * @throws PreconditionFailed if a member has only its name or only its address: it may belong to another machine.
  */
-export function memberOf({ members }: EtcdView, node: { name: string; address: string }): EtcdMember | undefined {
-  const named = members.filter(({ hostname }) => hostname === node.name);
-  const placed = members.filter((member) => hostsOf(member).includes(node.address));
+export function memberOf(
+  view: EtcdView,
+  node: Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>,
+): EtcdMember | undefined {
+  const named = view.members.filter(({ hostname }) => hostname === node.name);
+  const placed = membersAt(view, node.address, node.etcdAddresses);
   // A member that was added and never started has no name yet.
   const sure = placed.find((member) => member.hostname === node.name || member.hostname === '');
   if (sure && named.every((member) => member === sure)) return sure;
@@ -83,8 +87,16 @@ export function memberOf({ members }: EtcdView, node: { name: string; address: s
 }
 
 /** The member with that address, whatever its name. */
-export function memberAt({ members }: EtcdView, address: string): EtcdMember | undefined {
-  return members.find((member) => hostsOf(member).includes(address));
+export function memberAt(view: EtcdView, address: string, etcdAddresses?: string[]): EtcdMember | undefined {
+  return membersAt(view, address, etcdAddresses)[0];
+}
+
+/** A member may advertise another address than that of its node, such as a loopback address. */
+function membersAt({ members, live }: EtcdView, address: string, etcdAddresses: string[] = []): EtcdMember[] {
+  const own = [address, ...etcdAddresses];
+  return members.filter(
+    (member) => live.get(member.id)?.address === address || hostsOf(member).some((host) => own.includes(host)),
+  );
 }
 
 /** The addresses at which other members reach it. */

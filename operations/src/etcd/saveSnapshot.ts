@@ -20,7 +20,7 @@ export interface SavedSnapshot {
   members: EtcdMember[];
 }
 
-export type ControlPlane = Pick<NodeTarget, 'name' | 'address'>;
+export type ControlPlane = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>;
 
 /**
  * Saves an etcd snapshot. Changes nothing in the cluster. The file has mode 0600 and is kept only if its checksum

@@ -1,5 +1,5 @@
 import { KubernetesError } from '../clients/kubernetes.js';
-import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { talosAddress, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import type { Look } from '../runtime/waiting.js';
@@ -35,9 +35,10 @@ export async function restartWatchers(step: Step): Promise<void> {
 }
 
 /** Before 1.35, a kubelet that starts reports pods with probes as not Ready. Their replicas must keep serving meanwhile. */
-async function restartKubelet(step: Step, { metadata: { name }, status }: Node): Promise<void> {
+async function restartKubelet(step: Step, node: Node): Promise<void> {
+  const { name } = node.metadata;
   const { talos } = step.session;
-  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+  const address = talosAddress(node);
   if (address === undefined) return;
   const before = (await probedPods(step, name)).filter(isServing).map(podId);
   let runsSince: number | undefined;

@@ -61,7 +61,9 @@ async function forgetDeadMember(step: Step, id: string): Promise<void> {
   const member = view.members.find((candidate) => candidate.id === id);
   if (!member) return step.report(`etcd member ${id} is already gone`);
   if (view.live.has(id)) throw new PreconditionFailed(`etcd member ${id} to be dead`, 'it answers');
-  for (const address of hostsOf(member)) await refuseAnswer(step, member, address);
+  // This computer may have no route to the address that the member advertises.
+  for (const address of new Set([...hostsOf(member), step.node.address].filter((one) => one !== '')))
+    await refuseAnswer(step, member, address);
   assertQuorumWithout(view, member);
   await removeDeadMember(step, view, member);
   await waitUntilRemoved(step, id);

@@ -1,4 +1,4 @@
-import type { Node } from '../clients/kubernetesObjects.js';
+import { talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import type { Session } from '../clients/session.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
@@ -37,7 +37,7 @@ export async function missingLinks(
 }
 
 async function linksOf(talos: Session['talos'], { metadata, status }: Node): Promise<string[]> {
-  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? metadata.name;
+  const address = talosAddress({ status }) ?? metadata.name;
   const links = (await talos.links?.(address)) ?? [];
   // Every machine has some. If a node fails, talosctl may print nothing.
   if (links.length === 0) throw new UnexpectedOutput(`expected the links of ${address} from talosctl, found none`);

@@ -1,3 +1,4 @@
+import { talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import {
   type EtcdView,
   hostsOf,
@@ -27,7 +28,7 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
   const { name, address } = change;
   try {
     const named = view.members.find(({ hostname }) => hostname === name);
-    const member = address === undefined ? named : memberOf(view, { name, address });
+    const member = address === undefined ? named : memberOf(view, { ...change, address });
     assertCanSpare(view, member, change, runner);
     return isOnlyMember(view, member) ? interruption(change) : [];
   } catch (error) {
@@ -82,6 +83,7 @@ export function memberFindings(
   controlPlanes: string[],
   changes: Change[],
   away: readonly string[] = [],
+  nodes: Node[] = [],
 ): Finding[] {
   const [first] = changes;
   const absent = all.members.filter(({ hostname }) => away.includes(hostname));
@@ -89,11 +91,17 @@ export function memberFindings(
   // A member that was added and never started has no name yet.
   const own =
     first?.role === 'controlplane'
-      ? (view.members.find(({ hostname }) => hostname === first.name) ?? memberAt(view, first.address ?? ''))
+      ? (view.members.find(({ hostname }) => hostname === first.name) ??
+        memberAt(view, first.address ?? '', first.etcdAddresses))
       : undefined;
   const excused = [first, ...changes.filter(({ action }) => action === 'add')].map((change) => change?.address);
+  // A member may advertise another address than that of its node.
+  const absentAt = absent.flatMap((member) => [
+    ...hostsOf(member),
+    ...nodes.filter(({ metadata }) => metadata.name === member.hostname).map(talosAddress),
+  ]);
   const silent = controlPlanes
-    .filter((address) => !excused.includes(address) && !absent.flatMap(hostsOf).includes(address))
+    .filter((address) => !excused.includes(address) && !absentAt.includes(address))
     .flatMap((address) => view.troubles.filter((trouble) => trouble.startsWith(`${address}: `)))
     .map((trouble) => `no etcd member answers at ${trouble}`);
   return [...unhealthyMembers(view, own), ...silent].map((found) =>

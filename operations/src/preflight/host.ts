@@ -82,8 +82,8 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   return { nodes, findings: isResumed ? [] : findings };
 }
 
-function changeOf({ name, role, address, satellite = false }: NodeTarget): Change {
-  return { name, role, address, satellite, action: 'replace', keepsVm: true };
+function changeOf({ name, role, address, etcdAddresses, satellite = false }: NodeTarget): Change {
+  return { name, role, address, satellite, action: 'replace', keepsVm: true, ...(etcdAddresses && { etcdAddresses }) };
 }
 
 function nodesOn({ guests }: ProxmoxSite, { host, nodes }: HostRequest): NodeTarget[] {

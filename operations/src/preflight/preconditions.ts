@@ -57,7 +57,7 @@ export function preconditions(facts: Facts, intent: Intent): Finding[] {
     ...ofNodes,
     ...apiServerFindings(facts.apiServers, changes),
     ...(etcd ? quorumFindings(etcd, changes, intent.runner) : []),
-    ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes, away) : []),
+    ...(etcd ? memberFindings(etcd, facts.controlPlanes, changes, away, facts.nodes) : []),
     ...storage.flatMap((system) => present.flatMap((change) => system.doubts?.(change, settings) ?? [])),
     ...storage.flatMap((system) => system.faults?.({ ...next, kept: intent.keeps(system) }) ?? []),
     ...(health ? healthFindings(health, first.name) : []),

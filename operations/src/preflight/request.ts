@@ -16,6 +16,8 @@ export interface NodeChange {
   vmAddress?: string;
   /** Absent if the node is no longer in the stack file. */
   address?: string;
+  /** See `NodeTarget`. */
+  etcdAddresses?: string[];
   host?: string;
   /**
    * replace: its VM is recreated. finish: an interrupted replacement continues. add, remove: a new node joins, or an

@@ -15,7 +15,7 @@ import type {
   KubeObject,
   VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
-import { holds } from '../clients/kubernetesObjects.js';
+import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
@@ -117,7 +117,7 @@ async function readDataDisks(
     const { name } = node.metadata;
     found.disks[name] = { places: unconfirmedPlaces(settings), volumes: [] };
     const copies = storage.systems.flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])]);
-    const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+    const address = talosAddress(node);
     // A dead machine would cost a timeout.
     if (address === undefined || (copies.length === 0 && !holds(node, 'Ready'))) return;
     const usesDevices = copies.some(({ place }) => place === 'device');

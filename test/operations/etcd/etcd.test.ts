@@ -124,6 +124,22 @@ describe('etcd membership (I2)', () => {
     assert.deepEqual(world.talos.writes, ['remove ff']);
   });
 
+  it('finds a member that advertises a loopback address, because it answers at the node’s address', async () => {
+    member('c1').peerUrls = ['https://[fd00:fe::1]:2380'];
+    await leaveEtcd();
+    assert.equal(world.talos.writes.at(-1), 'leave 10.0.0.1');
+  });
+
+  for (const hostname of ['c1', ''])
+    it(`removes a dead member with the name "${hostname}" at a loopback address of the node`, async () => {
+      delete world.machine('c1').member;
+      world.talos.dead.push({ id: 'ff', hostname, peerUrls: ['https://[fd00:fe::1]:2380'], learner: hostname === '' });
+      const inputs = world.inputs('c1');
+      const node = { ...inputs.node, etcdAddresses: ['fd00:fe::1'] };
+      await world.clock.run(leave('etcd', { ...inputs, node }, run.ctx, run.deps));
+      assert.deepEqual(world.talos.writes, ['remove ff']);
+    });
+
   it('fails if the control planes have different member lists', async () => {
     const { talos } = world;
     const members = talos.etcdMembers.bind(talos);

@@ -33,7 +33,7 @@ export const WITHOUT_REBOOT = {
 };
 
 /** Talos accepts these on a running machine, but reads them only at the next boot. A mistake would wait for a power cut. */
-const READ_AT_BOOT = /^(cluster\.etcd|EnvironmentConfig)\b/;
+const READ_AT_BOOT = /^(cluster\.etcd|EnvironmentConfig|machine\.network\.interfaces\.addresses)\b/;
 
 /** These have no effect on what a machine runs. */
 const HARMLESS =
@@ -72,7 +72,40 @@ export function riskyChanges(before: string, after: string): string[] {
   const isRisky = (name: string): boolean =>
     !HARMLESS.test(name) || (name === 'machine.nodeTaints' && JSON.stringify([next.get(name)]).includes('NoExecute'));
   const names = [...new Set([...old.keys(), ...next.keys()])];
-  return names.filter((name) => !isDeepStrictEqual(old.get(name), next.get(name)) && isRisky(name));
+  const changed = names.filter((name) => !isDeepStrictEqual(old.get(name), next.get(name)) && isRisky(name));
+  return losesFirstAddress(old, next) ? [...changed, 'machine.network.interfaces.addresses'] : changed;
+}
+
+/**
+ * With IPv6 first, the API server, etcd and the pods on the host's network keep the IPv6 address that they started with.
+ * A node that gets another IPv4 address is replaced instead.
+ */
+function losesFirstAddress(old: Map<string, unknown>, next: Map<string, unknown>): boolean {
+  if (firstFamily([{ cluster: { network: old.get('cluster.network') } }]) === 4) return false;
+  const { interfaces } = (old.get('machine.network') ?? {}) as {
+    interfaces?: { addresses?: string[]; routes?: object[]; dhcp?: boolean }[];
+  };
+  // Patches may list other links before the first NIC, which has the default route.
+  const nic = interfaces?.find(({ routes = [], dhcp }) => routes.length > 0 || dhcp === true);
+  const address = nic?.addresses?.find((one) => one.includes(':'));
+  return address !== undefined && !JSON.stringify([...next.values()]).includes(`"${address.split('/')[0]}/`);
+}
+
+/** The IP family that Kubernetes puts first. @param documents of a machine configuration, or its patches in their order. */
+export function firstFamily(documents: object[]): 4 | 6 {
+  const lists = (documents as { cluster?: { network?: { serviceSubnets?: unknown } } }[]).map(
+    ({ cluster }) => cluster?.network?.serviceSubnets,
+  );
+  const last = lists.findLast((list) => list !== undefined);
+  return Array.isArray(last) && String(last[0]).includes(':') ? 6 : 4;
+}
+
+/** Why a running cluster cannot get this family first. */
+export function otherFamilyText(wanted: 4 | 6): { why: string; remedy: string } {
+  return {
+    why: `The API servers would not start with IPv${wanted} first, because Kubernetes cannot change the order of IPv4 and IPv6 in a running cluster`,
+    remedy: 'restore cluster.ipv6.first and the subnets in the stack file, or build a new cluster with the new order',
+  };
 }
 
 /** Whether a setting of `riskyChanges` takes effect only when the machine boots. */

@@ -3,7 +3,7 @@ import { readRolloutLease } from '../../lease/rolloutLease.js';
 import type { StepContext } from '../../runtime/contract.js';
 import { openStep, OWN_RUN, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
-import { needsReboot, riskyChanges } from './differences.js';
+import { documentsOf, firstFamily, needsReboot, otherFamilyText, riskyChanges } from './differences.js';
 import { conditionOf } from './machine.js';
 import { SettingsChange, type NewSettings } from './settingsChange.js';
 
@@ -45,6 +45,11 @@ export class OneByOne {
     });
     const changes = live === undefined ? undefined : riskyChanges(live, configuration);
     if (changes?.length === 0 || !(await this.needsGate(step))) return;
+    const family = firstFamily(documentsOf(configuration));
+    if (live !== undefined && firstFamily(documentsOf(live)) !== family) {
+      const { why, remedy } = otherFamilyText(family);
+      throw new Error(`${why}. ${step.node.name} keeps its configuration: ${remedy}.`);
+    }
     const atBoot = changes?.filter(needsReboot) ?? [];
     if (atBoot.length > 0)
       throw new Error(

@@ -35,6 +35,13 @@ describe('new settings in an update of all nodes', () => {
   const update = (nodes: string[], text: string) =>
     errorsOf(nodes.map((name) => guard.beforeConfiguration(guarded(name), text)));
 
+  it('gives no running node another order of IPv4 and IPv6', async () => {
+    const ipv6First = `${OLD}\ncluster: {network: {serviceSubnets: ['fd00:43::/112', 10.43.0.0/16]}}`;
+    const errors = await update(['c1', 'w1'], ipv6First);
+    assert.equal(errors.filter((error) => error.includes('would not start with IPv6 first')).length, 2);
+    assert.deepEqual(world.talos.writes, []);
+  });
+
   async function assertStopsAtFirst(why: RegExp, nodes = WORKERS, text = KUBELET): Promise<void> {
     const [first = '', ...others] = await update(nodes, text);
     assert.match(first, why);

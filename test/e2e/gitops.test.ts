@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KubeConfig, type KubernetesObject, KubernetesObjectApi, PatchStrategy } from '@kubernetes/client-node';
+import { parse } from 'yaml';
+import { ensureTools } from '../../tools/index';
 import { editStack } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
+import { encrypted, useSops } from '../support/sops';
 
 const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2'];
 const LAB = { base: 172, nodes: NODES, rollout: { healthPasses: 1 }, linstor: { placeCount: 1 }, ownGitOps: true };
@@ -22,8 +26,26 @@ const FLUX = { apiVersion: 'fluxcd.controlplane.io/v1', kind: 'FluxInstance' };
 const SECRET = { name: 'flux-system', namespace: 'flux-system' };
 const FLUX_INSTANCE = { ...FLUX, metadata: { name: 'flux', namespace: 'flux-system' } };
 
+/** Values of encrypted files. */
+const HIDDEN = { key: 'AGE-KEY-OF-FLUX', patch: 'variableOfThePatch', value: 'valueOfTheChart' };
+const AGE_KEY = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'sops-age', namespace: 'flux-system' } };
+/** Its kind comes with the chart before it. */
+const APPLICATION = {
+  apiVersion: 'argoproj.io/v1alpha1',
+  kind: 'Application',
+  metadata: { name: 'a', namespace: 'new' },
+};
+const LATE = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'late', namespace: 'default' } };
+const CHART = { chart: 'oci://example.org/argo-cd', version: '1.2.3', name: 'argocd', namespace: 'argocd' };
+const ENTRIES = [
+  { manifest: 'key.sops.yaml' },
+  { ...CHART, values: 'values.sops.yaml' },
+  { manifest: 'application.yaml' },
+];
+
 describe('GitOps from the first build', () => {
   let engine: EngineLab;
+  useSops();
 
   afterEach(async () => {
     await engine?.close();
@@ -46,13 +68,56 @@ describe('GitOps from the first build', () => {
   async function up(): Promise<string> {
     const { code, output } = await engine.proxOps('up');
     assert.equal(code, 0, output);
-    assert.ok(!output.includes(KEY));
+    for (const secret of [KEY, ...Object.values(HIDDEN)]) assert.ok(!output.includes(secret));
     return output;
   }
 
-  it('installs Flux with your repository, and leaves it to you afterwards', async () => {
+  function write(file: string, text: string): void {
+    writeFileSync(join(engine.project, file), text);
+  }
+
+  function list(entries: object[]): void {
+    editStack(engine, (document) => document.setIn(['config', 'prox-ops:bootstrap'], entries));
+  }
+
+  /** @returns one of the Talos secrets. */
+  async function addEncryptedFiles(): Promise<string> {
+    const { talosctl } = await ensureTools(['talosctl']);
+    const bundle = execFileSync(talosctl, ['gen', 'secrets', '-o', '-'], { encoding: 'utf8' });
+    write('secrets.sops.yaml', encrypted(bundle));
+    write('patch.sops.yaml', encrypted(`machine: {env: {TOKEN: ${HIDDEN.patch}}}`));
+    write('key.sops.yaml', encrypted(JSON.stringify({ ...AGE_KEY, stringData: { key: HIDDEN.key } })));
+    write('values.sops.yaml', encrypted(`token: ${HIDDEN.value}`));
+    editStack(engine, (document) => {
+      document.setIn(['config', 'prox-ops:talos', 'importSecrets'], 'secrets.sops.yaml');
+      document.setIn(['config', 'prox-ops:nodes', 'k8s-work-1', 'patches'], ['@patch.sops.yaml']);
+    });
+    list(ENTRIES);
+    return (parse(bundle) as { cluster: { secret: string } }).cluster.secret;
+  }
+
+  async function exported(...flags: string[]): Promise<string> {
+    const file = join(engine.project, 'exported.json');
+    await engine.pulumi(['stack', 'export', '--file', file, ...flags]);
+    return readFileSync(file, 'utf8');
+  }
+
+  it('installs your manifests and charts, then Flux with your repository, and leaves all that to you', async () => {
     await start({ tool: 'flux' });
+    const talosSecret = await addEncryptedFiles();
+    write('application.yaml', JSON.stringify({ ...APPLICATION, spec: {} }));
+    const failed = await engine.proxOps('up');
+    assert.match(failed.output, /Kubernetes did not accept the Application a: .*Required value/);
+    await assert.rejects(read(FLUX_INSTANCE));
+
+    write('application.yaml', JSON.stringify({ ...APPLICATION, spec: { project: 'default', destination: {} } }));
     assert.match(await up(), /kubectl get kustomizations --all-namespaces/);
+    assert.equal((await read(APPLICATION)).spec['project'], 'default');
+    assert.equal(Buffer.from((await read(AGE_KEY)).data['key'] ?? '', 'base64').toString(), HIDDEN.key);
+    const [stored, shown] = [await exported(), await exported('--show-secrets')];
+    for (const value of [talosSecret, HIDDEN.patch, HIDDEN.value])
+      assert.deepEqual([stored.includes(value), shown.includes(value)], [false, true], value);
+    assert.equal(shown.includes(HIDDEN.key), false);
     const instance = await read(FLUX_INSTANCE);
     assert.deepEqual(instance.spec, {
       distribution: { version: '2.x', registry: 'ghcr.io/fluxcd' },
@@ -73,13 +138,20 @@ describe('GitOps from the first build', () => {
     const before = await read(FLUX_INSTANCE);
     const refresh = await engine.pulumi(['refresh', '--yes', '--skip-preview']);
     assert.equal(refresh.code, 0, refresh.output);
-    await up();
+    // The cluster exists now, so neither a new entry nor a changed one installs anything.
+    for (const file of ['late.yaml', 'application.yaml']) write(file, JSON.stringify(LATE));
+    write('values.sops.yaml', 'not: [YAML');
+    list([...ENTRIES, { manifest: 'late.yaml' }]);
+    assert.match(await up(), /the new entries were not installed/);
+    await assert.rejects(read(LATE), { code: 404 });
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
 
     editStack(engine, (document) => {
+      document.deleteIn(['config', 'prox-ops:bootstrap']);
       document.deleteIn(['config', 'prox-ops:gitops']);
     });
     await up();
+    await Promise.all([read(AGE_KEY), read(APPLICATION)]);
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
   });
 });

@@ -12,7 +12,7 @@ import type {
   UpdateCall,
 } from '../protocol/provider.js';
 import { member, text } from '../protocol/read-value.js';
-import { containsUnknown, equal } from '../protocol/values.js';
+import { containsUnknown, equal, secret } from '../protocol/values.js';
 import type { PropertyMap } from '../protocol/values.js';
 import { loadChart, type Chart } from './chart.js';
 import type { KubeObject } from './client.js';
@@ -146,5 +146,6 @@ function checkpoint(
   inputs = properties,
 ): PropertyMap {
   const status = { name, namespace, revision: version, status: info.status, version: chart.metadata.version };
-  return { ...properties, version: chart.metadata.version, status, __inputs: inputs };
+  // The real provider always encrypts this copy, because the values may be secret.
+  return { ...properties, version: chart.metadata.version, status, __inputs: secret(inputs) };
 }

@@ -19,6 +19,7 @@ import { readNodes, type LiveNode } from './liveCluster';
 import { checkForm } from './newForm';
 import { readLinstor } from './liveLinstor';
 import { pairNodes, type Pair } from './pairing';
+import { findPciMappings } from './pciAddresses';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
@@ -112,6 +113,7 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const proxmox = await readDetails(client, await readInventory(client));
   const linstor = await readLinstor(kubernetes, linstorUrl, findings);
   const pairs = pairNodes(nodes, proxmox, findings);
+  await findPciMappings(client, pairs, findings);
   for (const { name, ready } of nodes)
     if (!ready) findings.problem(`node ${name}: expected it to be Ready, found it not Ready; fix it first`);
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);

@@ -1,6 +1,7 @@
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { read, type Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
+import { hasGpuDrivers } from '../../../config/conditions';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
 import { numbered } from './properties';
@@ -26,16 +27,24 @@ export async function findPciMappings(api: Reader, pairs: Pair[], findings: Find
       if (parts['host'] === undefined) continue;
       const path = withDomains(parts['host']);
       const mapping = await mappingOf(api, vm.host, path);
-      if (mapping !== undefined) parts['mapping'] = mapping;
-      else {
-        const command = await commandFor(api, `${key}-of-${node.name.replaceAll('.', '-')}`, vm.host, path);
+      if (mapping !== undefined) {
+        parts['mapping'] = mapping;
+        continue;
+      }
+      const command = await commandFor(api, `${key}-of-${node.name.replaceAll('.', '-')}`, vm.host, path);
+      const next = `create a mapping, which does not disturb the VM, and run adopt again: ${command}`;
+      // No stack file is valid for a GPU node without a mapping.
+      if (hasGpuDrivers(node.extensions))
+        findings.problem(
+          `node ${node.name}: Proxmox lets no API token attach its device ${path} by that address; ${next}`,
+        );
+      else
         findings.differs(
           `${node.name} ${key}`,
           `the PCI address ${path}`,
           'like every user of an API token, can attach only a device that has a mapping',
-          `create one, and run adopt again (with --overwrite if it has written the stack). The VM keeps running: ${command}`,
+          next,
         );
-      }
     }
 }
 

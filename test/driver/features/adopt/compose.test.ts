@@ -5,8 +5,10 @@ import { validate } from '../../../../config/validate';
 import { compose, type Composed } from '../../../../driver/features/adopt/compose';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
-import { pairNodes } from '../../../../driver/features/adopt/pairing';
+import { withVmArguments } from '../../../../driver/features/adopt/keepVmArguments';
+import { pairNodes, planned } from '../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
+import { compareVm } from '../../../../driver/plan/machines/vm';
 
 const HOSTS = ['odin', 'thor', 'tyr'];
 const OPTIONS = { endpoint: 'https://pve.example:8006', imageFactory: undefined, linstor: undefined };
@@ -130,6 +132,25 @@ describe('adopt: the stack file for an existing cluster', () => {
     const cluster = live();
     Object.assign(cluster.proxmox.vms[3]?.config ?? {}, { scsi1: 'fast:vm-9999-pvc-1,size=10G' });
     assert.deepEqual(composed(cluster).result.raw, composed(live()).result.raw);
+  });
+
+  it('loses nothing of a swap disk, or of a GPU that is given by its address and has a mapping', () => {
+    const { nodes, proxmox } = live();
+    const devices = {
+      hostpci0: '0000:00:02.1,pcie=1,rombar=0',
+      scsi1: 'ceph:vm-104-disk-1,size=10G,cache=writeback,backup=0',
+    };
+    Object.assign(proxmox.vms[4]?.config ?? {}, devices);
+    nodes[4]?.documents.push({ kind: 'SwapVolumeConfig', provisioning: { diskSelector: { match: '!system_disk' } } });
+    const pairs = pairNodes(nodes, proxmox, new Findings());
+    Object.assign(pairs[4]?.options['hostpci0'] ?? {}, { mapping: 'igpu' });
+    const config = validate(withVmArguments(compose(pairs, proxmox, OPTIONS, new Findings()).raw, pairs));
+    const differences = planned(config, pairs).flatMap(([{ options }, plan]) => compareVm(config, plan, options));
+    assert.deepEqual(
+      differences.filter(({ vanishes }) => vanishes),
+      [],
+    );
+    assert.deepEqual([config.nodes['node-5']?.pci, config.nodes['node-5']?.vm?.disks?.['scsi1']?.size], [['igpu'], 10]);
   });
 
   describe('a further disk', () => {

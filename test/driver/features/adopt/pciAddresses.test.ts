@@ -10,12 +10,19 @@ describe('adopt: a PCI device that is given by its address', () => {
   before(async () => (lab = await Lab.start()));
   after(() => lab.close());
 
-  const adopt = async (address: string): Promise<{ mapping: string | undefined; advice: string }> => {
+  const adopt = async (
+    address: string,
+    extensions: string[] = [],
+  ): Promise<{ mapping: string | undefined; advice: string }> => {
     const hostpci0: Record<string, string> = { host: address };
-    const pair = { node: { name: 'wk01' }, vm: { host: 'odin' }, options: { hostpci0 } } as unknown as Pair;
+    const pair = { node: { name: 'wk01', extensions }, vm: { host: 'odin' }, options: { hostpci0 } } as unknown as Pair;
     const findings = new Findings();
     await findPciMappings(proxmoxOf(lab).writer, [pair], findings);
-    return { mapping: hostpci0['mapping'], advice: findings.differences.map(({ settle }) => settle).join('\n') };
+    const lines = [
+      ...findings.problems.map((one) => `refused: ${one}`),
+      ...findings.differences.map(({ settle }) => settle),
+    ];
+    return { mapping: hostpci0['mapping'], advice: lines.join('\n') };
   };
 
   it('gets the command that creates its mapping, and then that mapping', async () => {
@@ -25,6 +32,7 @@ describe('adopt: a PCI device that is given by its address', () => {
     const [, id = '', map] = /pvesh create \/cluster\/mapping\/pci --id (\S+) --map '(.*)'$/.exec(advice) ?? [];
     assert.equal(mapping, undefined);
     assert.equal(map, 'node=odin,path=0000:00:02.1,id=8086:4680,subsystem-id=1043:8694,iommugroup=17');
+    assert.match((await adopt('00:02.1', ['siderolabs/xe'])).advice, /^refused: node wk01: .*pvesh create/);
     lab.cluster.site.mappings.addDevice('odin', { ...device, description: '', mapping: id });
     assert.deepEqual(await adopt('00:02.1'), { mapping: 'hostpci0-of-wk01', advice: '' });
     assert.equal((await adopt('0000:00:02.2')).mapping, undefined);

@@ -210,3 +210,35 @@ export function talhelperLab(network: LabNetwork): HandmadeSpec {
     ],
   };
 }
+
+/** A computer without a VM, with a fixed address. @param last from 1 to 9. */
+export function metalNode(
+  network: LabNetwork,
+  last: number,
+  role: HandmadeNode['role'],
+  dataDisk?: number,
+): HandmadeNode {
+  const [name, mac] = [`node-${last}`, `02:00:00:00:00:0${last}`];
+  const [address, gateway] = [network.map(`10.20.67.${last}`), network.map('10.20.66.1')];
+  const link = {
+    deviceSelector: { hardwareAddr: mac },
+    addresses: [`${address}/23`],
+    routes: [{ network: '0.0.0.0/0', gateway }],
+  };
+  return {
+    ...{ name, role, address, vmid: last, host: '', options: {} },
+    metal: { uuid: `4c4c4544-0000-4000-8000-00000000000${last}`, mac, gateway, prefix: 23, dataDisk },
+    extensions: dataDisk === undefined ? [] : ['siderolabs/drbd'],
+    patches: [
+      hostname(name),
+      { machine: { network: { interfaces: [link] } } },
+      ...(role === 'worker' ? [] : [{ cluster: { allowSchedulingOnControlPlanes: true } }]),
+    ],
+  };
+}
+
+/** One computer, and no Proxmox. */
+export function metalLab(network: LabNetwork): HandmadeSpec {
+  const first = metalNode(network, 1, 'controlplane');
+  return { clusterName: 'metal', endpoint: `https://${first.address}:6443`, ...RELEASE, nodes: [first] };
+}

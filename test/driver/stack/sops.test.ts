@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { adviceFor } from '../../../config/advice';
 import { validate } from '../../../config/validate';
+import type { CiFacts } from '../../../driver/cli/ci/init/facts';
+import { credentials } from '../../../driver/cli/ci/init/steps';
 import { takePatchFiles } from '../../../driver/cli/ci/proposedPatches';
 import { Findings } from '../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../driver/features/adopt/liveCluster';
@@ -113,6 +115,13 @@ describe('files that sops has encrypted', () => {
       takePatchFiles(STACK, project(patch).directory, project(merged).directory, ['a.sops.yaml']);
     assert.match(await take(merged), /proposed\/patch-1\.yaml/);
     await assert.rejects(take(encrypted(withVariable(word()))), /adds or changes the encrypted patch a\.sops\.yaml/);
+  });
+
+  it('gives the key to the steps of a workflow that reach the cluster, if a patch needs it', () => {
+    const variables = (hasEncryptedPatches: boolean): string =>
+      credentials({ bucket: {}, hasEncryptedPatches } as CiFacts);
+    assert.match(variables(true), /SOPS_AGE_KEY: \$\{\{ secrets\.SOPS_AGE_KEY \}\}/);
+    assert.doesNotMatch(variables(false), /SOPS/);
   });
 
   it('reads the Talos secrets for secrets import and adopt', async () => {

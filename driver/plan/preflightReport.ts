@@ -92,8 +92,8 @@ export async function preflightReport(
     )),
   ];
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
-  const expected = plan.nodes.map(({ name, role, action }) => {
-    return [name, expectedDuration(role, replicas[name], history, MEASURED_AS[action])] as const;
+  const expected = plan.nodes.map(({ name, role, action, watch }) => {
+    return [name, expectedDuration(role, replicas[name], history, MEASURED_AS[action], watch)] as const;
   });
   return {
     blockers: all.filter(({ severity }) => severity === 'blocker'),

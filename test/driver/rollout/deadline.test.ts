@@ -117,7 +117,8 @@ describe('a rollout with a deadline', () => {
   it('keeps to a time limit, and fails if that is too short for any node', async () => {
     const { site, start, changed, outcome } = await cluster('4h');
     await site.expect(2, start({ timeLimit: 600 }, 20));
-    assert.match(site.message, /^w1 needs about 25m00s, but --time-limit leaves \w+\. No node was changed\./);
+    // With a margin on 20 minutes, and on the watch of the first node.
+    assert.match(site.message, /^w1 needs about 25m06s, but --time-limit leaves \w+\. No node was changed\./);
     await site.expect(0, start({ timeLimit: 25 * 60 + 10 }, 20));
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
     assert.match(site.message, /the time limit ends in .* The next run continues: npx prox-ops roll$/);

@@ -27,6 +27,7 @@ import type { RolloutContext } from './rolloutContext';
 import { keepsVm } from './settings';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
+import { ipFamilyFindings } from './ipFamilies';
 import { clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 
@@ -80,6 +81,7 @@ export async function preflightReport(
     ...etcdPath(plan, context),
     ...previousReleaseFindings(context.config, plan.nodes),
     ...endpointFindings(request.changes, context.config),
+    ...ipFamilyFindings(context.config, context.state),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await admission(stack, request, context)),

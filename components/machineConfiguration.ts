@@ -21,9 +21,9 @@ export interface MachineConfigurationArgs {
   talos: talos.Provider;
 }
 
-/** The id of the schematic that the node should run after this update. */
+/** The id of the schematic that the node should run after this update, or its own installer. */
 export function schematicOf({ node, templates }: MachineConfigurationArgs): pulumi.Output<string> {
-  const kept = node.inPlace?.release?.schematic;
+  const kept = node.inPlace?.release?.schematic ?? node.installer;
   return kept === undefined ? templates.schematicId(node.variant) : pulumi.output(kept);
 }
 
@@ -44,11 +44,7 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
           machineSecrets,
           talosVersion: `${contractOf(config, node.release)}.0`,
           kubernetesVersion: node.release.kubernetes.replace(/^v/, ''),
-          configPatches: machinePatches(
-            config,
-            node,
-            installerImage(config, schematic, node.release.talos, node.metal),
-          ),
+          configPatches: machinePatches(config, node, installerImage(config, schematic, node.release.talos, node)),
           docs: false,
           examples: false,
         },

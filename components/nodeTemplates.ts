@@ -1,6 +1,8 @@
+import { extname } from 'node:path';
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
+import { hasSecureBoot, ownImageOf } from '../config/images';
 import { describeImage, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
@@ -70,29 +72,46 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
 
   /** Slots with the same Talos release share the image, because its file name is the same. */
   private image(template: TemplatePlan): proxmox.download.File {
-    const key = `${template.host}-${template.variant}-${template.release.talos}`;
+    const digest = ownImageOf(this.args.config, template)?.disk?.sha256.slice(0, 12);
+    const key = [template.host, template.variant, template.release.talos, digest ?? []].flat().join('-');
     const image = this.images.get(key) ?? this.createImage(key, template);
     this.images.set(key, image);
     return image;
   }
 
-  private createImage(key: string, { host, variant, release }: TemplatePlan): proxmox.download.File {
-    const { config, guards } = this.args;
+  /** The name of the file is unique for each image. */
+  private source(template: TemplatePlan): Pick<proxmox.download.FileArgs, 'fileName' | 'url'> {
+    const { config } = this.args;
+    const { variant, release } = template;
+    const disk = ownImageOf(config, template)?.disk;
+    if (disk) {
+      const fileName = `talos-${release.talos}-${disk.sha256.slice(0, 12)}.${variant}${extname(disk.url)}`;
+      const verified = { checksum: disk.sha256, checksumAlgorithm: 'sha256' };
+      return { fileName, url: disk.url, ...verified };
+    }
     const id = this.schematicId(variant);
     // Another default would rebuild the templates of existing clusters.
     const format = config.talos.imageFormat ?? 'raw';
+    const signed = hasSecureBoot(config, variant) ? '-secureboot' : '';
     // Two variants may have the same schematic.
-    const ending = BUILT_IN_VARIANTS.includes(variant) ? format : `${variant}.${format}`;
+    const ending = BUILT_IN_VARIANTS.includes(variant) && !signed ? format : `${variant}${signed}.${format}`;
+    return {
+      fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.${ending}`,
+      // Uncompressed, because Proxmox cannot unpack the factory's .xz format.
+      url: pulumi.interpolate`${config.talos.imageFactory}/image/${id}/${release.talos}/nocloud-amd64${signed}.${format}`,
+    };
+  }
+
+  private createImage(key: string, template: TemplatePlan): proxmox.download.File {
+    const { config, guards } = this.args;
+    const { host } = template;
     return new proxmox.download.File(
       `image-${key}`,
       {
         nodeName: host,
         datastoreId: placeOf(config, { host }, 'imageStorage'),
         contentType: 'import',
-        // The name has release and schematic, so that it is unique for each image.
-        fileName: pulumi.interpolate`talos-${release.talos}-${id.apply((full) => full.slice(0, 12))}.${ending}`,
-        // Uncompressed, because Proxmox cannot unpack the factory's .xz format.
-        url: pulumi.interpolate`${config.talos.imageFactory}/image/${id}/${release.talos}/nocloud-amd64.${format}`,
+        ...this.source(template),
         uploadTimeout: DOWNLOAD_TIMEOUT,
         // With true, a changed size at the factory would replace a file that templates still import from.
         overwrite: false,
@@ -106,13 +125,14 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     // The image of an adopted template no longer exists.
     const image = template.found ? undefined : this.image(template);
     const disk = templateDiskSlot(config, template);
+    const built = pulumi.output(ownImageOf(config, template)?.installer ?? this.schematicId(template.variant));
     return new proxmox.VmLegacy(
       `template-${template.key}`,
       {
         vmId: template.vmId,
         nodeName: template.host,
         name: template.name,
-        description: this.schematicId(template.variant).apply((id) => describeImage(template.release.talos, id)),
+        description: built.apply((id) => describeImage(template.release.talos, id)),
         tags: ['prox-ops', 'template'],
         template: true,
         started: false,

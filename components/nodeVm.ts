@@ -1,5 +1,6 @@
 import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
+import { hasSecureBoot } from '../config/images';
 import { describeMachine, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/bootConfiguration';
@@ -114,7 +115,9 @@ export function nodeDescription(
   node: NodePlan,
   schematic: pulumi.Output<string>,
 ): pulumi.Output<string> {
-  return schematic.apply((id) => describeMachine(node.release, id, bootConfiguration(config, node)));
+  return schematic.apply((id) =>
+    describeMachine(node.release, id, bootConfiguration(config, node), hasSecureBoot(config, node.variant)),
+  );
 }
 
 /**

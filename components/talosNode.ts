@@ -8,12 +8,14 @@ import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
+import { noNewVm, whyNoDisk } from '../config/images';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
 import { vmHardware } from '../config/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
+import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
@@ -128,11 +130,25 @@ export class TalosNode extends pulumi.ComponentResource {
       .apply((volumes) => (volumes.includes('') ? target : { ...target, keepsDataDisk: true as const }));
   }
 
+  /** The refusal for a node without a disk image. */
+  private get noNewVm(): string | undefined {
+    const { config, node } = this.args;
+    const noDisk = node.metal ? undefined : whyNoDisk(config, node);
+    return noDisk && noNewVm(node.name, noDisk);
+  }
+
   private createIdentity(): NodeIdentity {
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
     const devices = node.metal ? {} : deviceSlots(plannedOptions(vmHardware(config, node)));
-    const args = { node: this.target(), macs, devices, access, settings: stepSettings(config) };
+    const args = {
+      node: this.target(),
+      ...(this.noNewVm && !node.kept && { noNewVm: this.noNewVm }),
+      macs,
+      devices,
+      access,
+      settings: stepSettings(config),
+    };
     return new NodeIdentity(`${node.name}-identity`, args, { parent: this });
   }
 
@@ -151,15 +167,21 @@ export class TalosNode extends pulumi.ComponentResource {
     // then the engine would get none of the dependencies.
     const valid = pulumi.runtime.isDryRun() ? [] : [resolved(this.machine)];
     const schematic = schematicOf(this.args);
+    const refusal = this.noNewVm;
+    const template = refusal === undefined ? [templates.template(node.template)] : [];
     const options: pulumi.CustomResourceOptions = {
       parent: this,
       provider: this.args.proxmox,
       deleteBeforeReplace: true,
       replaceOnChanges: replacingPaths(node),
       ignoreChanges: ignoredPaths(node),
-      dependsOn: after(others, [this.identity, ...valid, templates.template(node.template)]),
+      dependsOn: after(others, [this.identity, ...valid, ...template]),
       hooks: {
-        beforeCreate: [...(guards.vm.beforeCreate ?? []), ...this.firewall.beforeVm],
+        beforeCreate: [
+          ...(refusal === undefined ? [] : [diskGuard(node.name, refusal)]),
+          ...(guards.vm.beforeCreate ?? []),
+          ...this.firewall.beforeVm,
+        ],
         beforeUpdate: [...(guards.vm.beforeUpdate ?? []), this.settingsGuards.beforeVm],
         afterUpdate: [this.settingsGuards.afterVm],
       },

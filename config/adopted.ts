@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { bootConfiguration } from './bootConfiguration';
+import { hasSecureBoot, noDiskFor, ownImageOf } from './images';
 import type { AdoptedNode, AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, placeOf } from './placement';
 import { extensionsOf } from './variants';
@@ -20,7 +21,13 @@ export function templateImage(config: StackConfig, slot: Slot, variant: Variant)
 }
 
 function bootImage(config: StackConfig, slot: Slot, variant: Variant): string {
-  const content = [[...extensionsOf(config, variant)].sort(), config.talos.kernelArgs[variant] ?? []];
+  // Only where they are set, because stack files have the digests of earlier releases.
+  const further = [
+    ownImageOf(config, { slot, variant })?.installer ?? [],
+    hasSecureBoot(config, variant) ? 'Secure Boot' : [],
+    Object.entries(config.talos.customization?.[variant] ?? {}).sort(([one], [other]) => (one < other ? -1 : 1)),
+  ].flat();
+  const content = [[...extensionsOf(config, variant)].sort(), config.talos.kernelArgs[variant] ?? [], ...further];
   return `${config.releases[slot]?.talos ?? 'none'}-${digestOf(content)}`;
 }
 
@@ -55,9 +62,15 @@ export function nodeImage(config: StackConfig, node: NodeConfig): string {
   return `${parts.filter((part) => part !== undefined).join('-')}@${place}`;
 }
 
+/** A node that cannot get a new VM stays as it was found, also with another release. Only its description follows that. */
 export function foundNode(config: StackConfig, name: string): FoundNode | undefined {
   const [entry, node] = [config.adopted.nodes[name], config.nodes[name]];
-  return entry && node && entry.image === nodeImage(config, node) ? entry : undefined;
+  if (!entry || !node) return undefined;
+  const image = nodeImage(config, node);
+  if (entry.image === image) return entry;
+  const [was, is] = [entry.image, image].map((one) => one.replace(/^.*?-[0-9a-f]{12}/, ''));
+  if (was !== is || !noDiskFor(config, name)) return undefined;
+  return { ...entry, keep: entry.keep.filter((property) => property !== 'description') };
 }
 
 /** @param key `a-thor-gpu`: slot, host, variant. */

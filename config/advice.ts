@@ -6,6 +6,8 @@ import { missingDns } from './patches/clusterDns';
 import { repeatedInterfaces } from './patches/interfaces';
 import { loadBalancerLabel } from './patches/loadBalancerLabel';
 import { overwrittenSettings } from './patches/overwritten';
+import { missingKernelArguments } from './patches/kernelArguments';
+import { installersWithoutDigest } from './imageAdvice';
 import { Problem } from './problem';
 import { volumesWithoutDisk } from './rules/dataDisks';
 import { nodesOf } from './rules/rule';
@@ -28,6 +30,8 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...overwrittenSettings(config),
     ...appendedLists(config),
     ...repeatedInterfaces(config),
+    ...missingKernelArguments(config),
+    ...installersWithoutDigest(config),
     ...loadBalancerLabel(config),
     ...missingDns(config),
     ...shutdownTime(onlyVms(config)),

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
 import { installedAutomation } from './automation/installed';
+import { hasSecureBoot, ownImageOf, whyNoDisk } from './images';
 import { urlHost } from './ip';
 import { etcdAddressesOf, ipv6Of } from './nodeAddresses';
 import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
@@ -70,7 +72,9 @@ export interface NodePlan {
   variant: Variant;
   slot: Slot;
   release: Release;
-  /** Key of the template it is cloned from. */
+  /** Its own installer, if the image factory does not build its image. */
+  installer?: string;
+  /** Key of the template it is cloned from. There is none without a disk image. */
   template: string;
   templateVmId: number;
   nics: NicPlan[];
@@ -190,6 +194,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
   const identity = identityOf(config, name);
   const hardware = hardwareOf(config, node);
   const found = foundNode(config, name);
+  const installer = ownImageOf(config, { slot, variant: node.variant })?.installer;
   const etcdAddresses = etcdAddressesOf(config, node);
   const [vm, pool] = [vmArgumentsOf(config, node), node.pool ?? config.proxmox.pool];
   return {
@@ -204,6 +209,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     variant: node.variant,
     slot,
     release: releaseOf(config, slot),
+    ...(installer !== undefined && { installer }),
     template: node.metal ? '' : templateKey(slot, node.host, node.variant),
     templateVmId: node.metal ? 0 : templateVmId(config, slot, node.host, node.variant),
     nics: planNics(config, name, node),
@@ -269,7 +275,7 @@ function identityOf({ cluster }: Pick<StackConfig, 'cluster'>, name: string): st
 function releaseOf(config: StackConfig, slot: Slot): Release {
   const release = config.releases[slot];
   if (!release) throw new Error(`release slot ${slot} is empty; validate() lets no such configuration pass`);
-  return release;
+  return { talos: release.talos, kubernetes: release.kubernetes };
 }
 
 /**
@@ -303,11 +309,17 @@ export function planNics(
     const mac = node.macs[network] ?? stableMac(`${identity}/${network}`);
     return [{ bridge: link.bridge ?? bridge, mac, ...linkOf(link), address, network }];
   });
-  if (!node.trunk) return [cluster, ...others];
+  if (!node.trunk) return [cluster, ...ordered(others, node)];
   const trunks = [...new Set(node.trunk.vlans)].sort((left, right) => left - right);
   // The second slash keeps the trunk's MAC unique, because no network's name begins with one.
   const mac = node.macs.trunk ?? stableMac(`${identity}//trunk`);
-  return [cluster, ...others, { bridge, mac, ...linkOf(node.trunk), trunks }];
+  return [cluster, ...ordered([...others, { bridge, mac, ...linkOf(node.trunk), trunks }], node)];
+}
+
+/** Those of `nicOrder` come first. */
+function ordered(nics: NicPlan[], { nicOrder = [] }: NodeConfig): NicPlan[] {
+  const place = ({ network = 'trunk' }: NicPlan): number => [...nicOrder, network].indexOf(network);
+  return nics.toSorted((left, right) => place(left) - place(right));
 }
 
 /** Sorts after all VLANs. */
@@ -323,9 +335,10 @@ function planTemplates(config: StackConfig): TemplatePlan[] {
   for (const node of Object.values(config.nodes).filter(({ metal }) => !metal))
     needed.set(`${node.host} ${node.variant}`, { host: node.host, variant: node.variant });
   return (['a', 'b'] as const).flatMap((slot) => {
-    const release = config.releases[slot];
-    if (!release) return [];
+    if (!config.releases[slot]) return [];
+    const release = releaseOf(config, slot);
     return [...needed.values()]
+      .filter(({ variant }) => !whyNoDisk(config, { slot, variant }))
       .map(({ host, variant }) => planTemplate(config, slot, release, host, variant))
       .sort((left, right) => left.vmId - right.vmId);
   });
@@ -379,14 +392,16 @@ export function installerImage(
   { talos }: Pick<StackConfig, 'talos'>,
   schematic: string,
   release: string,
-  metal?: Metal,
+  node?: Pick<NodePlan, 'metal' | 'variant'>,
 ): string {
-  return `${new URL(talos.imageFactory).host}/${metal?.platform ?? 'nocloud'}-installer/${schematic}:${release}`;
+  if (isOwnInstaller(schematic)) return schematic;
+  const name = `${node?.metal?.platform ?? 'nocloud'}-installer${hasSecureBoot({ talos }, node?.variant) ? '-secureboot' : ''}`;
+  return `${new URL(talos.imageFactory).host}/${name}/${schematic}:${release}`;
 }
 
 /** The description of a template. When it changes, the VM is replaced. */
 export function describeImage(talos: string, schematic: string): string {
-  return `Talos ${talos}, schematic ${schematic}`;
+  return `Talos ${talos}, ${isOwnInstaller(schematic) ? 'installer' : 'schematic'} ${schematic}`;
 }
 
 /**
@@ -394,9 +409,24 @@ export function describeImage(talos: string, schematic: string): string {
  * release would restart every API server and kubelet, and a new boot configuration every machine.
  * @param boot digest of the boot configuration, if any.
  */
-export function describeMachine({ talos, kubernetes }: Release, schematic: string, boot: string | undefined): string {
+export function describeMachine(
+  { talos, kubernetes }: Release,
+  schematic: string,
+  boot: string | undefined,
+  secureBoot = false,
+): string {
   const parts = [describeImage(talos, schematic), `Kubernetes ${kubernetes}`];
-  return [...parts, ...(boot === undefined ? [] : [`boot configuration ${boot}`])].join(', ');
+  return [
+    ...parts,
+    ...(boot === undefined ? [] : [`boot configuration ${boot}`]),
+    ...(secureBoot ? [SECURE_BOOT] : []),
+  ].join(', ');
+}
+
+const SECURE_BOOT = 'Secure Boot';
+
+export function describesSecureBoot(description: unknown): boolean {
+  return typeof description === 'string' && description.includes(`, ${SECURE_BOOT}`);
 }
 
 /** The parts of a description. A template has only the first two. */
@@ -404,7 +434,8 @@ export type Described = Record<'talos' | 'schematic' | 'kubernetes' | 'boot', st
 
 /** Reads what `describeMachine` and `describeImage` write. Any other value has no parts. */
 export function readDescription(description: unknown): Described {
-  const form = /^Talos (v[^\s,]+), schematic ([^\s,]+)?(?:, Kubernetes ([^\s,]+))?(?:, boot configuration ([^\s,]+))?/;
+  const form =
+    /^Talos (v[^\s,]+), (?:schematic|installer) ([^\s,]+)?(?:, Kubernetes ([^\s,]+))?(?:, boot configuration ([^\s,]+))?/;
   const [, talos, schematic, kubernetes, boot] = form.exec(typeof description === 'string' ? description : '') ?? [];
   return { talos, schematic, kubernetes, boot };
 }

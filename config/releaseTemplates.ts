@@ -58,11 +58,20 @@ function machines(config: StackConfig, plan: ClusterPlan, role: NodePlan['role']
     [...extensionsOf(config, variant)].sort().join(','),
   ]);
   const described = nodes.map((node) => {
-    const { release, host, vmId, pci, hardware } = node;
+    const { release, installer, host, vmId, pci, hardware } = node;
     const boot = bootConfiguration(config, node);
     const typed = config.nodes[node.name];
     const devices = typed && optionalDevices(config, typed);
-    const machine = { ...release, host, vmId, pci, ...hardware, devices, ...(boot !== undefined && { boot }) };
+    const machine = {
+      ...release,
+      installer,
+      host,
+      vmId,
+      pci,
+      ...hardware,
+      devices,
+      ...(boot !== undefined && { boot }),
+    };
     return [node.name, JSON.stringify(sorted(machine))];
   });
   return Object.fromEntries([...extensions, ...described]) as Record<string, string>;

@@ -1,5 +1,6 @@
 import { stringify } from 'yaml';
 import { hasGpuDrivers, hasNvidia } from './conditions';
+import { isPrivateExtension } from './images';
 import type { NodeConfig, Slot, StackConfig, Variant } from './schema';
 
 type Talos = Pick<StackConfig, 'talos'>;
@@ -14,11 +15,20 @@ export function extensionsOf({ talos: { extensions } }: Talos, variant: Variant)
 
 /** Extensions are sorted, so that their order in the stack file does not change the schematic. */
 export function schematicText(config: Talos, variant: Variant): string {
-  const officialExtensions = [...extensionsOf(config, variant)].sort();
+  const officialExtensions = extensionsOf(config, variant)
+    .filter((name) => !isPrivateExtension(name))
+    .sort();
   // Not sorted: of two kernel arguments for the same setting, the later one wins.
   const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
+  const further = Object.entries(config.talos.customization?.[variant] ?? {}).sort(([one], [other]) =>
+    one < other ? -1 : 1,
+  );
   return stringify({
-    customization: { ...(extraKernelArgs.length > 0 && { extraKernelArgs }), systemExtensions: { officialExtensions } },
+    customization: {
+      ...(extraKernelArgs.length > 0 && { extraKernelArgs }),
+      systemExtensions: { officialExtensions },
+      ...Object.fromEntries(further),
+    },
   });
 }
 

@@ -1,4 +1,5 @@
 import { isAsFound, stackFacts } from './support/facts';
+import { noDiskFor } from '../config/images';
 import { describeImage, planCluster } from '../config/plan';
 import { stackPolicy } from './support/define';
 import { imageOf, nodeVms, templateVms } from './support/nodes';
@@ -7,8 +8,10 @@ export const nodeTemplatePresent = stackPolicy(
   'node-template-present',
   'A node whose template is missing or has another release is deleted and cannot be recreated.',
   ({ stack, unknowns, report }) => {
-    const templates = templateVms(stack);
+    const [templates, config] = [templateVms(stack), stackFacts()];
     unknowns.each(nodeVms(stack), ({ props, name, resource }) => {
+      // The program refuses to replace a node without a disk image.
+      if (config && noDiskFor(config, name)) return;
       const wanted = props.clone?.vmId;
       const template = templates.find((candidate) => candidate.props.vmId === wanted);
       if (!template)

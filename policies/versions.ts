@@ -1,3 +1,4 @@
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { ResourceValidationArgs } from '@pulumi/policy';
 import { isSupportedKubernetes } from '../config/versions';
 import { resourcePolicy } from './support/define';
@@ -52,6 +53,7 @@ function compareInstaller(config: Props, vm: Props | undefined, compare: Compare
   const image = imageOf((vm as VmProps | undefined)?.description);
   if (!image) return;
   const installer = parseMachineConfig(config.machineConfigurationInput as string).machine?.install?.image ?? 'none';
+  if (isOwnInstaller(image.schematic)) return compare('installer', image.schematic, installer);
   const [, schematic = 'none', talos = 'none'] = /([^/:]+):([^/:]+)$/.exec(installer) ?? [];
   compare('installer’s release', image.talos, talos);
   compare('installer’s schematic', image.schematic, schematic);

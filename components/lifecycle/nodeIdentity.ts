@@ -9,6 +9,8 @@ export interface NodeIdentityArgs {
   macs: string[];
   /** A replacement checks that the next VM loses no device. */
   devices?: VmOptions;
+  /** Why it cannot get a new VM. A replacement stops with that before the drain. */
+  noNewVm?: string;
   access: pulumi.Output<LifecycleInputs['access']>;
   settings: LifecycleInputs['settings'];
 }

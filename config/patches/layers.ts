@@ -16,7 +16,7 @@ export interface Layer {
 export function inLayers(config: StackConfig, examine: (layers: Layer[], node: NodePlan) => Problem[]): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
-    const patches = patchLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos, node.metal));
+    const patches = patchLayers(config, node, installerImage(config, 'SCHEMATIC', node.release.talos, node));
     return examine(
       patches.map((patch) => ({ patch, at: paths.get(patch) })),
       node,

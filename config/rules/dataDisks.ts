@@ -1,3 +1,4 @@
+import { hasSecureBoot } from '../images';
 import { receivedPatches, type Patch, type Received } from '../patches/receivers';
 import { dataDisksOf } from '../placement';
 import { Problem } from '../problem';
@@ -73,13 +74,13 @@ function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
   return undefined;
 }
 
-/** Talos seals a key to the signature of a Secure Boot image, which our templates are not. It then uses another key. */
+/** Talos seals a key to the signature of a Secure Boot image. Without one, it uses another key. */
 function tpmTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
   const ofSystem = ['state', 'ephemeral'].map((volume) => ['machine', 'systemDiskEncryption', volume]);
   const lists = [['encryption'], ...ofSystem].map((at) => keysAt(patch, at)).filter((keys) => keys.some(isInTpm));
   if (lists.length > 0 && !vmArgumentsOf(config, node).tpmState)
     return ['keys of the kinds nodeID, static or kms, because the VM has no TPM', 'tpm'];
-  if (lists.some((keys) => keys.every(isInTpm)))
+  if (!hasSecureBoot(config, node.variant) && lists.some((keys) => keys.every(isInTpm)))
     return ['a key of the kind nodeID, static or kms, because Talos cannot use a TPM without Secure Boot', 'only tpm'];
   return undefined;
 }

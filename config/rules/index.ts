@@ -4,9 +4,11 @@ import { DATA_DISK_RULES } from './dataDisks';
 import { DUAL_STACK_RULES } from './dualStack';
 import { HOST_RULES } from './hosts';
 import { IDENTITY_RULES } from './identity';
+import { IMAGE_RULES } from './images';
 import { LABEL_RULES } from './kubernetesNames';
 import { MACHINE_RULES } from './machines';
 import { NETWORK_RULES } from './networks';
+import { NIC_ORDER_RULES } from './nicOrder';
 import { RELEASE_RULES } from './releases';
 import type { Rule } from './rule';
 import { ENDPOINT_RULES } from './endpoint';
@@ -21,6 +23,7 @@ export const RULES: Rule[] = [
   ...METAL_RULES,
   ...forVms(IDENTITY_RULES),
   ...NETWORK_RULES,
+  ...NIC_ORDER_RULES,
   ...DUAL_STACK_RULES,
   ...forVms(HOST_RULES),
   ...ENDPOINT_RULES,
@@ -30,6 +33,7 @@ export const RULES: Rule[] = [
   ...forVms(DATA_DISK_RULES),
   ...HOST_DEVICE_RULES,
   ...RELEASE_RULES,
+  ...IMAGE_RULES,
   ...LABEL_RULES,
   ...ROLLOUT_RULES,
   ...ADOPTED_RULES,

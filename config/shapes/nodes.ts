@@ -125,6 +125,12 @@ export const nodeShape = z.strictObject({
     .record(text, mac)
     .default({})
     .describe('MAC addresses of further NICs, by network; `trunk` for the trunk. Default: derived from the name.'),
+  nicOrder: z
+    .array(text)
+    .optional()
+    .describe(
+      'Order of the further NICs, which decides their names: networks, and `trunk`. Default: by VLAN, then the trunk.',
+    ),
   release: slot.optional().describe('Release slot of this node, instead of the active one. Set by a rollback.'),
   hardware: hardwareOverrides.prefault({}).describe('Overrides of the hardware of the role.'),
   bios: oneOf('seabios', 'ovmf').default('seabios').describe('Firmware; ovmf is UEFI.'),

@@ -1,9 +1,11 @@
 import { z } from 'zod';
-import { form, oneOf, quoted, slot, text, url, version } from './scalars';
+import { customization, extension, ownImage } from './images';
+import { flag, form, oneOf, quoted, slot, text, url, version } from './scalars';
 
 const argument = form(/^[a-z][a-z0-9-]*$/, 'the name of an argument without leading hyphens');
 
 const texts = z.array(text);
+const extensions = z.array(extension);
 
 const kernelModule = z.strictObject({
   name: text.describe('Name of the module.'),
@@ -33,10 +35,10 @@ export const talos = z
       ),
     extensions: z
       .object({
-        standard: texts.describe('System extensions of nodes without a GPU.'),
-        gpu: texts.default([]).describe('System extensions of nodes with a GPU.'),
+        standard: extensions.describe('System extensions of nodes without a GPU.'),
+        gpu: extensions.default([]).describe('System extensions of nodes with a GPU.'),
       })
-      .catchall(texts)
+      .catchall(extensions)
       .describe('System extensions of each variant. Each further key is a variant, too. A change replaces the nodes.'),
     kernelArgs: z
       .object({
@@ -46,6 +48,14 @@ export const talos = z
       .catchall(texts)
       .default({})
       .describe('Extra kernel arguments of each variant. A change replaces the nodes.'),
+    customization: z
+      .record(text, customization)
+      .optional()
+      .describe('Further parts of the schematic, by variant. A change replaces the nodes.'),
+    secureBoot: z
+      .record(text, flag)
+      .optional()
+      .describe('Whether a variant has Secure Boot. New VMs need Talos v1.14. A change replaces the nodes.'),
     kernelModules: z
       .array(kernelModule)
       .default([])
@@ -87,6 +97,7 @@ export const talos = z
 const release = z.strictObject({
   talos: version.describe('Talos release.'),
   kubernetes: version.describe('Kubernetes release, in the range that the Talos release supports.'),
+  images: z.record(text, ownImage).optional().describe('Your own images, by variant, instead of those of the factory.'),
 });
 
 export const releases = z
@@ -97,4 +108,5 @@ export const releases = z
   })
   .describe('Talos releases, in two slots. `npx prox-ops release` fills the inactive one.');
 
-export type Release = z.infer<typeof release>;
+export type SlotRelease = z.infer<typeof release>;
+export type Release = Pick<SlotRelease, 'talos' | 'kubernetes'>;

@@ -1,10 +1,12 @@
 import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
-import { describeMachine, readDescription, replacementOrder } from '../../config/plan';
+import type { NoDisk } from '../../config/images';
+import { describeMachine, describesSecureBoot, readDescription, replacementOrder } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type Change } from '../engine/changes';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
@@ -62,6 +64,8 @@ export interface PlannedNode {
   part?: KubernetesPart;
   /** Changes that need a replacement. Empty: the node can keep its VM. */
   needsReplacement: string[];
+  /** Why it cannot get a new VM. */
+  noDisk?: NoDisk;
   /** Its Talos release and schematic stay. */
   sameImage?: true;
   /** A new VM would be the clone of another template. */
@@ -285,7 +289,17 @@ function changedDescription(before: Record<string, unknown>, after: Record<strin
   const [old, now] = [readDescription(before.description), readDescription(after.description)];
   // Only a node with such patches has a boot configuration, so the first one is a change, too.
   const comparable = DESCRIPTION_PARTS.filter(([part]) => old[part === 'boot' ? 'talos' : part] !== undefined);
-  return comparable.filter(([part]) => old[part] !== now[part]).map(([, what]) => `another ${what}`);
+  const isOwn = isOwnInstaller(old.schematic) || isOwnInstaller(now.schematic);
+  const changed = comparable.filter(([part]) => old[part] !== now[part]);
+  const parts = changed.map(([part, what]) => `another ${part === 'schematic' && isOwn ? 'installer' : what}`);
+  return [...parts, ...changedSecureBoot(before, after)];
+}
+
+/** Only a new VM enrols the keys, or is without them. */
+function changedSecureBoot(before?: Record<string, unknown>, after?: Record<string, unknown>): string[] {
+  if (talosOf(before) === undefined || talosOf(after) === undefined) return [];
+  const [was, will] = [before, after].map((inputs) => describesSecureBoot(inputs?.description));
+  return was === will ? [] : ['Secure Boot changed'];
 }
 
 /** Properties of the VM that differ, without the description. */
@@ -334,6 +348,7 @@ function needsReplacement(vm: Change | undefined, resources: Change[]): string[]
   if (vm.type === IDENTITY_TYPE) return [];
   if (resources.some(isHalfReplaced)) return ['its replacement has begun'];
   const others = vmChangeOf(vm).replace.map((path) => `${path} changed`);
+  others.push(...changedSecureBoot(vm.before, vm.after));
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
   const [address, next] = [gate?.before, gate?.after].map((inputs) => valueAt(inputs, ['node', 'address']));
   if (next !== undefined && address !== next) others.push('another address');

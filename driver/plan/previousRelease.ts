@@ -1,7 +1,33 @@
 import { listed } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { whyNoDisk } from '../../config/images';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
+
+/** Warns of replaced nodes whose previous release has no disk image. */
+export function previousDiskFindings(
+  config: StackConfig,
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'from'>[],
+): Finding[] {
+  return nodes.flatMap(({ name, action, from }): Finding[] => {
+    const node = config.nodes[name];
+    const slot = (node?.release ?? config.releases.active) === 'a' ? 'b' : 'a';
+    const noDisk = node && whyNoDisk(config, { slot, variant: node.variant });
+    if (!noDisk || action !== 'replace' || config.releases[slot]?.talos !== from) return [];
+    return [
+      {
+        severity: 'warning',
+        topic: 'template',
+        node: name,
+        object: `releases.${slot}`,
+        expected: 'a disk image of the previous release, as the way back',
+        found: noDisk.because,
+        message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
+        remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
+      },
+    ];
+  });
+}
 
 /**
  * A replaced node is rolled back from the templates of a release slot. Warns of each running release that no slot has,

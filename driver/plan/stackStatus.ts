@@ -6,7 +6,7 @@ import { clusterAccess } from '../engine/access';
 import type { ReadableStack } from '../engine/directRead';
 import { messageOf } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { stalenessOf, wantedSchematics, type Staleness } from './staleness';
+import { recordedInstallers, stalenessOf, wantedSchematics, type Staleness } from './staleness';
 import { readState } from '../engine/state';
 
 /** A stack's nodes in the stack file and in the cluster. */
@@ -26,10 +26,11 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
   const { nodes } = planCluster(config);
   const access = await clusterAccess(stack, config);
   const addresses = Object.fromEntries(nodes.map(({ name, address }) => [name, address]));
-  const [state, installed] = await Promise.all([
+  const [state, reported] = await Promise.all([
     clusterState(access, config.rollout),
     installedSchematics(access, addresses),
   ]);
+  const installed = { ...reported, ...recordedInstallers(resources, nodes) };
   // A machine that is off does not show its schematic, and would count as outdated.
   const drained = state.lease?.host === undefined ? [] : state.lease.inProgress.map(({ node }) => node);
   const known = Object.fromEntries(Object.entries(installed).filter(([name]) => !drained.includes(name)));

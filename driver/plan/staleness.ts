@@ -1,8 +1,10 @@
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { ClusterState } from '@prox-ops/operations/node/status';
 import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import type { NodePlan } from '../../config/plan';
+import { valueAt } from '../../config/reading/values';
 import { splitUrn } from '../run/urn';
-import { SCHEMATIC_TYPE, type StackState } from '../engine/state';
+import { NODE_READY_TYPE, SCHEMATIC_TYPE, type StackState } from '../engine/state';
 
 /** Differences to the stack file, in words, by node. Nodes without a difference are left out. */
 export type Staleness = Record<string, string[]>;
@@ -11,6 +13,15 @@ export type Staleness = Record<string, string[]>;
 export function wantedSchematics(state: StackState): Record<string, string> {
   const made = state.resources().filter(({ type }) => type === SCHEMATIC_TYPE);
   return Object.fromEntries(made.map(({ urn, id = '' }) => [splitUrn(urn).name.replace(/^schematic-/, ''), id]));
+}
+
+/** The own installers of nodes, from the state: a machine cannot report one. */
+export function recordedInstallers(state: Pick<StackState, 'ofNode'>, nodes: NodePlan[]): Schematics {
+  const recorded = nodes.map(({ name }) => {
+    const ready = state.ofNode(name).find(({ type }) => type === NODE_READY_TYPE);
+    return [name, { id: String(valueAt(ready?.inputs, ['release', 'schematic'])) }] as const;
+  });
+  return Object.fromEntries(recorded.filter(([, { id }]) => isOwnInstaller(id)));
 }
 
 export function stalenessOf(
@@ -24,8 +35,7 @@ export function stalenessOf(
     const differs = [
       ...differing('Talos', now?.talos, node.release.talos),
       ...differing('kubelet', now?.kubelet, node.release.kubernetes),
-      // An adopted machine keeps its image, although the next one may need other kernel arguments.
-      ...(node.found ? [] : differingSchematic(installed[node.name], wanted[node.variant])),
+      ...differingImage(node, installed[node.name], wanted[node.variant]),
     ];
     return [node.name, differs] as const;
   });
@@ -34,6 +44,18 @@ export function stalenessOf(
 
 function differing(what: string, found: string | undefined, wanted: string): string[] {
   return found === wanted ? [] : [`${what} ${found || 'unknown'}, wanted ${wanted}`];
+}
+
+function differingImage(
+  node: NodePlan,
+  found: Schematics[string] | undefined,
+  schematic: string | undefined,
+): string[] {
+  const id = found && 'id' in found ? found.id : undefined;
+  if (found && (node.installer !== undefined || isOwnInstaller(id)))
+    return differing('image', id, node.installer ?? 'that of the factory');
+  // An adopted machine keeps its image, although the next one may need other kernel arguments.
+  return node.found ? [] : differingSchematic(found, schematic);
 }
 
 function differingSchematic(found: Schematics[string] | undefined, wanted: string | undefined): string[] {

@@ -1,7 +1,13 @@
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { noNewVm } from '../../config/images';
+import { withSlots } from '../../config/overrides';
+import { planCluster } from '../../config/plan';
 import type { Slot } from '../../config/schema';
+import { readState } from '../engine/state';
+import { wantedSchematics } from '../plan/staleness';
 import { planRoll, type PlannedNode } from '../plan/plan';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
@@ -15,6 +21,7 @@ import { forRollback, otherSlot, rollBack } from './rollback';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
 import { noWayBack, talosRollback } from './wayBack';
+import { markWithoutDisk } from './withoutDisk';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from './methods/recordInState';
 
@@ -68,14 +75,22 @@ async function methodFor(
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
-    await refuseUncreatable(stack, await stackConfig(stack), node);
+    const config = await stackConfig(stack);
+    const { noDisk, needsReplacement } = markWithoutDisk(node, withSlots(config, { [name]: slot }));
+    if (noDisk && needsReplacement.length > 0)
+      throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${needsReplacement.join(', ')}.`);
+    if (noDisk) return inPlace(options, node, slot);
+    await refuseUncreatable(stack, config, node);
     return { method: new Replacement(options, back), from: node.from ?? '' };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningNode(stack, name).catch(() => undefined);
   const runs = running?.inputs.release;
-  if (running && runs && runs.talos !== to) return { method: talosRollback(options, running, runs), from: runs.talos };
   const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
+  // A machine cannot tell which own installer it has.
+  const mayDiffer = isHeld && (isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic));
+  if (running && runs && (runs.talos !== to || mayDiffer))
+    return { method: talosRollback(options, running, runs), from: runs.talos };
   if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}: nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
   if ((await stackConfig(stack)).nodes[name]?.metal)
@@ -87,7 +102,10 @@ async function methodFor(
   return methodFor(options, name, slot, to, vm ? [vm.urn] : []);
 }
 
-/** A node without a VM gets the Talos of the other slot from its installer. @throws Blocked if Kubernetes differs, too. */
+/**
+ * A node without a VM, or without a disk image, gets the Talos of the other slot from its installer.
+ * @throws Blocked if Kubernetes differs, too.
+ */
 async function inPlace(
   options: ReplacementOptions,
   node: PlannedNode,
@@ -96,16 +114,27 @@ async function inPlace(
   const { name, to, kubernetes } = node;
   if (kubernetes)
     throw new Blocked(
-      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it has no VM to replace. Nothing was changed. To go ` +
+      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. Nothing was changed. To go ` +
         `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}.`,
     );
   const running = await runningNode(options.stack, name);
   const { release } = running.inputs;
-  const previous = { ...(running.joined ?? release), talos: to };
+  const { nodes } = planCluster(withSlots(running.config, { [name]: slot }));
+  const planned = nodes.find((one) => one.name === name) ?? running.planned;
+  const joined = running.joined ?? release;
+  const ofFactory = isOwnInstaller(joined.schematic)
+    ? wantedSchematics(await readState(options.stack))[planned.variant]
+    : joined.schematic;
+  const schematic = planned.installer ?? ofFactory;
+  if (schematic === undefined)
+    throw new Blocked(
+      `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}.`,
+    );
+  const previous = { ...joined, talos: to, schematic };
   const method: Method = talosRollback(options, { ...running, joined: previous }, release);
   // The state gets the schematic that was installed, not a newer one of the stack file.
   const run = { slots: { [name]: slot }, changedInPlace: { [name]: { release: previous } } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), run };
-  method.record = () => recordInState(options, running.planned, node, recorded);
+  method.record = () => recordInState(options, planned, node, recorded);
   return { method, from: release.talos };
 }

@@ -1,6 +1,7 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
+import { hasImageOf, noNewVm, whyNoDisk } from '../../config/images';
 import { planCluster } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
 import type { PlannedNode } from '../plan/plan';
@@ -43,7 +44,7 @@ async function planRollback(
   const { stack } = options;
   const { name, to, action } = node;
   const lease = await tryReadLease(stack);
-  const { config, inputs, joined } = await nodeInputs(stack, name);
+  const { config, planned, inputs, joined } = await nodeInputs(stack, name);
   // In the plan of a resumed run, its VM has the new release already.
   const from = joined?.talos ?? node.from;
   const steps = new NodeSteps(inputs, stepOptions(options, name));
@@ -56,7 +57,8 @@ async function planRollback(
   const impossible = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
   const other = otherSlot(config, name);
   const { talos, kubernetes } = config.releases[other] ?? {};
-  const slot = talos === from && (from !== to || kubernetes === joined?.kubernetes) ? other : undefined;
+  const isSame = kubernetes === joined?.kubernetes && hasImageOf(config, other, name, joined?.schematic);
+  const slot = talos === from && (from !== to || isSame) ? other : undefined;
   // An installer needs no template.
   if (from === undefined || (slot === undefined && action !== 'upgrade'))
     return impossible('no release slot has the release that it ran before');
@@ -65,6 +67,8 @@ async function planRollback(
     return impossible(`the Kubernetes API does not answer, so ${name} may be healthy`);
   const method = reverse(options, { slot: other, withoutApi });
   if (typeof method === 'string') return impossible(method);
+  const noDisk = whyNoDisk(config, { slot: other, variant: planned.variant });
+  if (noDisk && method instanceof Replacement) return impossible(noNewVm(name, noDisk));
   const obstacle = await noWayBack(stack, name, from, method instanceof Replacement ? 'roll back' : 'finish');
   return { ...facts, obstacle, run: (why) => rollBack(options, method, { slot, from: to, to: from, why }) };
 }

@@ -1,4 +1,5 @@
 import { TalosError } from '@prox-ops/operations/clients/talos';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
 import type { LifecycleInputs, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
@@ -28,7 +29,12 @@ export interface RunningNode extends KnownNode {
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
   const { inputs, ...known } = await nodeInputs(stack, name);
-  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack)).catch(
+  const { planned, joined } = known;
+  const own = {
+    [planned.release.talos]: planned.installer,
+    ...(joined && isOwnInstaller(joined.schematic) && { [joined.talos]: joined.schematic }),
+  };
+  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack), own).catch(
     failAs([PreconditionFailed, TalosError], ExitCode.blocked, (why) => `${name}: cannot be changed in place. ${why}`),
   );
   return { ...known, inputs: { ...inputs, release, vm: '' } };

@@ -5,6 +5,7 @@ import type { STRATEGIES } from '../run/choices';
 import { Blocked } from '../run/exit';
 import type { PlannedNode } from '../plan/plan';
 import { changesSettings } from '../plan/settings';
+import { markWithoutDisk, needsDisk } from './withoutDisk';
 
 export type Strategy = (typeof STRATEGIES)[number];
 
@@ -15,8 +16,6 @@ export interface StrategyOptions {
   approveMajor?: boolean;
 }
 
-type Config = Pick<StackConfig, 'rollout' | 'adopted' | 'nodes'>;
-
 /**
  * Decides how each node is changed: new settings and patch releases in place, a minor or major release by a replacement, a
  * major release only when the user approved it. A node without a VM is always changed in place. The only control plane keeps its VM when it can: a replacement interrupts
@@ -26,10 +25,11 @@ type Config = Pick<StackConfig, 'rollout' | 'adopted' | 'nodes'>;
  */
 export function withStrategy(
   nodes: PlannedNode[],
-  config: Config,
+  config: StackConfig,
   { strategy = config.rollout.strategy, approveMajor = false }: StrategyOptions,
 ): PlannedNode[] {
-  const decided = nodes.map((node) => ({ node, strategy: strategyFor(node, strategy, config) }));
+  const marked = nodes.map((node) => markWithoutDisk(node, config));
+  const decided = marked.map((node) => ({ node, strategy: strategyFor(node, strategy, config) }));
   const problems = decided.flatMap(({ node, strategy }) => [
     ...problemsOf(node, strategy, approveMajor),
     ...keptConfiguration(node, strategy, config.adopted),
@@ -53,16 +53,17 @@ export function withStrategy(
 /** Whether the node keeps its VM, as far as its release and its VM's properties decide that. */
 export function mayKeepVm(
   node: PlannedNode,
-  config: Config,
+  config: StackConfig,
   { strategy = config.rollout.strategy }: StrategyOptions,
 ): boolean {
-  return isInPlace(node, strategyFor(node, strategy, config));
+  const marked = markWithoutDisk(node, config);
+  return isInPlace(marked, strategyFor(marked, strategy, config));
 }
 
 function inPlaceEntries({ settings, ...node }: PlannedNode, choice: string[]): PlannedNode[] {
   const { kubernetes } = node;
   const upgrades = node.action === 'replace' && !node.sameImage && kubernetes?.alone !== true;
-  const ofTalos = node.why.filter((reason) => /^(Talos |another schematic)/.test(reason));
+  const ofTalos = node.why.filter((reason) => /^(Talos |another (schematic|installer))/.test(reason));
   const releases: PlannedNode[] = [
     ...(upgrades ? [{ ...node, action: 'upgrade' as const, why: [...ofTalos, ...choice] }] : []),
     ...(kubernetes ? [{ ...node, action: 'kubernetes' as const }] : []),
@@ -90,6 +91,7 @@ function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string
   if (node.action !== 'replace' || node.forced !== undefined || node.needsReplacement.length > 0) return [];
   if (node.metal) return ['it has no VM'];
   if (wanted !== 'auto') return [`the strategy is ${wanted}`];
+  if (node.noDisk) return [`in place, because ${node.noDisk.because}`];
   if (differenceOf(node) === 'patch') return ['a patch release is installed in place'];
   if (chosen === 'in-place') return ['the only control plane keeps its VM, so that the API is down for less time'];
   return ['a new VM, because only patch releases are installed in place'];
@@ -97,6 +99,7 @@ function choiceOf(node: PlannedNode, wanted: Strategy, chosen: Strategy): string
 
 function strategyFor(node: PlannedNode, strategy: Strategy, { nodes }: Pick<StackConfig, 'nodes'>): Strategy {
   if (node.metal) return 'in-place';
+  if (strategy === 'auto' && node.noDisk) return 'in-place';
   if (strategy !== 'auto' || node.role !== 'controlplane') return strategy;
   const controlPlanes = Object.values(nodes).filter(({ role }) => role === 'controlplane');
   const keepsVm = node.kubernetes?.alone === true || node.needsReplacement.length === 0;
@@ -143,6 +146,8 @@ function isInPlace(node: PlannedNode, strategy: Strategy): boolean {
 }
 
 function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean): string[] {
+  const refusal = needsDisk(node, isInPlace(node, strategy));
+  if (refusal !== undefined) return [refusal];
   if (node.action !== 'replace') return [];
   const { name, from, to, needsReplacement } = node;
   const difference = differenceOf(node);

@@ -56,7 +56,7 @@ export function talosRollback(
   const { name } = inputs.node;
   const [etcd, newer] = [joined, release].map(({ talos }) => etcdOf(config, name, talos));
   const previous = {
-    image: installerImage(config, joined.schematic, joined.talos, running.planned.metal),
+    image: installerImage(config, joined.schematic, joined.talos, running.planned),
     release: joined,
     ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
   };

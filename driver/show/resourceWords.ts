@@ -70,6 +70,6 @@ const REASONS: Record<string, string> = {
 
 /** Why a node changes. Each release, schematic and host has its own template, so that is no further reason. */
 export function reasonsText(why: string[]): string {
-  const implied = why.some((reason) => /^(Talos |another (schematic|Kubernetes)|nodeName)/.test(reason));
+  const implied = why.some((reason) => /^(Talos |another (schematic|installer|Kubernetes)|nodeName)/.test(reason));
   return why.flatMap((reason) => (implied && reason === 'clone changed' ? [] : [REASONS[reason] ?? reason])).join('; ');
 }

@@ -3,12 +3,16 @@ import { statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import { isDeepStrictEqual } from 'node:util';
 import semver from 'semver';
 import { root } from '../../tools/locations';
+import { foundNode, nodeImage } from '../../config/adopted';
 import { newestContract } from '../../config/contract';
+import { noDiskFor } from '../../config/images';
 import { withSettings, withSlots } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
 import type { Release, Slot, StackConfig } from '../../config/schema';
+import type { SlotRelease } from '../../config/shapes/talos';
 import { CommandError } from '../run/exit';
 import { hideDecrypted } from './encryptedFiles';
 import { settingsOf, slotsOf, type StackPlace } from './settings';
@@ -107,20 +111,27 @@ export function problemLine({ line, path, ...problem }: FileProblem): string {
 /**
  * Writes a release to the inactive slot and activates that slot. The other slot is not changed, so its templates are
  * kept. Fixes the contract of the machine configurations, which must not follow the release. Keeps comments and order.
+ * @param own its own images. Default: see `imagesFor`.
  * @returns the active slot. @throws CommandError if the result would be invalid; the file is not changed then.
  */
-export async function setRelease(path: string, release: Partial<Release> & { talos: string }): Promise<string> {
+export async function setRelease(
+  path: string,
+  release: Partial<Release> & { talos: string },
+  own?: Pick<SlotRelease, 'images'>,
+): Promise<string> {
   const config = await readStackFile(path);
   const active = config.releases[config.releases.active];
-  if (active?.talos === release.talos && (release.kubernetes ?? active.kubernetes) === active.kubernetes)
-    return config.releases.active;
   const slot = config.releases.active === 'a' ? 'b' : 'a';
+  const images = own ? own.images : imagesFor(config, slot, release.talos);
+  const isActive = active?.talos === release.talos && (release.kubernetes ?? active.kubernetes) === active.kubernetes;
+  if (isActive && isDeepStrictEqual(images, active.images)) return config.releases.active;
   const kubernetes = release.kubernetes ?? active?.kubernetes ?? '';
   const edits: Edit[] = [
     [['releases', slot, 'talos'], release.talos],
     [['releases', slot, 'kubernetes'], kubernetes],
     [['releases', 'active'], slot],
   ];
+  if (!isDeepStrictEqual(images, config.releases[slot]?.images)) edits.push([['releases', slot, 'images'], images]);
   // An invalid version is reported with all other problems before the file is written.
   const valid = semver.valid(release.talos) !== null;
   if (config.talos.contract === undefined && active && valid && semver.gt(release.talos, active.talos))
@@ -132,6 +143,17 @@ export async function setRelease(path: string, release: Partial<Release> & { tal
   return slot;
 }
 
+/** Those of a slot with the same Talos. @throws CommandError if the nodes would lose their own images. */
+function imagesFor({ releases }: StackConfig, slot: Slot, talos: string): SlotRelease['images'] {
+  const [active, other] = [releases[releases.active], releases[slot]];
+  const { images } = [active, other].find((one) => one?.talos === talos) ?? {};
+  if (images !== undefined || active?.images === undefined) return images;
+  throw new CommandError(
+    `The nodes have your own images, and the stack file has none for Talos ${talos}. ` +
+      `Write the release with its images into releases.${slot}, and set releases.active: ${slot}.`,
+  );
+}
+
 /**
  * Keeps a node on a slot. Without a slot, the node follows the active one again. Keeps comments and order.
  * @throws CommandError if the result would be invalid; the file is not changed then.
@@ -141,21 +163,37 @@ export async function setNodeSlot(path: string, node: string, slot: Slot | undef
 }
 
 /** Writes a release to both slots, for a cluster that cannot return to the ones that they have. */
-export async function setOnlyRelease(path: string, { talos, kubernetes }: Release): Promise<void> {
+export async function setOnlyRelease(
+  path: string,
+  { talos, kubernetes }: Release,
+  own?: Pick<SlotRelease, 'images'>,
+): Promise<void> {
   const config = await readStackFile(path);
+  const images = own ? own.images : imagesFor(config, config.releases.active === 'a' ? 'b' : 'a', talos);
   const active = config.releases[config.releases.active];
   const edits = ['a', 'b'].flatMap((slot): Edit[] => [
     [['releases', slot, 'talos'], talos],
     [['releases', slot, 'kubernetes'], kubernetes],
+    [['releases', slot, 'images'], images],
   ]);
   const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
   await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
 }
 
-/** Removes the entry of an adopted node, which describes its deleted VM. Keeps comments and order. */
+/**
+ * Removes the entry of an adopted node, which describes its deleted VM. A node that cannot get a new VM keeps its entry, with
+ * its new release. Keeps comments and order.
+ */
 export async function forgetAdopted(path: string, node: string): Promise<void> {
   // Most stacks have none. The configuration is cached, and parsing the document takes up to 50 ms.
-  if ((await readStackFile(path)).adopted.nodes[node] === undefined) return;
+  const config = await readStackFile(path);
+  if (config.adopted.nodes[node] === undefined) return;
+  const [typed, found] = [config.nodes[node], foundNode(config, node)];
+  if (typed && found && noDiskFor(config, node))
+    return writeIfValid(path, [
+      [['adopted', 'nodes', node, 'image'], nodeImage(config, typed)],
+      [['adopted', 'nodes', node, 'keep'], found.keep],
+    ]);
   await writeIfValid(path, [[['adopted', 'nodes', node], undefined]]);
 }
 

@@ -36,7 +36,7 @@ export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
   const paths = patchPaths(config);
   const problems = new Map<string, Problem>();
   for (const node of oneOfEachKind(nodes)) {
-    const all = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos, node.metal));
+    const all = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
     let layers = all.filter((patch) => !isEncrypted(patch));
     const written = layers.filter((patch) => paths.has(patch));
     const refusal = written.length === 0 ? undefined : await refusalOf(node, layers);

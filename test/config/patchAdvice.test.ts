@@ -59,7 +59,8 @@ describe('advice on patches', () => {
   ];
   for (const [title, node, expected] of conflicts)
     it(`names ${title}`, () => {
-      const [only = '', ...others] = advice({ node });
+      const talos = { kernelArgs: { standard: ['-net.ifnames'] } };
+      const [only = '', ...others] = advice({ node }, { talos });
       assert.match(only, /^nodes\.ctrl-1\.patches\.\d: The network of ctrl-1 may not work, because this patch /);
       assert.match(only, expected);
       assert.deepEqual(others, []);

@@ -168,6 +168,7 @@ function machine(): ConfigChange[] {
       [{ cluster: { etcd: { extraArgs: { 'snapshot-count': '20000' } } } }],
     ]),
     change('talos.kernelArgs', 'a kernel argument', [talos('kernelArgs'), { gpu: ['iommu=pt'] }]),
+    change('talos.customization', 'a boot loader', [talos('customization'), { gpu: { bootloader: 'grub' } }]),
     change('talos.extensions', 'a system extension', [
       talos('extensions', 'standard'),
       ['siderolabs/drbd', 'siderolabs/iscsi-tools', 'siderolabs/qemu-guest-agent'],

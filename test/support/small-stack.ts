@@ -25,3 +25,15 @@ export function smallStack({ talos, node, ...sections }: Parts = {}): Record<str
     ...sections,
   };
 }
+
+/** An installer of the lab, whose digest repeats one digit. */
+export function ownInstaller(digit: string, talos = 'v1.12.4'): string {
+  return `registry.example.org/own/frr:${talos}@sha256:${digit.repeat(64)}`;
+}
+
+/** A release slot with an own image for the variant standard. */
+export function ownRelease(digit: string, { talos = 'v1.12.4', hasDisk = false } = {}): object {
+  const disk = { url: `https://images.example.org/own/frr/${talos}/nocloud-amd64.qcow2`, sha256: digit.repeat(64) };
+  const standard = { installer: ownInstaller(digit, talos), ...(hasDisk && { disk }) };
+  return { talos, kubernetes: 'v1.34.1', images: { standard } };
+}

@@ -1,3 +1,4 @@
+import { hasSecureBoot } from '../../../config/images';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { differenceBetween, type Difference } from '../../../config/upgradePath';
@@ -45,6 +46,11 @@ function changesOf(previous: NodePlan, now: NodePlan, before: StackConfig, after
   const changes = [];
   if (old.talos !== wanted.talos) changes.push(`Talos ${old.talos} -> ${wanted.talos}`);
   if (old.kubernetes !== wanted.kubernetes) changes.push(`Kubernetes ${old.kubernetes} -> ${wanted.kubernetes}`);
-  if (schematicText(before, previous.variant) !== schematicText(after, now.variant)) changes.push('new schematic');
+  const isBuilt = now.installer === undefined;
+  if (previous.installer !== now.installer) changes.push('new installer');
+  else if (isBuilt && schematicText(before, previous.variant) !== schematicText(after, now.variant))
+    changes.push('new schematic');
+  if (hasSecureBoot(before, previous.variant) !== hasSecureBoot(after, now.variant))
+    changes.push('Secure Boot changed');
   return changes;
 }

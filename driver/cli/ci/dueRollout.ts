@@ -75,6 +75,8 @@ export function reasonToRoll(
       .resources()
       .filter(({ type, urn }) => type === SCHEMATIC_TYPE && splitUrn(urn).name === `schematic-${variant}`)
       .some(({ inputs }) => inputs.schematic === schematicText(config, variant));
-  const changed = nodes.find(({ role, variant }) => role === 'controlplane' && !isBuilt(variant));
+  const changed = nodes.find(
+    ({ role, variant, installer }) => role === 'controlplane' && installer === undefined && !isBuilt(variant),
+  );
   return changed && `${changed.name}: new schematic`;
 }

@@ -4,11 +4,16 @@ import { z } from 'zod';
 import { valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import type { Release, StackConfig } from '../../../config/schema';
+import { ownImage } from '../../../config/shapes/images';
 import { readStackFile, setRelease } from '../../stack/stackFile';
 import { withValue } from '../../stack/yamlEdit';
 
 const RELEASES = ['config', 'prox-ops:releases'];
-const release = z.object({ talos: z.string(), kubernetes: z.string() });
+const release = z.object({
+  talos: z.string(),
+  kubernetes: z.string(),
+  images: z.record(z.string(), ownImage).optional(),
+});
 
 /**
  * Renovate can only replace a version where it is, in the active slot. That would delete the templates that a rollback needs.
@@ -28,13 +33,13 @@ export async function moveProposedRelease(
   const proposed = release.safeParse(valueAt(edited, [active])).data;
   if (!running || !proposed || valueAt(edited, ['active']) !== active || isDeepStrictEqual(proposed, running))
     return undefined;
-  const restored = (['talos', 'kubernetes'] as const).reduce(
-    (result, key) => withValue(result, [...RELEASES, active, key], running[key]),
-    text,
+  const edits = (['talos', 'kubernetes', 'images'] as const).filter(
+    (key) => !isDeepStrictEqual(proposed[key], running[key]),
   );
+  const restored = edits.reduce((result, key) => withValue(result, [...RELEASES, active, key], running[key]), text);
   await writeFile(stackFile, restored);
   try {
-    return { ...proposed, slot: await setRelease(stackFile, proposed) };
+    return { ...proposed, slot: await setRelease(stackFile, proposed, { images: proposed.images }) };
   } catch (error) {
     await writeFile(stackFile, text);
     throw error;

@@ -5,6 +5,7 @@ import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/det
 import { hasHostnameDocument, newestContract } from '../../../config/contract';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
+import { composeImages } from './composeImages';
 import { apiAddress, clusterNetwork } from './composeNetwork';
 import { composeNode, overrides, placesOf, roleHardware, type Places } from './composeNodes';
 import { findTemplates, templateIds, type FoundTemplate } from './composeTemplates';
@@ -39,8 +40,8 @@ export interface Composed {
 /** Creates the stack file for the existing cluster, without `vm` and patches. Its problems are added to `findings`. */
 export function compose(pairs: Pair[], live: Details, options: ComposeOptions, findings: Findings): Composed {
   const { linstor, endpoint, certificate } = options;
-  const releases = composeReleases(pairs, findings);
   const variants = composeVariants(pairs);
+  const releases = composeReleases(pairs, variants, findings);
   const templates = findTemplates(pairs, live, releases.a.talos, variants);
   const networks: Record<string, Mapping> = {};
   const roles = { controlplane: roleHardware(pairs, 'controlplane'), worker: roleHardware(pairs, 'worker') };
@@ -76,16 +77,25 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
 interface RawRelease {
   talos: string;
   kubernetes: string;
+  images: Mapping | undefined;
 }
 
 /** Slot a is the release of most nodes. During an upgrade, the others are in slot b. */
-function composeReleases(pairs: Pair[], findings: Findings): { a: RawRelease; b?: RawRelease } {
+function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): { a: RawRelease; b?: RawRelease } {
   const counts = [...new Set(pairs.map(({ node }) => node.talos))];
   const main = mostCommon(pairs.map(({ node }) => node.talos)) ?? '';
   const others = counts.filter((version) => version !== main);
   if (others.length > 1)
     findings.problem(`releases: expected at most two Talos releases at a time, found ${counts.join(', ')}`);
-  const release = (talos: string): RawRelease => ({ talos, kubernetes: kubernetesOf(pairs, talos, findings) });
+  const release = (talos: string): RawRelease => ({
+    talos,
+    kubernetes: kubernetesOf(pairs, talos, findings),
+    images: composeImages(
+      pairs.filter(({ node }) => node.talos === talos),
+      of,
+      findings,
+    ),
+  });
   const [other] = others;
   return { a: release(main), ...(other !== undefined && { b: release(other) }) };
 }
@@ -180,13 +190,14 @@ function imageStorages({ storages }: LiveHost): string[] {
 }
 
 /** A cluster that was upgraded still has the form of its first release. */
-function composeTalos(pairs: Pair[], { extensions, kernelArgs }: Variants, { imageFactory }: ComposeOptions): Mapping {
+function composeTalos(pairs: Pair[], variants: Variants, { imageFactory }: ComposeOptions): Mapping {
   const newest = newestContract(semver.sort(pairs.map(({ node }) => node.talos))[0] ?? 'v1.0.0');
   const hasOldForm = pairs.some(
     ({ documents }) => at(mainDocument(documents), 'machine', 'features', 'rbac') !== undefined,
   );
   const contract = hasOldForm && hasHostnameDocument(newest) ? 'v1.11' : newest;
-  return filled({ contract, imageFactory, imageFormat: 'qcow2', extensions, kernelArgs });
+  const { extensions, kernelArgs, customization, secureBoot } = variants;
+  return filled({ contract, imageFactory, imageFormat: 'qcow2', extensions, kernelArgs, customization, secureBoot });
 }
 
 function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, findings: Findings): Mapping {

@@ -8,7 +8,7 @@ import type { Plaintexts } from '../../engine/stackSecrets';
 import type { MachineDifference } from '../../plan/machines/report';
 import { compareVm } from '../../plan/machines/vm';
 import { changesOf, withPatches } from './keepConfiguration';
-import { withNamesAfterUpgrade } from './keepNicNames';
+import { withNamesAfterUpgrade, withNicOrder } from './keepNicNames';
 import { withVmArguments } from './keepVmArguments';
 import { planned, type Pair } from './pairing';
 
@@ -33,7 +33,7 @@ export async function describeMachines(
   check: (raw: Mapping) => unknown = validate,
 ): Promise<Described> {
   check(composed);
-  const withVms = withVmArguments(composed, pairs);
+  const withVms = withVmArguments(withNicOrder(composed, pairs), pairs);
   const { raw, plaintexts } = await withPatches(withVms, pairs.map(withNamesAfterUpgrade), secrets);
   check(raw);
   const config = withPlaintexts(validate(raw), plaintexts);

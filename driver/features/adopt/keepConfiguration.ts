@@ -1,4 +1,5 @@
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { planCluster } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
@@ -31,7 +32,8 @@ export async function changesOf(
   { node, options, documents }: Pair,
   secrets: string,
 ): Promise<SettingChange[]> {
-  const next = await render(config, node.name, secrets, node.schematic);
+  const installer = planCluster(config).nodes.find(({ name }) => name === node.name)?.installer;
+  const next = await render(config, node.name, secrets, installer ?? node.schematic);
   return settingChanges(documents, byHardwareAddress(documentsOf(next), macsOf(options)));
 }
 

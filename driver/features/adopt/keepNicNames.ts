@@ -1,9 +1,23 @@
 import semver from 'semver';
 import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/nicNames';
-import { mapping, withValueAt } from '../../../config/reading/values';
+import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
+import { validate } from '../../../config/validate';
+import { macsOf } from '../../plan/machines/compare';
 import { mainDocument } from '../../plan/machines/documents';
 import { at, strings } from './liveCluster';
-import type { Pair } from './pairing';
+import { planned, type Pair } from './pairing';
+
+/** Adds `nicOrder` to the nodes whose NICs would change places. @param raw a valid stack file. */
+export function withNicOrder(raw: Mapping, pairs: Pair[]): Mapping {
+  return planned(validate(raw), pairs).reduce((all, [{ options }, { name, nics }]) => {
+    const slotOf = ({ mac }: { mac: string }): number => macsOf(options).indexOf(mac.toLowerCase());
+    const further = nics.slice(1);
+    const live = further.toSorted((left, right) => slotOf(left) - slotOf(right));
+    if (live.every((nic, index) => nic === further[index])) return all;
+    const order = live.map(({ network = 'trunk' }) => network);
+    return mapping(withValueAt(all, ['nodes', name, 'nicOrder'], order));
+  }, raw);
+}
 
 /** Undefined if Talos has no NIC of the VM. */
 function namesBySlot({ node: { links = [] }, options }: Pair): boolean | undefined {

@@ -18,9 +18,6 @@ export interface LiveNode extends LiveImage {
   /** Addresses of all interfaces in CIDR notation. */
   addresses: string[];
   links?: Link[];
-  /** Its boot loader takes the kernel arguments from the image. */
-  bootedWithUki?: boolean;
-  secureBoot?: boolean;
   /** Lower case. */
   uuid: string;
   ready: boolean;
@@ -55,7 +52,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
       if (error instanceof TalosError && error.trouble !== 'unreachable') return [];
       throw error;
     });
-  const [version, image, configuration, addresses, routes, resolvers, links, [security]] = await Promise.all([
+  const [version, image, configuration, addresses, routes, resolvers, links] = await Promise.all([
     talos.version(address),
     readImage(talos, address),
     talos.machineConfiguration(address),
@@ -63,7 +60,6 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     inUse('routes'),
     inUse('resolvers'),
     talos.links(address),
-    talos.specs(address, 'securitystates'),
   ]);
   const documents = documentsOf(configuration);
   return {
@@ -73,8 +69,6 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     ipv6: own.find((one) => familyOf(one) === 6),
     addresses: addresses.map((found) => found.address),
     links,
-    bootedWithUki: security?.['bootedWithUKI'] === true,
-    secureBoot: security?.['secureBoot'] === true,
     uuid: status?.nodeInfo?.systemUUID.toLowerCase() ?? '',
     ready: status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false,
     cordoned: spec?.unschedulable === true,

@@ -59,7 +59,9 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   // Components and providers, then the schematics, because everything else depends on their ids.
   const base = await scratch.plan();
   await replaceState(scratch, skeleton(base.filter(({ inputDiff }) => !JSON.stringify(inputDiff).includes(UNKNOWN))));
-  await scratch.update(base.filter(({ type }) => type === SCHEMATIC_TYPE).map(({ urn }) => urn));
+  const schematics = base.filter(({ type }) => type === SCHEMATIC_TYPE).map(({ urn }) => urn);
+  // Own images have none, and an update without targets would create everything.
+  if (schematics.length > 0) await scratch.update(schematics);
   await readLive(options, await scratch.plan());
   keepWhatDiffers(options, await scratch.plan());
   // From here on, no VM would be replaced, so the values that depend on their ids are known.

@@ -1,3 +1,4 @@
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import semver from 'semver';
 import type { Release } from '../../../config/schema';
 import { type ChangedNode, isSameRelease } from '../../engine/repairs/restored';
@@ -13,12 +14,22 @@ export async function followReleases(
 ): Promise<string[]> {
   const written: string[] = [];
   for (const { talos, kubernetes } of changed.map(({ release }) => release).sort(compare)) {
-    const { releases } = await readStackFile(stackFile);
+    const { releases, nodes } = await readStackFile(stackFile);
     const active = releases[releases.active];
     if (active && compare({ talos, kubernetes }, active) <= 0) continue;
     // The slots may be only one minor version apart.
     const isFar = active && semver.minor(kubernetes) - semver.minor(active.kubernetes) > 1;
-    await (isFar ? setOnlyRelease : setRelease)(stackFile, { talos, kubernetes });
+    // The description of a VM names its own installer, but not its disk image.
+    const installers = changed
+      .filter(({ release }) => release.talos === talos && isOwnInstaller(release.schematic))
+      .map(({ node, release }) => [nodes[node]?.variant ?? 'standard', { installer: release.schematic }] as const);
+    const isKnown = [releases.a, releases.b].some((slot) => slot?.talos === talos && slot.images);
+    const own = installers.length > 0 ? Object.fromEntries(installers) : undefined;
+    await (isFar ? setOnlyRelease : setRelease)(
+      stackFile,
+      { talos, kubernetes },
+      isKnown ? undefined : { images: own },
+    );
     written.push(`Stack file: set Talos ${talos} and Kubernetes ${kubernetes}, which nodes run.`);
   }
   const { releases, nodes } = await readStackFile(stackFile);

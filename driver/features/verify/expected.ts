@@ -19,8 +19,8 @@ export function expectedCluster(
   const { certificates, authorities } = credentials(access);
   return {
     nodes: nodes.map((node) => {
-      // An adopted machine keeps the image that it was found with.
-      const schematic = node.found ? undefined : schematics[node.variant];
+      // An adopted machine keeps the image that it was found with, and an own image has no schematic.
+      const schematic = node.found || node.installer !== undefined ? undefined : schematics[node.variant];
       return {
         ...node,
         extensions: extensionsOf(config, node.variant),

@@ -128,7 +128,7 @@ async function compareTalos(
   const wasDescribed = image?.schematic === schematic || node.name in config.adopted.nodes;
   return {
     configuration: changes.map((change) => differenceOf(node.name, change, encrypted)),
-    image: image ? compareImage(config, node.variant, image, wasDescribed) : [],
+    image: image ? compareImage(config, node, image, wasDescribed) : [],
     ...(unread && { unread }),
   };
 }

@@ -1,45 +1,79 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
-import { mapping, valueAt } from '../../../config/reading/values';
-import type { StackConfig, Variant } from '../../../config/schema';
+import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/images';
+import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
 import { extensionsOf } from '../../../config/variants';
 import { oneLine, withoutSecrets } from './shown';
 
 export interface LiveImage {
   schematic: string | undefined;
-  /** With their author. Sorted. */
+  /** With their publisher, except for private ones. Sorted. */
   extensions: string[];
   kernelArgs: string[];
+  /** The other parts of its schematic. */
+  customization?: Mapping;
+  secureBoot?: boolean;
+  /** Its boot loader takes the kernel arguments from the image. */
+  bootedWithUki?: boolean;
 }
 
-/** The image factory writes the schematic into its images. Others only list their extensions, without the author. */
+/** Many official extensions have other authors. prox-ops acts on these, so it must recognise them. */
+const WELL_KNOWN = /^(qemu-guest-agent|drbd|i915|xe|amdgpu|(nonfree-kmod-)?nvidia[\w-]*)$/;
+
+/** The image factory writes the schematic into its images. Others only list their extensions, without the publisher. */
 export async function readImage(talos: Pick<TalosCli, 'specs'>, address: string): Promise<LiveImage> {
   const specs = await talos.specs(address, 'extensionstatuses');
+  const [security] = await talos.specs(address, 'securitystates');
   const layers = specs.map((spec) => mapping(spec['metadata']) as Partial<Record<string, string>>);
   const { version: schematic, extraInfo = '' } = layers.find(({ name }) => name === 'schematic') ?? {};
-  const listed = (...path: string[]): string[] | undefined =>
-    valueAt(documentsOf(extraInfo)[0], ['customization', ...path]) as string[] | undefined;
-  const names = layers.flatMap(({ name }) =>
-    name === 'schematic' || name === 'modules.dep' ? [] : `siderolabs/${name}`,
-  );
-  const extensions = listed('systemExtensions', 'officialExtensions') ?? names;
-  return { schematic, extensions: extensions.toSorted(), kernelArgs: listed('extraKernelArgs') ?? [] };
+  const { systemExtensions, extraKernelArgs, ...customization } = mapping(documentsOf(extraInfo)[0]?.['customization']);
+  const names = layers.flatMap(({ name = '', author = '' }) => {
+    if (name === 'schematic' || name === 'modules.dep') return [];
+    const isOfficial = schematic !== undefined || author.includes('Sidero') || WELL_KNOWN.test(name);
+    return isOfficial ? `siderolabs/${name}` : name;
+  });
+  const extensions = (valueAt(systemExtensions, ['officialExtensions']) as string[] | undefined) ?? names;
+  return {
+    schematic,
+    extensions: extensions.toSorted(),
+    kernelArgs: (extraKernelArgs as string[] | undefined) ?? [],
+    customization,
+    secureBoot: security?.['secureBoot'] === true,
+    bootedWithUki: security?.['bootedWithUKI'] === true,
+  };
 }
 
 /** What the live image has, and the next one lacks. @param isIntended the stack file has described the live image. */
-export function compareImage(
+export function compareImage(config: StackConfig, key: ImageKey, live: LiveImage, isIntended: boolean): Difference[] {
+  // Only its builder knows what an own image has.
+  const contents = ownImageOf(config, key) ? [] : compareContents(config, key, live, isIntended);
+  if (live.secureBoot !== true || hasSecureBoot(config, key.variant)) return contents;
+  // Never taken as intended: the firmware of this VM would refuse to boot an installer that is not signed.
+  const toKeep = `set talos.secureBoot.${key.variant}: true`;
+  return [
+    ...contents,
+    { setting: 'secureBoot', live: 'true', next: 'false', vanishes: true, isIntended: false, toKeep },
+  ];
+}
+
+function compareContents(
   config: StackConfig,
-  variant: Variant,
+  { variant }: ImageKey,
   live: LiveImage,
   isIntended: boolean,
 ): Difference[] {
-  const next = { extensions: extensionsOf(config, variant), kernelArgs: config.talos.kernelArgs[variant] ?? [] };
+  const extensions = extensionsOf(config, variant).filter((name) => !isPrivateExtension(name));
+  const next = { extensions, kernelArgs: config.talos.kernelArgs[variant] ?? [] };
   return (['extensions', 'kernelArgs'] as const).flatMap((setting) => {
-    const gone = live[setting].filter((one) => !next[setting].includes(one));
+    const stays = (one: string): boolean => [one, `siderolabs/${one}`].some((name) => next[setting].includes(name));
+    const gone = live[setting].filter((one) => !stays(one));
     if (gone.length === 0) return [];
     const [was, will, missing] = [live[setting], next[setting], gone].map((list) => oneLine(withoutSecrets(list, [])));
-    const toKeep = `add to talos.${setting}.${variant}: ${missing}`;
+    const isPrivate = setting === 'extensions' && gone.some(isPrivateExtension);
+    const orOwn = isPrivate ? ' with siderolabs/ in front, or use an own image if the factory lacks it' : '';
+    const toKeep = `add to talos.${setting}.${variant}: ${missing}${orOwn}`;
     return [{ setting, live: was, next: will, vanishes: true, isIntended, toKeep }];
   });
 }

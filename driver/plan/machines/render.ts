@@ -1,4 +1,5 @@
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { imageKeyOf, ownImageOf } from '../../../config/images';
 import { patchLayers } from '../../../config/machinePatches';
 import { installerImage, planCluster } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';
@@ -36,7 +37,9 @@ export function configurationsOf(
   };
   return async (name, { schematic, ...release } = {}) => {
     const [plaintexts, secrets] = await (sources ??= Promise.all([known ?? nestedSecrets(stack), readSecrets()]));
-    const id = schematic ?? wantedSchematics(state)[config.nodes[name]?.variant ?? ''];
+    const node = config.nodes[name];
+    const own = node && ownImageOf(config, imageKeyOf(config, node));
+    const id = schematic ?? own?.installer ?? wantedSchematics(state)[node?.variant ?? ''];
     return render(withPlaintexts(config, plaintexts), name, secrets, id, release, renderPorts(stack));
   };
 }
@@ -64,7 +67,7 @@ export async function render(
       config,
       node,
       secrets,
-      patchLayers(config, node, installerImage(config, schematic, node.release.talos, node.metal)),
+      patchLayers(config, node, installerImage(config, schematic, node.release.talos, node)),
     );
   } catch (error) {
     if (!(error instanceof TalosRefusal)) throw error;

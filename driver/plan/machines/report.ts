@@ -124,9 +124,9 @@ async function sourcesOf(
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const plaintexts = await nestedSecrets(stack);
   const render = configurationsOf(stack, config, state, plaintexts);
-  const nextConfiguration: Sources['nextConfiguration'] = ({ name, variant }) => {
+  const nextConfiguration: Sources['nextConfiguration'] = ({ name, variant, installer }) => {
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
-    return render(name, isNew ? { schematic: NEW_SCHEMATIC } : {});
+    return render(name, isNew && installer === undefined ? { schematic: NEW_SCHEMATIC } : {});
   };
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);

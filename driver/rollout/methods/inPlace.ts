@@ -22,12 +22,12 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
   const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
   const { config, planned, inputs } = running;
   // The image factory chose the id of the schematic, which is in the state by now.
-  const schematic = wantedSchematics(state)[planned.variant];
+  const schematic = planned.installer ?? wantedSchematics(state)[planned.variant];
   if (schematic === undefined)
     throw new CommandError(`Expected the schematic '${planned.variant}' in the stack's state, found none.`);
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
-  const image = installerImage(config, schematic, release.talos, planned.metal);
+  const image = installerImage(config, schematic, release.talos, planned);
   const method: Method = new Upgrade({ ...inputs, release }, stepOptions(options, name), image);
   method.record = async () => {
     await recordInState(options, planned, node, {

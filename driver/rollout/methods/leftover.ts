@@ -5,6 +5,7 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { hasImageOf } from '../../../config/images';
 import { readDescription } from '../../../config/plan';
 import type { Slot, StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/changes';
@@ -128,10 +129,13 @@ export async function refuseRemoved(stack: Stack, node: string): Promise<void> {
  * The release in the VM's description, which names only Talos if an early version wrote it. An adopted VM has none there:
  * then the release of its last join.
  */
-function runningOf({ vm, ready }: NodeProgress): { talos: string; kubernetes?: string | undefined } | undefined {
+function runningOf({
+  vm,
+  ready,
+}: NodeProgress): ({ talos: string } & Partial<Record<'kubernetes' | 'schematic', string | undefined>>) | undefined {
   if (vm === undefined) return undefined;
-  const { talos, kubernetes } = readDescription(vm.inputs.description);
-  return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes };
+  const { talos, kubernetes, schematic } = readDescription(vm.inputs.description);
+  return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };
 }
 
 /** The slot with the release that the node's VM runs. @throws CommandError if it has no VM, or no slot has that release. */
@@ -143,12 +147,13 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
       `${node}: nothing to abort, the stack's state has no VM for it. Next: npx prox-ops roll`,
       ExitCode.outOfService,
     );
-  const { talos, kubernetes } = running;
+  const { talos, kubernetes, schematic } = running;
   // Both slots may have the same Talos, with a different Kubernetes.
-  const slot = (['a', 'b'] as const).find((name) => {
+  const slots = (['a', 'b'] as const).filter((name) => {
     const release = config.releases[name];
     return release?.talos === talos && (kubernetes === undefined || release.kubernetes === kubernetes);
   });
+  const slot = slots.find((name) => hasImageOf(config, name, node, schematic)) ?? slots[0];
   if (slot !== undefined) return slot;
   throw new CommandError(
     `${node}: cannot be restored. It runs Talos ${talos}, which is in neither slot a nor b of the stack file. ` +

@@ -33,6 +33,8 @@ export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings
   macs: string[];
   /** Of the next VM, see `deviceSlots`. */
   devices?: VmOptions;
+  /** Why the node cannot get a new VM. */
+  noNewVm?: string;
   /** An output: the ids of the devices of earlier updates. */
   formerDevices?: string[];
 };

@@ -5,7 +5,7 @@ import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/con
 import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
-import { noteSuccessor, successorOf } from './successors.js';
+import { noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
 import { refuseBareDestroy } from '../runtime/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/table.js';
@@ -46,6 +46,7 @@ export function lifecycleProvider(
     delete: (_id, inputs) =>
       withoutTrace(() => {
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
+        refuseWithoutSuccessor(inputs.node);
         return leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
       }),
   });
@@ -86,7 +87,7 @@ export function identityProvider(): Provider<IdentityInputs> {
     create: (inputs) => Promise.resolve({ id: inputs.node.uuid, outs: inputs }),
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
-        noteSuccessor(news.node, news.devices && { next: news.devices, former: describedDevices(olds) });
+        noteSuccessor(news.node, news.devices && { next: news.devices, former: describedDevices(olds) }, news.noNewVm);
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

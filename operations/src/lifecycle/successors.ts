@@ -7,11 +7,19 @@ import type { NodeTarget, StepContext } from '../runtime/contract.js';
 
 const nodes = new Map<string, NodeTarget>();
 const vmDevices = new Map<string, StepContext['devices']>();
+const refusals = new Map<string, string | undefined>();
 const dataDiskHosts = new Map<string, string>();
 
-export function noteSuccessor(node: NodeTarget, devices?: StepContext['devices']): void {
+export function noteSuccessor(node: NodeTarget, devices?: StepContext['devices'], noNewVm?: string): void {
+  refusals.set(node.name, noNewVm);
   vmDevices.set(node.name, devices);
   nodes.set(node.name, node);
+}
+
+/** @throws Error if the VM of the node would be deleted, and the next one could not be created. */
+export function refuseWithoutSuccessor({ name }: NodeTarget): void {
+  const refusal = refusals.get(name);
+  if (refusal !== undefined) throw new Error(refusal);
 }
 
 export function noteDataDisk({ node, host }: { node: string; host: string }): void {

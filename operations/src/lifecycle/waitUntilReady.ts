@@ -7,6 +7,7 @@ import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { WaitTimeout, type Look } from '../runtime/waiting.js';
 import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
+import { isOwnInstaller } from '../node/ownInstaller.js';
 import { schematicOf } from '../node/runningRelease.js';
 import { cordonIfRecreated } from '../node/usable.js';
 import { waitFor, watching, type Step } from '../step/step.js';
@@ -163,7 +164,8 @@ class JoiningMachine {
     const [version, extensions] = await Promise.all([talos.version(address), talos.extensions(address)]);
     if (version !== release.talos) throw new PreconditionFailed(`Talos ${release.talos}`, `Talos ${version}`);
     const schematic = schematicOf(extensions) ?? '(none)';
-    if (schematic !== release.schematic) throw new PreconditionFailed(`the schematic ${release.schematic}`, schematic);
+    if (schematic !== release.schematic && !isOwnInstaller(release.schematic))
+      throw new PreconditionFailed(`the schematic ${release.schematic}`, schematic);
     this.verified = true;
     this.step.report(`Talos ${version} runs`);
   }

@@ -6,6 +6,7 @@ import { realPorts } from '../step/step.js';
 
 /**
  * The release that a machine runs now, as Talos and its kubelet report it. Changes nothing.
+ * @param ownInstallers by Talos release, because the machine cannot report them.
  * @throws PreconditionFailed when its node is not registered or names no schematic; TalosError when its Talos API
  * does not answer.
  */
@@ -13,6 +14,7 @@ export async function runningRelease(
   access: ClusterAccess,
   { name, address }: Pick<NodeTarget, 'name' | 'address'>,
   { clock, deps } = realPorts,
+  ownInstallers: Record<string, string | undefined> = {},
 ): Promise<ReleaseTarget> {
   const { talos, kubernetes } = await deps.connect(access, clock);
   const [version, extensions, node] = await Promise.all([
@@ -20,7 +22,10 @@ export async function runningRelease(
     talos.extensions(address),
     kubernetes.get<Node>(`/api/v1/nodes/${name}`),
   ]);
-  const [schematic, kubelet] = [schematicOf(extensions), node?.status?.nodeInfo?.kubeletVersion];
+  const [schematic, kubelet] = [
+    ownInstallers[version] ?? schematicOf(extensions),
+    node?.status?.nodeInfo?.kubeletVersion,
+  ];
   if (kubelet === undefined) throw new PreconditionFailed(`${name} registered in Kubernetes`, 'no node of that name');
   if (schematic === undefined) throw new PreconditionFailed(`the schematic of ${name}`, 'none reported by Talos');
   return { talos: version, kubernetes: kubelet, schematic };

@@ -147,7 +147,7 @@ export interface ReleaseTarget {
   talos: string;
   /** v1.34.1 */
   kubernetes: string;
-  /** Schematic id. */
+  /** Schematic id, or an own installer: see `isOwnInstaller`. */
   schematic: string;
 }
 

@@ -42,7 +42,8 @@ export async function assertImageExists(url: string, slot?: string): Promise<voi
   const reason = await refusal;
   if (reason === undefined) return;
   const isRelease = slot !== undefined && /^version \S+ is not available/.test(reason);
-  const next = isRelease ? correctRelease(slot) : 'correct talos.extensions or releases in the stack file';
+  const keys = url.includes('/image/') ? 'talos.extensions or releases' : 'disk.url below releases';
+  const next = isRelease ? correctRelease(slot) : `correct ${keys} in the stack file`;
   throw new Error(`${url}: expected an image, found: ${reason}. Next: ${next}`);
 }
 
@@ -54,7 +55,7 @@ export function correctRelease(slot: string): string {
 async function refusalOf(url: string): Promise<string | undefined> {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(BUILD_TIMEOUT) });
-    if (response.status === 400 || response.status === 404) return (await response.text()).trim();
+    if (response.status === 400 || response.status === 404) return (await response.text()).trim().slice(0, 300);
     await response.body?.cancel();
   } catch {
     // No answer.

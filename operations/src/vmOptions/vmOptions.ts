@@ -11,7 +11,7 @@ type Mapping = Record<string, unknown>;
 const NO_SETTING = /^(digest|meta|vmgenid|lock|template|boot|bootdisk|ciupgrade|citype|unused\d+)$/;
 /** Defaults that tools write out. */
 const USUAL = /^(kvm=1|reboot=1|arch=x86_64|shares=1000|hotplug=(1|network,disk,usb|disk,network,usb))$/;
-const OWN_DESCRIPTION = /^Talos v\S+, schematic \w+(, [\w .+-]+)*$/m;
+const OWN_DESCRIPTION = /^Talos v\S+, (schematic \w+|installer [^\s,]+)(, [\w .+-]+)*$/m;
 
 /** From a VM's configuration. */
 export function liveOptions(config: Mapping, vmId: number): VmOptions {

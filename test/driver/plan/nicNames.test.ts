@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { stringify } from 'yaml';
+import { adviceFor } from '../../../config/advice';
 import { hasPredictableNames } from '../../../config/nicNames';
 import { planCluster } from '../../../config/plan';
-import { validate } from '../../../config/validate';
+import { inspect, validate } from '../../../config/validate';
 import { VM_TYPE } from '../../../driver/engine/state';
 import { renamedNics, type NicChange, type NicSources } from '../../../driver/plan/machines/nicNames';
 import { smallStack } from '../../support/small-stack';
@@ -97,6 +98,8 @@ describe('the names of NICs', () => {
   });
 
   it('block if a name goes to another NIC, or depends on a machine type that changes', async () => {
+    const swapped = { names: ['eth0', 'eth1', 'eth2'], master: 'eth1', node: { nicOrder: ['trunk'] } };
+    assert.match(await findings({ image: undefined, devices: true }, swapped), /moves from net1 to net2.*nicOrder/);
     const other = { talos: BY_SLOT, node: { vm: { machine: 'pc' } } };
     const byBus = { ...other, names: ['enp6s18', 'enp6s19'], master: 'enp6s19' };
     assert.match(await findings(REPLACEMENT, byBus), /set nodes\.c1\.vm\.machine: q35/);
@@ -111,5 +114,23 @@ describe('the names of NICs', () => {
     for (const safe of [{ install }, { install: { grubUseUKICmdline: true } }, { uki: true }, { platform: 'metal' }])
       assert.equal(await upgrade(safe), '');
     assert.match(await findings(UPGRADE, { uki: true, platform: 'metal' }), /^blocker: .*add -net\.ifnames/);
+  });
+
+  it('get advice if a patch counts on kernel arguments that the image lacks', () => {
+    const advice = (patches: object[], talos = {}) =>
+      adviceFor(validate(raw({ node: { patches }, talos })))
+        .filter(({ path }) => path.startsWith('nodes.c1.patches'))
+        .map(({ message }) => message)
+        .join();
+    const extra = (argument: string) => [{ machine: { install: { extraKernelArgs: [argument] } } }];
+    assert.match(advice([patch]), /names the NIC ens20/);
+    assert.match(advice(extra('-net.ifnames')), /runs no installer\. Add them to talos\.kernelArgs\.standard/);
+    assert.equal(advice([patch, ...extra('-net.ifnames')], BY_SLOT), '');
+    assert.equal(advice(extra('net.ifnames=0')), '');
+  });
+
+  it('cannot be ordered by a network that the node does not have', () => {
+    const [problem] = inspect(raw({ node: { nicOrder: ['dmz'] } })).problems;
+    assert.match(problem?.message ?? '', /a further NIC of the node \(iot, trunk\).*found dmz/);
   });
 });

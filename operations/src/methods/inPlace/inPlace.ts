@@ -145,7 +145,7 @@ export class Upgrade extends InPlace {
     throw new Error(`an earlier run may have installed the new Talos. ${next}`);
   }
 
-  /** False if the machine does not answer. */
+  /** False if the machine does not answer, and for an own installer: that is installed again. */
   private runs({ talos, schematic }: ReleaseTarget): Promise<boolean> {
     const ask = async ({ session, node }: Step): Promise<boolean> =>
       (await session.talos.version(node.address)) === talos &&

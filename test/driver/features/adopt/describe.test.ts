@@ -117,6 +117,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     };
     const { lost, config } = await adopted(metalLab);
     assert.deepEqual([lost, config.talos.kernelArgs], [[], { standard: ['-net.ifnames'] }]);
+    assert.deepEqual(config.nodes['talos-01']?.nicOrder, ['trunk', 'vlan62']);
     assert.match(JSON.stringify(config.talos.patches), /"install":\{"extraKernelArgs":\["-net\.ifnames"\]/);
   });
 
@@ -143,6 +144,22 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     };
     const { lost, config } = await adopted(withIpv6Vip);
     assert.deepEqual([lost, config.cluster.vip, config.cluster.endpoint], [[], undefined, 'https://[fd00:1::9]:6443']);
+  });
+
+  it('keeps an own installer with the tag of the running Talos, Secure Boot and the boot loader', async () => {
+    const ownLab: typeof dhcpLab = (network) => {
+      const spec = talhelperLab(network);
+      const patch = { machine: { install: { image: 'registry.example.org/own/frr:v1.11.5' } } };
+      const live = { extensions: ['frr'], secureBoot: true as const, customization: { bootloader: 'sd-boot' } };
+      const [first, ...others] = spec.nodes.map((node) => ({ ...node, ...live, patches: [...node.patches, patch] }));
+      return { ...spec, nodes: [first!, ...others] };
+    };
+    const { talos, releases } = (await adopted(ownLab)).config;
+    assert.deepEqual(releases.a?.images, { standard: { installer: 'registry.example.org/own/frr:v1.12.4' } });
+    assert.deepEqual(
+      [talos.extensions.standard, talos.secureBoot, talos.customization],
+      [['frr'], { standard: true }, { standard: { bootloader: 'sd-boot' } }],
+    );
   });
 
   it('keeps IPv6, disks and devices, and names the one that has no key', async () => {

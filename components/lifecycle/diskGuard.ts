@@ -1,0 +1,12 @@
+import { runContext } from '@prox-ops/operations/runtime/runContext';
+import * as pulumi from '@pulumi/pulumi';
+
+/** Refuses to create a VM that has no template, already in the preview. The plan of a rollout decides that itself. */
+export function diskGuard(node: string, refusal: string): pulumi.ResourceHook {
+  const refuse = (): void => {
+    const { planOnly, acceptUsedIds } = runContext();
+    // `adopt` previews each VM before it imports it.
+    if (!pulumi.runtime.isDryRun() || (planOnly !== true && acceptUsedIds !== true)) throw new Error(refusal);
+  };
+  return new pulumi.ResourceHook(`${node}-has-disk-image`, refuse, { onDryRun: true });
+}

@@ -2,7 +2,7 @@ import { portsOr } from '../stack/ports';
 import { readHistory } from './history';
 import { planDigest } from './planDigest';
 import { readTokenAccess } from './privileges';
-import { factoryReleases } from './unknownReleases';
+import { factoryList } from './unknownReleases';
 
-export const planPorts = portsOr({ readHistory, planDigest, readTokenAccess, factoryReleases });
+export const planPorts = portsOr({ readHistory, planDigest, readTokenAccess, factoryReleases: factoryList });
 export type PlanPorts = ReturnType<typeof planPorts>;

@@ -1,38 +1,103 @@
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
-import type { StackConfig } from '../../config/schema';
+import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/images';
+import { mapping } from '../../config/reading/values';
+import type { Slot, StackConfig } from '../../config/schema';
+import { extensionsOf } from '../../config/variants';
 import type { Change } from '../engine/changes';
+import type { PlannedNode } from './plan';
 
 const TIMEOUT = 10_000;
 
-/** The Talos releases that an image factory has. Undefined without an answer: Proxmox may still reach it. */
-export async function factoryReleases(factory: string): Promise<string[] | undefined> {
+/** The factory accepts these former names, and does not list them. */
+const FORMER_NAMES =
+  /^siderolabs\/(v4l-uvc|usb-modem|gasket|talos-vmtoolsd|xe-guest-utilities|i915-ucode|amdgpu-firmware|nonfree-kmod-nvidia|nvidia-(container-toolkit|open-gpu-kernel-modules|fabricmanager))$/;
+
+/** The names in a list of an image factory. Undefined without an answer: Proxmox may still reach it. */
+export async function factoryList(factory: string, path: string): Promise<string[] | undefined> {
   try {
-    const response = await fetch(`${factory.replace(/\/$/, '')}/versions`, { signal: AbortSignal.timeout(TIMEOUT) });
-    const releases: unknown = await response.json();
-    return Array.isArray(releases) && releases.length > 0 ? releases.map(String) : undefined;
+    const response = await fetch(`${factory.replace(/\/$/, '')}/${path}`, { signal: AbortSignal.timeout(TIMEOUT) });
+    const list: unknown = await response.json();
+    if (!Array.isArray(list) || list.length === 0) return undefined;
+    return list.map((one: unknown) => String(typeof one === 'string' ? one : mapping(one)['name']));
   } catch {
     return undefined;
   }
 }
 
-/** Every run downloads the images of both slots, so a mistyped release stops it even if no node uses that slot. */
+interface Plan {
+  prepare: Pick<Change, 'name' | 'ops'>[];
+  nodes: Pick<PlannedNode, 'name' | 'action'>[];
+}
+
+/**
+ * Releases and extensions that the image factory does not have. Every run downloads the images of both slots, so a mistake
+ * stops it even if no node uses that slot.
+ */
 export async function unknownReleases(
-  prepare: Pick<Change, 'name' | 'ops'>[],
-  { releases, talos }: Pick<StackConfig, 'releases' | 'talos'>,
-  ask: typeof factoryReleases,
+  plan: Plan | Plan['prepare'],
+  config: StackConfig,
+  ask: typeof factoryList,
 ): Promise<Finding[]> {
-  const images = prepare.filter(({ ops }) => ops.some((op) => op === 'replace' || op.startsWith('create')));
-  const isDownloaded = (release?: string): boolean =>
-    images.some(({ name }) => name.startsWith('image-') && name.endsWith(`-${release}`));
-  const slots = (['a', 'b'] as const).filter((slot) => isDownloaded(releases[slot]?.talos));
-  const known = slots.length > 0 ? await ask(talos.imageFactory) : undefined;
-  return slots.flatMap((slot): Finding[] => {
-    const release = releases[slot]?.talos;
-    if (!known || release === undefined || known.includes(release)) return [];
-    const object = `releases.${slot}`;
-    const found = `${talos.imageFactory} has no Talos ${release}`;
-    const expected = 'a Talos release that the image factory has';
-    return [{ severity: 'blocker', topic: 'template', object, expected, found, remedy: correctRelease(slot) }];
+  const { imageFactory: factory } = config.talos;
+  const needed = neededImages(Array.isArray(plan) ? { prepare: plan, nodes: [] } : plan, config);
+  const releases = needed.length > 0 ? await ask(factory, 'versions') : undefined;
+  if (!releases) return [];
+  const findings: Finding[] = [];
+  for (const slot of new Set(needed.map((image) => image.slot))) {
+    const release = config.releases[slot]?.talos ?? '';
+    if (!releases.includes(release)) {
+      findings.push(unknownRelease(factory, slot, release));
+      continue;
+    }
+    const known = await ask(factory, `version/${release}/extensions/official`);
+    const isUnknown = (name: string): boolean =>
+      known?.includes(name) === false && !isPrivateExtension(name) && !FORMER_NAMES.test(name);
+    for (const { variant } of needed.filter((image) => image.slot === slot))
+      for (const name of extensionsOf(config, variant).filter(isUnknown))
+        findings.push(unknownExtension(config, { slot, variant }, name));
+  }
+  return findings;
+}
+
+/** Those of the factory that a host downloads, or that a node installs. */
+function neededImages({ prepare, nodes }: Plan, config: StackConfig): ImageKey[] {
+  const downloads = prepare.filter(
+    ({ name, ops }) => name.startsWith('image-') && ops.some((op) => op === 'replace' || op.startsWith('create')),
+  );
+  const installed = nodes.flatMap(({ name, action }) => {
+    const node = config.nodes[name];
+    return node && action === 'upgrade' ? [imageKeyOf(config, node)] : [];
   });
+  const isNeeded = ({ slot, variant }: ImageKey): boolean =>
+    downloads.some(({ name }) => name.endsWith(`-${variant}-${config.releases[slot]?.talos}`)) ||
+    installed.some((one) => one.slot === slot && one.variant === variant);
+  return (['a', 'b'] as const)
+    .flatMap((slot) => Object.keys(config.talos.extensions).map((variant) => ({ slot, variant })))
+    .filter((key) => isNeeded(key) && !ownImageOf(config, key));
+}
+
+function unknownRelease(factory: string, slot: Slot, release: string): Finding {
+  return {
+    severity: 'blocker',
+    topic: 'template',
+    object: `releases.${slot}`,
+    expected: 'a Talos release that the image factory has',
+    found: `${factory} has no Talos ${release}`,
+    remedy: correctRelease(slot),
+  };
+}
+
+function unknownExtension({ talos, releases }: StackConfig, { slot, variant }: ImageKey, name: string): Finding {
+  const found = `${talos.imageFactory} has no extension ${name} for Talos ${releases[slot]?.talos}`;
+  const orDelete = slot === releases.active ? '' : `, or delete releases.${slot} if only that release lacks it`;
+  return {
+    severity: 'blocker',
+    topic: 'template',
+    object: `talos.extensions.${variant}`,
+    expected: 'an extension that the image factory has',
+    found,
+    message: `The image of the variant ${variant} cannot be built, because ${found}.`,
+    remedy: `correct its name in the stack file${orDelete}`,
+  };
 }

@@ -119,6 +119,7 @@ function build(program: Command): void {
     .option('--token-file <file>', 'file with the API token; -: standard input (default: PROXMOX_VE_API_TOKEN)')
     .option('--fingerprint <sha256>', 'trust the certificate of Proxmox if it has this fingerprint')
     .option('--talosconfig <file>', 'talosconfig of an administrator (default: TALOSCONFIG, or ~/.talos/config)')
+    .option('--metal [nodes...]', 'these nodes have no VM; without names: no node has one')
     .option('--secrets <file>', 'secrets.yaml of the cluster (default: read from a control plane)')
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--linstor-url <url>', 'LINSTOR controller (default: found in the cluster)')

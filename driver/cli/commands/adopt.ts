@@ -22,6 +22,7 @@ import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
 
 export interface AdoptCommandOptions extends CommonOptions {
+  metal?: string[] | true;
   proxmox?: string;
   tokenFile?: string;
   fingerprint?: string;
@@ -44,20 +45,29 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   if (!dryRun && hasBackend) requireLockableBackend(directory);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const talos = talosAccess(options);
-  const { endpoint: proxmoxEndpoint, token: proxmoxToken, certificate } = await proxmoxAccess(project, options);
+  const {
+    endpoint: proxmoxEndpoint,
+    token: proxmoxToken,
+    certificate,
+  } = options.metal === true
+    ? { endpoint: '', token: '', certificate: undefined }
+    : await proxmoxAccess(project, options);
   const imageFactory = options.imageFactory ?? earlier(project, 'talos', 'imageFactory');
   await enginePrograms();
   const access = { ...talos, proxmoxEndpoint, proxmoxToken, certificate, secrets, imageFactory, linstorUrl };
-  const adoption = await adopt({ ...access, project, report: json ? () => undefined : report }).catch(
-    (error: unknown) => {
-      if (error instanceof TalosError || error instanceof ProxmoxError)
-        throw new Blocked(
-          `Expected to read the cluster, found: ${error.message}\nNothing was written. Next: check the talosconfig and the API token`,
-        );
-      const step = error instanceof Error && error.message.includes('x509') && keychainStep(project, certificate);
-      throw step ? new Blocked(step) : error;
-    },
-  );
+  const adoption = await adopt({
+    ...access,
+    metal: options.metal,
+    project,
+    report: json ? () => undefined : report,
+  }).catch((error: unknown) => {
+    if (error instanceof TalosError || error instanceof ProxmoxError)
+      throw new Blocked(
+        `Expected to read the cluster, found: ${error.message}\nNothing was written. Next: check the talosconfig and the API token`,
+      );
+    const step = error instanceof Error && error.message.includes('x509') && keychainStep(project, certificate);
+    throw step ? new Blocked(step) : error;
+  });
   if (secrets !== undefined) keepOutOfGit(secrets);
   const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
@@ -79,7 +89,8 @@ function withAccess(project: Project, token: string, hasBackend: boolean): strin
     PULUMI_CONFIG_PASSPHRASE_FILE,
   } = process.env;
   const isComplete =
-    PROXMOX_VE_API_TOKEN === token && (PULUMI_CONFIG_PASSPHRASE ?? PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
+    (token === '' || PROXMOX_VE_API_TOKEN === token) &&
+    (PULUMI_CONFIG_PASSPHRASE ?? PULUMI_CONFIG_PASSPHRASE_FILE) !== undefined;
   // Only the variable wins over the state that is saved here.
   if (hasBackend && (isComplete || !url)) return [];
   saveAccess(project, token);

@@ -3,7 +3,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
-import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
+import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { nodeImage, templateImage } from '../../../config/adopted';
 import type { Mapping } from '../../../config/reading/values';
@@ -24,9 +24,12 @@ import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
 import { tryOut, type Entry } from './trial';
+import { readMetal } from './metal';
 
 export interface AdoptOptions {
   project: Project;
+  /** Nodes without a VM. True: all, and Proxmox is not asked. */
+  metal?: string[] | true | undefined;
   proxmoxEndpoint: string;
   /** In PEM, unless the system trusts Proxmox. */
   certificate: string | undefined;
@@ -99,6 +102,8 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   }
 }
 
+const NO_HOSTS: Details = { hosts: [], vms: [], containerIds: [], offline: [] };
+
 async function readLive(options: AdoptOptions, findings: Findings): Promise<Live> {
   const { proxmoxEndpoint: endpoint, certificate, proxmoxToken, imageFactory, linstorUrl } = options;
   const talos = new TalosCli(options.talosconfig);
@@ -108,11 +113,13 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const nodes = await readNodes(kubernetes, talos);
   checkForm(nodes, findings);
   refuse(findings);
-  options.report(`reading Proxmox at ${endpoint}`);
+  if (options.metal !== true) options.report(`reading Proxmox at ${endpoint}`);
   const client = new ProxmoxClient(endpoint, proxmoxToken);
-  const proxmox = await readDetails(client, await readInventory(client));
+  const proxmox = options.metal === true ? NO_HOSTS : await readDetails(client, await readInventory(client));
   const linstor = await readLinstor(kubernetes, linstorUrl, findings);
-  const pairs = pairNodes(nodes, proxmox, findings);
+  const metal = await readMetal(talos, nodes, options.metal ?? [], linstor?.nodes ?? [], findings);
+  const others = nodes.filter((node) => !metal.some((pair) => pair.node === node));
+  const pairs = [...pairNodes(others, proxmox, findings), ...metal];
   await findPciMappings(client, pairs, findings);
   for (const { name, ready } of nodes)
     if (!ready) findings.problem(`node ${name}: expected it to be Ready, found it not Ready; fix it first`);

@@ -18,6 +18,8 @@ import { scratchSlotOf } from './scratchDisk';
 
 export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
+  /** Those that have one. */
+  nodes?: string[];
 }
 
 export interface ComposeOptions {
@@ -44,7 +46,8 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
   const releases = composeReleases(pairs, variants, findings);
   const templates = findTemplates(pairs, live, releases.a.talos, variants);
   const networks: Record<string, Mapping> = {};
-  const roles = { controlplane: roleHardware(pairs, 'controlplane'), worker: roleHardware(pairs, 'worker') };
+  const vms = pairs.filter(({ metal }) => !metal);
+  const roles = { controlplane: roleHardware(vms, 'controlplane'), worker: roleHardware(vms, 'worker') };
   const cluster = composeCluster(pairs, findings);
   const ipv6Subnet = text(at(cluster, 'ipv6', 'subnet'));
   const nodes = pairs.map((pair): [string, Mapping] => {
@@ -53,17 +56,20 @@ export function compose(pairs: Pair[], live: Details, options: ComposeOptions, f
     const release = talos === releases.a.talos ? undefined : 'b';
     return [name, composeNode(pair, { ...own, clusterName: cluster.name, ipv6Subnet, networks, release })];
   });
+  const isAllMetal = vms.length === 0 && pairs.length > 0;
   const raw = filled({
     cluster,
-    proxmox: {
-      endpoint,
-      certificate,
-      ...composeProxmox(pairs, live, findings),
-      templateIds: templateIds(live, templates, variants),
-    },
+    proxmox: isAllMetal
+      ? undefined
+      : {
+          endpoint,
+          certificate,
+          ...composeProxmox(vms, live, findings),
+          templateIds: templateIds(live, templates, variants),
+        },
     talos: composeTalos(pairs, variants, options),
     releases: { active: 'a', ...releases },
-    roles,
+    roles: isAllMetal ? undefined : roles,
     networks,
     nodes: Object.fromEntries(nodes),
     linstor: linstor && composeLinstor(linstor, findings),

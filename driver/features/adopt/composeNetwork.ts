@@ -45,8 +45,11 @@ export function nicsOf({ options, documents }: Pair): LiveNic[] {
 
 /** The keys of `cluster` for the first NIC of every node, and for pods and services. */
 export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings): Mapping {
-  const firsts = pairs.flatMap((pair) => firstNic(pair, findings));
-  const subnet = mostCommon(firsts.map(({ own }) => networkOf(own))) ?? '';
+  const firsts = pairs.flatMap((pair) => (pair.metal ? [] : firstNic(pair, findings)));
+  const ofMetal = pairs.flatMap(({ node, metal }) =>
+    metal ? node.addresses.filter((one) => one.startsWith(`${node.address}/`)) : [],
+  );
+  const subnet = mostCommon([...firsts.map(({ own }) => own), ...ofMetal].map(networkOf)) ?? '';
   const dhcp = firsts.every(({ dhcp: asks, own, addresses }) => asks && !addresses.includes(own));
   const [vlan, ...otherVlans] = new Set(firsts.map((nic) => nic.vlan));
   if (otherVlans.length > 0) {
@@ -74,7 +77,7 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
     mtu: new Set(firsts.map(({ mtu }) => mtu)).size === 1 ? firsts[0]?.mtu : undefined,
     // With DHCP, no node uses this value.
     gateway: gateway ?? (dhcp && subnet !== '' ? addressText(parseNetwork(subnet).first + 1n, familyOf(subnet)) : ''),
-    dhcp: dhcp || undefined,
+    dhcp: (dhcp && firsts.length > 0) || undefined,
     podSubnets: [ofFamily(pods) ?? '10.244.0.0/16'],
     serviceSubnets: [ofFamily(services) ?? '10.96.0.0/12'],
     ipv6: familyOf(subnet) === 4 && ipv6.subnet && ipv6.podSubnet && ipv6.serviceSubnet ? ipv6 : undefined,

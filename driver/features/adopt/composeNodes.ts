@@ -80,6 +80,15 @@ export function composeNode(
   const mappings = (kind: string): string[] => numbered(options, kind).flatMap(({ value }) => value['mapping'] ?? []);
   const ownTags = reservedTags({ cluster: { name: clusterName } }, { role: node.role, variant });
   const labels = textMap(at(machine, 'nodeLabels'));
+  const common = {
+    variant: variant === 'standard' ? undefined : variant,
+    labels: overrides(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
+    taints: { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) },
+    release,
+  };
+  // Without `mac`, its network stays as it is, in its patches.
+  if (pair.metal)
+    return filled({ role: node.role, metal: pair.metal, address: node.address, uuid: node.uuid, ...common });
   return filled({
     role: node.role,
     vmId: vm.vmId,
@@ -91,7 +100,6 @@ export function composeNode(
     ...furtherNics(pair, networks),
     ...overrides(placesOf(pair), places),
     pool: vm.pool,
-    variant: variant === 'standard' ? undefined : variant,
     pci: mappings('hostpci'),
     usb: mappings('usb'),
     hardware: overrides(hardwareOf(pair), { dataDisk: 0, ...role }),
@@ -100,9 +108,7 @@ export function composeNode(
     onBoot: options['onboot']?.[''] === '1' ? undefined : false,
     startup: argumentsFor('startup', options['startup'] ?? {}),
     tags: Object.keys(options['tags'] ?? {}).filter((tag) => !ownTags.includes(tag) && TAG.test(tag)),
-    labels: overrides(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
-    taints: { ...registeredTaints(machine), ...textMap(at(machine, 'nodeTaints')) },
-    release,
+    ...common,
   });
 }
 

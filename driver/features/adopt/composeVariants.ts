@@ -44,7 +44,7 @@ function templateOf(pair: Pair) {
   const { node, options, documents } = pair;
   const { extensions, kernelArgs } = node;
   // No installer runs on a new VM, so its arguments must be in the image.
-  const installed = strings(at(mainDocument(documents), 'machine', 'install', 'extraKernelArgs'));
+  const installed = pair.metal ? [] : strings(at(mainDocument(documents), 'machine', 'install', 'extraKernelArgs'));
   return {
     extensions,
     kernelArgs: withSameNames([...new Set([...kernelArgs, ...installed])], pair),

@@ -40,7 +40,8 @@ export async function describeMachines(
   const differences: Described['differences'] = [];
   for (const [pair, plan] of planned(config, pairs)) {
     const node = plan.name;
-    for (const one of compareVm(config, plan, pair.options)) differences.push({ ...one, node, of: 'vm' });
+    for (const one of pair.metal ? [] : compareVm(config, plan, pair.options))
+      differences.push({ ...one, node, of: 'vm' });
     for (const change of await changesOf(config, pair, secrets))
       differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
   }

@@ -29,11 +29,12 @@ const SET_LATE = /^machine\.(kernel\.modules|kubelet\.extraConfig\.registerWithT
 /** How the configuration that a node would get differs from its live one. @param secrets text of the secrets.yaml. */
 export async function changesOf(
   config: StackConfig,
-  { node, options, documents }: Pair,
+  { node, options, documents, metal }: Pair,
   secrets: string,
 ): Promise<SettingChange[]> {
   const installer = planCluster(config).nodes.find(({ name }) => name === node.name)?.installer;
   const next = await render(config, node.name, secrets, installer ?? node.schematic);
+  if (metal) return settingChanges(documents, documentsOf(next));
   return settingChanges(documents, byHardwareAddress(documentsOf(next), macsOf(options)));
 }
 

@@ -30,8 +30,12 @@ export async function readLinstor(
   try {
     const transport = linstorTransport(kubernetes, { ...access, ...secret });
     const pools = await new LinstorClient(transport).pools();
-    const named = pools.filter(({ provider_kind }) => provider_kind !== DISKLESS).map((pool) => pool.storage_pool_name);
-    return { namespace: where, pools: named, ...(url !== undefined && { url }), ...secret };
+    const diskful = pools.filter(({ provider_kind }) => provider_kind !== DISKLESS);
+    const [named, nodes] = [
+      diskful.map((pool) => pool.storage_pool_name),
+      diskful.map((pool) => pool.node_name.toLowerCase()),
+    ];
+    return { namespace: where, pools: named, nodes, ...(url !== undefined && { url }), ...secret };
   } catch (error) {
     const message = messageOf(error);
     findings.problem(`linstor: expected an answer from the controller in namespace ${where}, found: ${message}`);

@@ -11,6 +11,8 @@ import type { LiveNode } from './liveCluster';
 /** A node with its VM. */
 export interface Pair {
   node: LiveNode;
+  /** The key `metal` of a node without a VM. Then `vm` and `options` are empty, and `documents` are as it has them. */
+  metal?: Mapping;
   vm: LiveVm;
   options: VmOptions;
   /** Secret: the machine configuration, with each NIC selected by its MAC. */
@@ -25,8 +27,11 @@ export function pairNodes(nodes: LiveNode[], { vms, offline }: Details, findings
     if (vm && fitting.length === 1) return [pairOf(node, vm)];
     const ids = fitting.map(({ vmId }) => vmId).join(', ');
     const found = fitting.length > 1 ? `VMs ${ids}` : 'none';
+    const metal = fitting.length === 0 ? `. If it has no VM, pass --metal ${node.name}` : '';
     const hint = offline.length > 0 ? `; offline hosts: ${offline.join(', ')}` : '';
-    findings.problem(`node ${node.name}: expected one VM with the SMBIOS UUID ${node.uuid}, found ${found}${hint}`);
+    findings.problem(
+      `node ${node.name}: expected one VM with the SMBIOS UUID ${node.uuid}, found ${found}${hint}${metal}`,
+    );
     return [];
   });
 }

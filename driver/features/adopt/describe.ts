@@ -33,7 +33,8 @@ export async function describeMachines(
   check: (raw: Mapping) => unknown = validate,
 ): Promise<Described> {
   check(composed);
-  const withVms = withVmArguments(withNicOrder(composed, pairs), pairs);
+  const vms = pairs.filter(({ metal }) => !metal);
+  const withVms = withVmArguments(withNicOrder(composed, vms), vms);
   const { raw, plaintexts } = await withPatches(withVms, pairs.map(withNamesAfterUpgrade), secrets);
   check(raw);
   const config = withPlaintexts(validate(raw), plaintexts);

@@ -12,7 +12,7 @@ import { planRoll, type PlannedNode } from '../plan/plan';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { refuseUncreatable } from './blockers';
+import { refuseOtherIpFamily, refuseUncreatable } from './blockers';
 import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
 import { exitCodeOf } from './outcome';
@@ -77,6 +77,7 @@ async function methodFor(
     await enforceChangePolicies(options, plan, [back]);
     const config = await stackConfig(stack);
     const { noDisk, needsReplacement } = markWithoutDisk(node, withSlots(config, { [name]: slot }));
+    await refuseOtherIpFamily(stack, config);
     if (noDisk && needsReplacement.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${needsReplacement.join(', ')}.`);
     if (noDisk) return inPlace(options, node, slot);

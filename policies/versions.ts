@@ -2,6 +2,7 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { ResourceValidationArgs } from '@pulumi/policy';
 import { isSupportedKubernetes } from '../config/versions';
 import { resourcePolicy } from './support/define';
+import { stackFacts } from './support/facts';
 import { parseMachineConfig } from './support/machineConfig';
 import { imageOf, nodeNameOf, type VmProps } from './support/nodes';
 import { NODE_READY, MACHINE_CONFIG, VM } from './support/types';
@@ -32,6 +33,8 @@ export const nodeVersionsAgree = resourcePolicy(
     if (resource.type === VM) nodeInputs.set(node, { vm: resource.props });
     else if (resource.type === MACHINE_CONFIG) {
       nodeInputs.set(node, { ...parts, config: resource.props });
+      // An adopted machine that was upgraded in place may keep its configuration, whose installer nothing uses.
+      if (stackFacts()?.adopted.nodes[name]?.keepConfiguration === true) return;
       unknowns.attempt(() => {
         compareInstaller(resource.props, parts.vm, compare);
       });

@@ -1,7 +1,7 @@
 import { kubernetesSupported, nodeVersionsAgree } from '../../policies/versions';
 import { secret, UNKNOWN } from '../support/policies';
 import { testPolicy } from '../support/policy-cases';
-import { cluster, withProps } from '../support/policy-cluster';
+import { cluster, configureStack, withProps } from '../support/policy-cluster';
 
 const SCHEMATIC = 'a'.repeat(64);
 const config = (image: string, kubelet = 'kubelet:v1.34.1', stack = cluster()) =>
@@ -27,6 +27,18 @@ describe('policies/versions', () => {
       () => config(INSTALLER.replace(SCHEMATIC, 'c'.repeat(64))),
       /k8s-work-1: installer’s schematic: expected a+, found c+/,
     );
+    const OWN = 'registry.example.org/talos:v1.11.3';
+    const withOwn = (installer: string) => {
+      const described = withProps(cluster(), 'k8s-work-1-vm', { description: `Talos v1.11.3, installer ${OWN}` });
+      return config(installer, undefined, release({ schematic: OWN }, described));
+    };
+    passes('an own installer', () => withOwn(OWN));
+    fails('another installer than its own', () => withOwn(INSTALLER), /k8s-work-1: installer: expected registry/);
+    passes('an adopted machine that keeps its configuration after an upgrade', () => {
+      const adopted = { nodes: { 'k8s-work-1': { image: 'v1.11.3', keepConfiguration: true } } };
+      configureStack((raw) => Object.assign(raw, { adopted }));
+      return withOwn(INSTALLER);
+    });
     fails('no installer', () => config('none'), [
       /installer’s release: .* found none/,
       /installer’s schematic: .* found none/,

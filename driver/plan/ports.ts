@@ -4,5 +4,5 @@ import { planDigest } from './planDigest';
 import { readTokenAccess } from './privileges';
 import { factoryList } from './unknownReleases';
 
-export const planPorts = portsOr({ readHistory, planDigest, readTokenAccess, factoryReleases: factoryList });
+export const planPorts = portsOr({ readHistory, planDigest, readTokenAccess, factoryList });
 export type PlanPorts = ReturnType<typeof planPorts>;

@@ -17,7 +17,7 @@ import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from '.
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
-import { previousReleaseFindings } from './previousRelease';
+import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { offlineTargets } from './replication';
 import { unknownReleases } from './unknownReleases';
 import { staleFindings } from '../engine/repairs/staleState';
@@ -76,10 +76,11 @@ export async function preflightReport(
   const all = [
     ...context.locks,
     ...(await staleState(stack, context, machines.findings)),
-    ...(await unknownReleases(plan.prepare, context.config, planPorts(stack).factoryReleases)),
+    ...(await unknownReleases(plan, context.config, planPorts(stack).factoryList)),
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
     ...previousReleaseFindings(context.config, plan.nodes),
+    ...previousDiskFindings(context.config, plan.nodes),
     ...endpointFindings(request.changes, context.config),
     ...ipFamilyFindings(context.config, context.state),
     ...halfMadeFindings(context.halfMade),

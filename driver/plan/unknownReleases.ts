@@ -34,13 +34,9 @@ interface Plan {
  * Releases and extensions that the image factory does not have. Every run downloads the images of both slots, so a mistake
  * stops it even if no node uses that slot.
  */
-export async function unknownReleases(
-  plan: Plan | Plan['prepare'],
-  config: StackConfig,
-  ask: typeof factoryList,
-): Promise<Finding[]> {
+export async function unknownReleases(plan: Plan, config: StackConfig, ask: typeof factoryList): Promise<Finding[]> {
   const { imageFactory: factory } = config.talos;
-  const needed = neededImages(Array.isArray(plan) ? { prepare: plan, nodes: [] } : plan, config);
+  const needed = neededImages(plan, config);
   const releases = needed.length > 0 ? await ask(factory, 'versions') : undefined;
   if (!releases) return [];
   const findings: Finding[] = [];

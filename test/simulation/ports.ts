@@ -68,7 +68,7 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
 
     readHistory: () => Promise.resolve([]),
     planDigest: () => '',
-    factoryReleases: nothing,
+    factoryList: nothing,
     readTokenAccess: () => Promise.resolve({ id: 'prox-ops', granted: GRANTED, memberships: new Map() }),
   };
 }

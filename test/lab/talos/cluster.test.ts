@@ -41,6 +41,8 @@ describe('talos: a cluster and the real talosctl', () => {
     const expected: Record<string, RegExp> = {
       links: /eth0 .*bc:24:11:00:00:01/,
       addresses: new RegExp(String.raw`eth0/127\.${testBase(103)}\.67\.4/24`),
+      securitystates: /securitystate .*false/,
+      platformmetadatas: /nocloud/,
       members: /control-3 .*controlplane/,
       hostname: /worker-1/,
       nodename: /worker-1/,

@@ -7,6 +7,7 @@ import { after, resolved } from './after';
 import { Component } from './component';
 import { installOnce } from './firstRelease';
 import { Mark, type FirstBuild } from './lifecycle/firstBuild';
+import { withoutDecrypted } from '../config/reading/sops';
 import type { KubernetesGuards } from './lifecycle/kubernetesGuards';
 import type { OwnedArgs } from './ownedObjects';
 
@@ -57,7 +58,7 @@ export class Bootstrap extends Component<BootstrapArgs> {
     if (isNow) read();
     const { manifest, chart = '', version = '', wait = true } = entry;
     if (manifest !== undefined)
-      return new Mark(name, true, { ...options, hooks: guards.manifest(id, () => read().objects) });
+      return new Mark(name, true, { ...options, hooks: guards.manifest(id, () => read().objects, withoutDecrypted) });
     const release = bootstrapRelease(entry.name ?? '', entry.namespace ?? '');
     const found = readEntry(entry, index, pulumi.getRootDirectory());
     const values = found.isEncrypted ? pulumi.secret(found.values) : found.values;

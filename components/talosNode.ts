@@ -11,7 +11,7 @@ import semver from 'semver';
 import { noNewVm, whyNoDisk } from '../config/images';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
-import { vmHardware } from '../config/vmHardware';
+import { usesFirewall, vmHardware } from '../config/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
@@ -58,7 +58,9 @@ export class TalosNode extends pulumi.ComponentResource {
     this.volumes = args.node.dataDisks.map((disk) => this.createDataDisk(disk).volume);
     this.identity = this.createIdentity();
     this.settingsGuards = this.createSettingsGuards();
-    this.firewall = firewallHooks(args.node, args.access, args.config.rollout.leaseNamespace);
+    this.firewall = usesFirewall(args.node)
+      ? firewallHooks(args.node, args.access, args.config.rollout.leaseNamespace)
+      : { beforeVm: [], beforeConfiguration: [] };
     this.vm = args.node.metal ? undefined : this.createVm();
     this.machineId = this.vm?.id ?? pulumi.output('metal');
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);

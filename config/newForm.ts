@@ -1,5 +1,5 @@
 /**
- * Talos 1.14 moves most settings, and the cluster's identity, from the v1alpha1 document to documents of their own. The Talos
+ * Talos 1.14 moves most settings, and the cluster's identity, from the v1alpha1 document to separate documents. The Talos
  * provider and the pinned talosctl are of 1.13, and refuse these kinds as "not registered".
  */
 const SINCE_1_14 = new Set(

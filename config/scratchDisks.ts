@@ -1,7 +1,7 @@
 import type { DataDiskPlan } from './placement';
 import type { VmArguments } from './shapes/vm';
 
-/** Talos and the policies tell a scratch disk from a data disk by the start of its serial number. */
+/** Talos and the policies recognise a scratch disk by the start of its serial number. */
 export const SCRATCH = 'scratch';
 
 /** The disks of `vm.disks` that have a size. Proxmox creates them with each VM, and deletes them with it. */

@@ -1,18 +1,15 @@
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import type { NewFirewall } from '@prox-ops/operations/vm/newFirewall';
 import * as pulumi from '@pulumi/pulumi';
-import type { NodePlan } from '../../config/plan';
-import { usesFirewall } from '../../config/vmHardware';
 
 export type FirewallHooks = Record<'beforeVm' | 'beforeConfiguration', pulumi.ResourceHook[]>;
 
 /** Hooks that give a new VM the firewall of its predecessor, before the machine is configured. */
 export function firewallHooks(
-  node: NodePlan,
+  node: Parameters<typeof NewFirewall.fromLease>[0],
   access: pulumi.Output<ClusterAccess>,
   leaseNamespace: string,
 ): FirewallHooks {
-  if (!usesFirewall(node)) return { beforeVm: [], beforeConfiguration: [] };
   let opened: Promise<NewFirewall> | undefined;
   const open = async (): Promise<NewFirewall> => {
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook has work

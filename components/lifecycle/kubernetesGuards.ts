@@ -3,7 +3,6 @@ import { adminRequests, applyManifest, type ManifestObject } from '@prox-ops/ope
 import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import * as pulumi from '@pulumi/pulumi';
-import { withoutDecrypted } from '../../config/reading/sops';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {
@@ -15,8 +14,8 @@ export interface KubernetesGuards {
   gitops: (tool: GitOpsTool) => pulumi.ResourceHookBinding;
   /** For a chart of `prox-ops:bootstrap`. @param check throws if it must not be installed. */
   chart: (id: string, release: FirstRelease, check: () => void) => pulumi.ResourceHookBinding;
-  /** Applies a manifest of `prox-ops:bootstrap` before the resource is created that stands for it. */
-  manifest: (id: string, objects: () => ManifestObject[]) => pulumi.ResourceHookBinding;
+  /** Applies a manifest of `prox-ops:bootstrap` before its resource is created. @param hide removes secrets from an error. */
+  manifest: (id: string, objects: () => ManifestObject[], hide: (text: string) => string) => pulumi.ResourceHookBinding;
 }
 
 /**
@@ -63,13 +62,11 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
       const { beforeCreate = [], ...others } = releaseGuards(id, () => release, plain, isKnown);
       return { beforeCreate: [isUsable, ...beforeCreate], ...others };
     },
-    manifest: (id, objects) => {
+    manifest: (id, objects, hide) => {
       const apply = new pulumi.ResourceHook(`${id}-is-applied`, async () => {
         const [all, send] = [objects(), await adminRequests(await plain())];
         await applyManifest(send, all, { clock: operations().realClock, timeout }).catch((error: unknown) => {
-          throw new Error(
-            `${withoutDecrypted(messageOf(error))}. Correct the manifest, then run the same command again.`,
-          );
+          throw new Error(`${hide(messageOf(error))}. Correct the manifest, then run the same command again.`);
         });
         hasInstalledEntry = true;
       });

@@ -7,7 +7,7 @@ export const extension = form(
   'the name of a system extension, like siderolabs/drbd, without a registry or a version',
 );
 
-/** The parts of a schematic that have no key of their own. */
+/** The parts of a schematic that have no separate key. */
 export const customization = z
   .strictObject({
     bootloader: oneOf('dual-boot', 'sd-boot', 'grub').describe('Boot loader of the disk image.'),

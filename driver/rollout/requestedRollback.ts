@@ -88,7 +88,7 @@ async function methodFor(
   const running = await runningNode(stack, name).catch(() => undefined);
   const runs = running?.inputs.release;
   const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
-  // A machine cannot tell which own installer it has.
+  // A machine does not report which own installer it has.
   const mayDiffer = isHeld && (isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic));
   if (running && runs && (runs.talos !== to || mayDiffer))
     return { method: talosRollback(options, running, runs), from: runs.talos };

@@ -239,7 +239,7 @@ async function refuseWithoutVm(stack: Stack, replace: string[]): Promise<void> {
   const name = replace.find((one) => nodes[one]?.metal);
   if (name === undefined) return;
   throw new Blocked(
-    `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it anew, remove it from the stack file ` +
+    `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
       `and run ${proxOps('roll')}, then reset the machine and add it again.`,
   );
 }

@@ -23,7 +23,7 @@ describe('the resources of a cluster with other images', () => {
     assert.ok(patches(recording).includes(ownInstaller('1')));
   });
 
-  it('have no template for only an installer, and tell the steps that no VM may be deleted', async () => {
+  it('have no template for only an installer, and do not let the steps delete a VM', async () => {
     const recording = await record(ownRelease('1'));
     assert.deepEqual(recording.ofType(FILE), []);
     assert.match(String(recording.get('c1-identity').inputs['noNewVm']), /Add releases\.a\.images\.standard\.disk/);

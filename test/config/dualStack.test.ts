@@ -56,7 +56,7 @@ describe('dual stack', () => {
     assert.match(JSON.stringify(setting('machine.network.interfaces')), /"fd00:1::11\/112"/);
   });
 
-  it('tells the steps the addresses of a control plane only if a patch chooses those of etcd', () => {
+  it('gives the steps the addresses of a control plane only if a patch chooses those of etcd', () => {
     const loopbacks = [
       { machine: { network: { interfaces: [{ interface: 'dummy0', addresses: ['FD00:FE:0::11/128'] }] } } },
       { apiVersion: 'v1alpha1', kind: 'DummyLinkConfig', name: 'dummy1', addresses: [{ address: '10.255.0.1/32' }] },

@@ -61,7 +61,7 @@ async function mappingOf(api: Reader, host: string, path: string): Promise<strin
 async function commandFor(api: Reader, name: string, host: string, path: string): Promise<string> {
   const [first = ''] = path.split(';');
   const all = await read<PciDevice[]>(api, `/nodes/${host}/hardware/pci?pci-class-blacklist=`).catch(unreadable);
-  // An address without a function stands for all functions of the device.
+  // An address without a function means all functions of the device.
   const found = all?.find(({ id }) => id === first || id === `${first}.0`);
   if (!found) return 'Datacenter, Resource Mappings';
   const ids = (...parts: (string | undefined)[]): string => parts.join(':').replaceAll('0x', '');

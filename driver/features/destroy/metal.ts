@@ -8,7 +8,7 @@ import { readState } from '../../engine/state';
 import { Blocked } from '../../run/exit';
 
 /**
- * A teardown only forgets a node without a VM. Its pods and its etcd member would go on running, and nothing would manage them.
+ * A teardown only forgets a node without a VM. Its pods and its etcd member would keep running, and nothing would manage them.
  * @throws Blocked while such a machine still belongs to the cluster and answers.
  */
 export async function refuseRunningMachines(stack: Stack): Promise<void> {

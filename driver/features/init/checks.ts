@@ -15,7 +15,7 @@ const ROLE =
   'Datastore.AllocateSpace Datastore.AllocateTemplate Datastore.Audit Pool.Audit SDN.Use Sys.Audit Sys.Modify Mapping.Use';
 
 /**
- * The commands that create an API token. The last one prints it. Proxmox tells its release only to a token, so they must
+ * The commands that create an API token. The last one prints it. Proxmox shows its release only to a token, so they must
  * work on every release. On 8, reading the guest agent needs VM.Monitor, which also runs commands in guests: the role lacks it.
  */
 export const CREATE_TOKEN = `pveum role add ProxOps --privs "${ROLE}"

@@ -73,7 +73,7 @@ async function bundleIn(file: string, identities: string[], directory?: string):
     throw new CommandError(`${file}: expected a copy of the Talos secrets, found: ${messageOf(error)}`);
   });
   const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : decryptedFile(raw, file, directory);
-  // sops changes the layout, and has a checksum of its own.
+  // sops changes the layout, and has its own checksum.
   const head = isSopsText(raw) ? null : SUM.exec(text);
   if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
     throw refused(file, 'a complete copy, found a wrong checksum: it was truncated or changed');

@@ -91,7 +91,7 @@ class Restores {
     private readonly talos: RestoreWait['talos'],
   ) {}
 
-  /** Negative totals of what is done, because the work is not known: Flux creates each restore when its turn comes. */
+  /** Negative totals of what is done, because the work is not known: Flux creates the restores one after the other. */
   async left(): Promise<Left> {
     this.totals = await this.measure().catch(onError([KubernetesError, KubernetesUnreachable], () => this.totals));
     return this.totals;

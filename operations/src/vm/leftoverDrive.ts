@@ -7,7 +7,7 @@ import { messageOf } from '../runtime/errors.js';
 
 /*
  * The cloud-init drive is the only volume of a VM with a fixed name, so only its leftover keeps Proxmox from creating the next
- * VM with that id. It holds no data: Proxmox writes it anew whenever the VM starts. Leftover disks are for `orphans`.
+ * VM with that id. It holds no data: Proxmox writes it again whenever the VM starts. Leftover disks are for `orphans`.
  */
 
 /** Bytes. The drive has 4 MiB, which a storage may round up. */

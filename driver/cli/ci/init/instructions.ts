@@ -26,7 +26,7 @@ function publicSteps(facts: RepositoryFacts): string[] {
   return [
     'Let no self-hosted runner serve this repository, not even one of its organisation. If it has secrets of the cluster,\n' +
       'delete them: no job needs one.',
-    `Protect the branch ${facts.branch}: whoever can push to it controls the cluster.`,
+    `Protect the branch ${facts.branch}: anyone who can push to it controls the cluster.`,
     'Let the cluster pull what is merged. An https address of a public repository needs no key. Choose one:\n' +
       `  a timer on another machine: ${packagePath('docs/unattended.md')}\n` +
       `  Argo, with automation.trigger and rollout.windows: ${packagePath('docs/in-cluster.md')}`,

@@ -5,7 +5,7 @@ import type { ProxmoxWriter } from './writer.js';
 
 type Entry = Record<string, string | number>;
 
-/** The firewall of one VM. Proxmox keeps it in a file of its own, and deletes the file with the VM. Plain JSON. */
+/** The firewall of one VM. Proxmox keeps it in a separate file, and deletes the file with the VM. Plain JSON. */
 export interface Firewall {
   options: Entry;
   aliases: Entry[];

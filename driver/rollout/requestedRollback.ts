@@ -34,6 +34,7 @@ export async function rollBackOnRequest(
   const options = forRollback(run);
   const { stack } = options;
   const config = await stackConfig(stack);
+  await refuseOtherIpFamily(stack, config);
   const kept = config.nodes[name]?.release;
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
@@ -77,7 +78,6 @@ async function methodFor(
     await enforceChangePolicies(options, plan, [back]);
     const config = await stackConfig(stack);
     const { noDisk, needsReplacement } = markWithoutDisk(node, withSlots(config, { [name]: slot }));
-    await refuseOtherIpFamily(stack, config);
     if (noDisk && needsReplacement.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${needsReplacement.join(', ')}.`);
     if (noDisk) return inPlace(options, node, slot);

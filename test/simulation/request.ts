@@ -14,6 +14,8 @@ export interface RollRequest {
   method?: 'upgrade' | 'reboot' | 'kubernetes' | 'host' | 'shutdown' | SettingsMethod;
   /** These nodes have no VM. */
   metal?: string[];
+  /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */
+  ownInstallers?: true;
   /** `linstor.alwaysEvacuate` */
   alwaysEvacuate?: true;
   /** The VMs of these nodes are resources of Proxmox HA. */

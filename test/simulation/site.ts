@@ -358,9 +358,9 @@ const built = new Map<string, Entry[]>();
 function entriesOf(
   world: World,
   file: StackFile,
-  { nodes, oneControlPlane, method, metal, alwaysEvacuate }: RollRequest,
+  { nodes, oneControlPlane, method, metal, alwaysEvacuate, ownInstallers }: RollRequest,
 ): Entry[] {
-  const key = `${metal?.join()} ${alwaysEvacuate} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
+  const key = `${metal?.join()} ${alwaysEvacuate} ${ownInstallers} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
   const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;

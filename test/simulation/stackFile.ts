@@ -23,10 +23,15 @@ const parsed = new Map<string, { config: StackConfig; plan: ClusterPlan }>();
 export class StackFile {
   text = TEXT;
 
-  constructor({ method, manual, oneControlPlane, nodes, metal = [], alwaysEvacuate }: RollRequest) {
+  constructor({ method, manual, oneControlPlane, nodes, metal = [], alwaysEvacuate, ownInstallers }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
       this.edit(/b: \{ talos.*\}/, `b: { ${IN_PLACE[method]} }`);
       this.edit('strategy: replace', 'strategy: in-place');
+    }
+    if (ownInstallers) {
+      const images = 'images: { standard: { installer: registry.example.org/build-$1:v1.12.4 } }';
+      this.edit(/\b([ab]): \{ talos.*\}/g, `$1: { talos: v1.12.4, kubernetes: v1.34.1, ${images} }`);
+      this.edit('strategy: in-place', 'strategy: auto');
     }
     if (changesSettings(method)) this.edit('strategy: replace', 'strategy: auto');
     if (method === 'host') {

@@ -76,7 +76,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
     access: accessOf(config, plan),
     settings: stepSettings(config),
   };
-  const schematic = schematicOf(node.variant);
+  const schematic = node.installer ?? schematicOf(node.variant);
   const made = { talos: release.talos, kubernetes: release.kubernetes, schematic };
   const vm = urn(VM_TYPE, 'vm');
   const text = world.settings.of(world.machines.of(name)) && configurationOf(config, node);

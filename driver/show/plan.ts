@@ -93,7 +93,7 @@ function nodesTable(nodes: PlannedNode[]): string {
     index + 1,
     name,
     role,
-    vmId,
+    vmId || '',
     fromTo(from, to),
     action,
   ]);

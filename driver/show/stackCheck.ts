@@ -41,7 +41,8 @@ export function stackText(config: StackConfig): string {
   });
   const table = textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows);
   const window = nextWindow(config.rollout.windows, Date.now());
-  return [title, table, ...(window ? [window.text] : [])].join('\n');
+  const metal = plan.nodes.flatMap((node) => (node.metal ? node.name : [])).join(', ');
+  return [title, rows.length > 0 && table, metal && `Without a VM: ${metal}`, window?.text].filter(Boolean).join('\n');
 }
 
 function gibibytes(mebibytes: number): string {

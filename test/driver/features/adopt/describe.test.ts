@@ -14,7 +14,16 @@ import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
 import { generateFiles } from '../../../../lab/handmade/cluster';
 import { LabNetwork } from '../../../../lab/world/network';
 import { ensureTools } from '../../../../tools/index';
-import { dhcpLab, ipv6FirstLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../../../support/handmade';
+import {
+  dhcpLab,
+  hostname,
+  metalNode,
+  ipv6FirstLab,
+  REGISTRY_PASSWORD,
+  talhelperLab,
+  terraformLab,
+} from '../../../support/handmade';
+import { readMetal } from '../../../../driver/features/adopt/metal';
 
 const HOSTS = ['baldar', 'odin'].map((name) => ({
   ...{ name, memory: 65_536, free: 0, cores: 16, bridges: ['vmbr0', 'vmbr1'], pci: [] },
@@ -26,6 +35,21 @@ const HOSTS = ['baldar', 'odin'].map((name) => ({
     content: ['import', 'images'],
   })),
 }));
+
+/** Its system disk is not the one that its configuration names. */
+const COMPUTER = {
+  volumes: () => Promise.resolve([{ id: 'STATE', disk: '/dev/nvme0n1', phase: 'ready' }]),
+  specs: (_: string, kind: string) =>
+    Promise.resolve(
+      kind === 'disks'
+        ? [
+            { dev_path: '/dev/nvme0n1', transport: 'nvme' },
+            { dev_path: '/dev/sda', transport: 'sata' },
+            { dev_path: '/dev/drbd1000' },
+          ]
+        : [],
+    ),
+};
 
 function macOf(option = ''): string {
   return /=([\w:]+)/.exec(option)?.[1]?.toLowerCase() ?? '';
@@ -68,7 +92,8 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       links: [{ name: node.platform ? 'ens18' : 'eth0', type: 'ether', mac: macOf(node.options['net0']), up: true }],
       documents: documentsOf(read(`${node.name}.yaml`)),
     }));
-    const vms = nodes.map(({ vmid: vmId, name, host, uuid, options }) => {
+    const onVms = nodes.filter(({ metal }) => !metal);
+    const vms = onVms.map(({ vmid: vmId, name, host, uuid, options }) => {
       const created = JSON.stringify({ name, ...options, smbios1: `uuid=${uuid}` }).replaceAll(
         /(lvm|ceph):\d+/g,
         `$1:vm-${vmId}-disk-0,size=20G`,
@@ -76,7 +101,11 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       return { vmId, name, host, uuid, template: false, config: JSON.parse(created) as Record<string, string> };
     });
     const [proxmox, findings] = [{ hosts: HOSTS, vms, containerIds: [], offline: [] }, new Findings()];
-    const pairs = pairNodes(nodes, proxmox, findings);
+    const metal = nodes.flatMap((node) => (node.metal ? node.name : []));
+    const pairs = [
+      ...pairNodes(onVms, proxmox, findings),
+      ...(await readMetal(COMPUTER, nodes, metal, metal, findings)),
+    ];
     const { raw } = compose(
       pairs,
       proxmox,
@@ -95,6 +124,24 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.match(text, /admissionControl: \{ \$patch: delete \}/);
     assert.doesNotMatch(text, new RegExp(`${REGISTRY_PASSWORD}|kind: Secret`));
     assert.equal(config.proxmox.vm?.disks?.system?.cache, 'writethrough');
+  });
+
+  it('keeps the bond and finds the disks of a worker without a VM among VMs', async () => {
+    const { lost, config } = await adopted(function mixedLab(network) {
+      const [spec, node] = [terraformLab(network), metalNode(network, 3, 'worker')];
+      const bond = {
+        interface: 'bond0',
+        addresses: [`${node.address}/23`],
+        bond: { mode: '802.3ad', interfaces: ['enp1s0', 'enp2s0'] },
+      };
+      const patches = [hostname(node.name), { machine: { network: { interfaces: [bond] } } }];
+      return { ...spec, nodes: [...spec.nodes, { ...node, patches }] };
+    });
+    const node = config.nodes['node-3'];
+    assert.deepEqual(lost, []);
+    assert.deepEqual(node?.metal, { installDisk: '/dev/nvme0n1', dataDisks: ['/dev/sda'], platform: 'metal' });
+    assert.match(JSON.stringify(node.patches), /"interface":"bond0".*"enp1s0"/);
+    assert.equal(config.nodes['work-00']?.vmId, 802);
   });
 
   it('keeps DHCP, the VLAN, the endpoint and the defaults of Proxmox', async () => {

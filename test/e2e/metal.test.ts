@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { validate } from '../../config/validate';
 import { makeMachines } from '../../lab/handmade/machines';
-import { editStack } from '../support/engine-cluster';
+import { editStack, registered } from '../support/engine-cluster';
 import { metalLab, metalNode } from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { rawStack } from '../support/stack-files';
@@ -12,7 +12,6 @@ describe('a cluster of machines without a VM', function () {
   let lab: HandmadeLab;
 
   const machine = (name: string) => lab.engine.lab.parts.talos.byNode(name);
-  const nodes = (): string[] => lab.engine.lab.status().kubernetes.nodes.map(({ name }) => name);
   const edit = (path: string[], value: unknown): void =>
     editStack(lab.engine, (document) =>
       value === undefined
@@ -72,7 +71,7 @@ describe('a cluster of machines without a VM', function () {
     assert.equal(machine(name)?.stage, 'maintenance');
     edit([name, 'uuid'], metal?.uuid);
     await lab.proxOps(0, 'up', '--yes');
-    assert.deepEqual(nodes(), ['node-1', 'node-2']);
+    assert.deepEqual(await registered(lab.engine), ['node-1', 'node-2']);
   });
 
   it('answers the commands that only read', async () => {
@@ -85,7 +84,7 @@ describe('a cluster of machines without a VM', function () {
     const bootId = machine('node-2')?.bootId;
     edit(['node-2'], undefined);
     assert.match(await lab.proxOps(0, 'roll', '--yes', ...QUICK), /the machine and its disks are unchanged/);
-    assert.deepEqual(nodes(), ['node-1']);
+    assert.deepEqual(await registered(lab.engine), ['node-1']);
     assert.equal(machine('node-2')?.bootId, bootId);
     assert.doesNotMatch(lab.writes().join('\n'), /^proxmox|Reset|Shutdown/m);
   });

@@ -140,7 +140,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const node = config.nodes['node-3'];
     assert.deepEqual(lost, []);
     assert.deepEqual(node?.metal, { installDisk: '/dev/nvme0n1', dataDisks: ['/dev/sda'], platform: 'metal' });
-    assert.match(JSON.stringify(node.patches), /"interface":"bond0".*"enp1s0"/);
+    assert.match(JSON.stringify(node.patches), /"enp1s0".*"interface":"bond0"/);
     assert.equal(config.nodes['work-00']?.vmId, 802);
   });
 

@@ -4,7 +4,7 @@ import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
 import { vmArgumentsOf } from '../config/vmArguments';
-import { stackFacts } from './support/facts';
+import { isAsFound, stackFacts } from './support/facts';
 
 const WHERE = 'Change it in components/nodeVm.ts.';
 
@@ -13,6 +13,8 @@ export const gpuVmHardware = resourcePolicy(
   'A PCI device passed through by raw id, or without PCIe on q35, can be missing or another one after a restart.',
   [VM],
   ({ resource, unknowns, report }) => {
+    // It has the devices that it was found with, and only its replacement can change them.
+    if (isAsFound(resource.name)) return;
     const props = resource.props as VmProps;
     const name = nodeNameOf(resource);
     const devices = unknowns.attempt(() => Array.from(props.hostpcis ?? [])) ?? [];

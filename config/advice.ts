@@ -8,7 +8,7 @@ import { loadBalancerLabel } from './patches/loadBalancerLabel';
 import { overwrittenSettings } from './patches/overwritten';
 import { missingKernelArguments } from './patches/kernelArguments';
 import { installersWithoutDigest } from './imageAdvice';
-import { Problem } from './problem';
+import { Advice, Problem } from './problem';
 import { volumesWithoutDisk } from './rules/dataDisks';
 import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
@@ -75,7 +75,11 @@ function shutdownTime(config: StackConfig): Problem[] {
     .map(([name]) => name);
   if (names.length === 0) return [];
   const found = `none for ${names.join(', ')}: when its host shuts down, Proxmox may cut the power of a node that still drains`;
-  return [new Problem(['nodes'], `startup: { downDelay: ${SHUTDOWN_SECONDS} }, which restarts no node`, found)];
+  const key = `startup: { downDelay: ${SHUTDOWN_SECONDS} }`;
+  const text =
+    `When a host shuts down, Proxmox may cut the power of ${names.join(', ')} during the drain. ` +
+    `Give each of these nodes \`${key}\`, which restarts nothing.`;
+  return [new Advice(['nodes'], `${key}, which restarts no node`, found, text)];
 }
 
 /** The name of a mapping does not show the maker of its card. */

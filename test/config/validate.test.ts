@@ -108,7 +108,7 @@ describe('config/advice', () => {
   }
 
   it('advises a downDelay for nodes with a guest agent', () => {
-    assert.match(adviceFor(production())[0]?.message ?? '', /downDelay: 600.*none for k8s-ctrl-1, /);
+    assert.match(adviceFor(production())[0]?.message ?? '', /^When a host .* of k8s-ctrl-1, .*downDelay: 600/);
   });
 
   it('has no other advice for the production cluster', () => {

@@ -21,6 +21,6 @@ export async function releaseCommand(talos: string | undefined, options: Release
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
   });
   process.stdout.write(`${project.stackFile}: slot ${slot} is now active, with Talos ${release.talos}.\n`);
-  process.stdout.write('To see what changes: npx prox-ops plan. To replace the nodes: npx prox-ops roll\n');
+  process.stdout.write('To see what changes: npx prox-ops plan. To change the nodes: npx prox-ops roll\n');
   return ExitCode.ok;
 }

@@ -27,7 +27,9 @@ export class MachineConfigs {
     const files = Object.fromEntries(patches.map((patch, index) => [`patch-${index}`, patch]));
     const versions = ['--talos-version', contractOf(config, node.release), '--kubernetes-version', kubernetesOf(node)];
     const output = ['--with-docs=false', '--with-examples=false', '--output-types', node.role, '-o', '-'];
-    const patched = Object.keys(files).flatMap((file) => ['--config-patch', `@{${file}}`]);
+    // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
+    const flag = node.role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
+    const patched = Object.keys(files).flatMap((file) => [flag, `@{${file}}`]);
     const rendered = await this.talosctl.cached(
       [
         'gen',

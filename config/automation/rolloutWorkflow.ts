@@ -86,7 +86,6 @@ export function rolloutWorkflow(config: StackConfig, trigger: Trigger, account: 
   return {
     entrypoint: 'rollout',
     serviceAccountName: account,
-    automountServiceAccountToken: true,
     arguments: { parameters },
     synchronization: {
       mutexes: [
@@ -146,7 +145,7 @@ function roll(parameters: Parameter[], trigger: Trigger) {
         {
           name: 'checkout',
           path: '/work/checkout',
-          git: { repo: repository, revision, depth: 1, ...gitLogin(trigger) },
+          git: { repo: repository, revision, ...gitDepth(trigger), ...gitLogin(trigger) },
         },
       ],
     },
@@ -182,6 +181,11 @@ function roll(parameters: Parameter[], trigger: Trigger) {
       parameters: [{ name: 'summary', valueFrom: { path: '/work/summary.txt', default: 'stopped before its end' } }],
     },
   };
+}
+
+/** A shallow clone has only the newest commit of each branch and tag. */
+function gitDepth({ revision }: Trigger): object {
+  return /^[0-9a-f]{4,}$|[~^]/i.test(revision) ? {} : { depth: 1 };
 }
 
 /** Argo cannot use a password with ssh, and ssh needs a key even for a public repository. */

@@ -71,12 +71,12 @@ export function triggerManifests(config: StackConfig, trigger: Trigger): object[
   });
 }
 
-/** A service account with a role of its name. Pods that need the token request it. */
+/** A service account with a role of its name. Argo's controllers cannot request the token for a pod, so the account mounts it. */
 function identity(name: string, namespace: string, rules: RoleRule[]): TriggerObject[] {
   const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name };
   const subjects = [{ kind: 'ServiceAccount', name, namespace }];
   return [
-    { id: name, name, content: { apiVersion: 'v1', kind: 'ServiceAccount', automountServiceAccountToken: false } },
+    { id: name, name, content: { apiVersion: 'v1', kind: 'ServiceAccount', automountServiceAccountToken: true } },
     { id: `${name}-role`, name, content: { apiVersion: RBAC, kind: 'Role', rules } },
     {
       id: `${name}-binding`,

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { adviceFor } from '../../config/advice';
 import { rolloutWorkflow, type Trigger } from '../../config/automation/rolloutWorkflow';
+import { triggerObjects } from '../../config/automation/triggerObjects';
 import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';
 import { rollCommand } from '../../driver/cli/commands/roll';
@@ -80,6 +81,18 @@ describe('the trigger of Argo', () => {
     assert.equal(logins({}), null);
     assert.deepEqual(logins({ privateRepository: true }), ['GIT_USERNAME', 'GIT_PASSWORD']);
     assert.deepEqual(logins({ repository: 'ssh://git@git.example.net/me/home' }), ['GIT_SSH_KEY']);
+  });
+
+  it('clones the history only for a revision that names a commit', () => {
+    const isShallow = (revision: string) => JSON.stringify(template({ revision })).includes('"depth":1');
+    assert.deepEqual(['main', 'v1.2', '3f9c2ab', '3f9c2ab1'.repeat(5)].map(isShallow), [true, true, false, false]);
+  });
+
+  it('mounts the tokens through the service accounts, because Argo cannot request one for a pod', () => {
+    const accounts = triggerObjects(production(), AUTOMATION.trigger!).flatMap(({ content }) =>
+      'automountServiceAccountToken' in content ? [content.automountServiceAccountToken] : [],
+    );
+    assert.deepEqual(accounts, [true, true, true]);
   });
 
   it('runs a project in a folder of the repository, but none outside of it', () => {

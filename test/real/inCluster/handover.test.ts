@@ -2,15 +2,17 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { V1Namespace, V1NodeList, V1Pod, V1PodList } from '@kubernetes/client-node';
 import { clientOf } from '../../../lab/cli/context';
+import { command } from '../../../lab/real/command';
 import { ensureTools } from '../../../tools/index';
 import { AUTOMATION } from '../../components/support/automation';
 import { eventually, MINUTE, RealLab } from '../harness';
-import { ARGO, DEFINITIONS, RUNNERS, runners, SECRET, workflowStep } from './controllers';
-import { addDriverImages, addIdleController, CHECKOUT, PROXMOX_CA } from './images';
+import { addArgoImages, ARGO, installArgo, podsOf, statusOf, submit } from './argo';
+import { DEFINITIONS, RUNNERS, runners, SECRET } from './controllers';
+import { addDriverImage, addIdleController, addRunnerImage, CHECKOUT, PROXMOX_CA, userProject } from './images';
 
 const WORKERS = ['lab-work-1', 'lab-work-2'];
 /** The first in the plan, so the run has to change the order. */
@@ -23,19 +25,34 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
   this.bail(true);
   const keys = { AWS_ACCESS_KEY_ID: 'lab', AWS_SECRET_ACCESS_KEY: randomUUID() };
   let lab: RealLab;
-  let bucket: ChildProcess | undefined;
+  const servers: ChildProcess[] = [];
   let backend: string;
+  let project: string;
 
-  async function startBucket() {
-    const { versitygw } = await ensureTools(['versitygw']);
+  const inLab = (name: string) => join(lab.target.directory.path, name);
+
+  /** Starts a script of this folder in the lab's network. @returns the URL that it prints. */
+  async function serve(script: string, ...args: string[]): Promise<string> {
     const network = `--net=/proc/${clientOf(lab.target).record.pid}/ns/net`;
-    const script = [join(__dirname, 'bucket.ts'), versitygw, join(lab.target.directory.path, 's3')];
-    const child = spawn('nsenter', [network, process.execPath, '--no-warnings', '--require', 'tsx/cjs', ...script], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-    bucket = child;
-    backend = String((await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]))[0]).trim();
-    assert.match(backend, /^s3:/);
+    const node = [process.execPath, '--no-warnings', '--require', 'tsx/cjs', join(__dirname, script), ...args];
+    const child = spawn('nsenter', [network, ...node], { stdio: ['pipe', 'pipe', 'inherit'] });
+    servers.push(child);
+    const url = String((await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]))[0]).trim();
+    assert.match(url, /^(s3|https):/);
+    return url;
+  }
+
+  /** Commits the project with the lab's stack file as it is now. */
+  async function commitProject() {
+    copyFileSync(join(lab.target.directory.project, 'Pulumi.lab.yaml'), join(project, 'Pulumi.lab.yaml'));
+    const settings = ['user.name=lab', 'user.email=lab@lab.test', 'commit.gpgSign=false'].flatMap((one) => ['-c', one]);
+    const git = (...args: string[]) =>
+      command('git', [...settings, '--git-dir', inLab('git'), '--work-tree=.', ...args], { cwd: project });
+    await git('init', '--initial-branch=main');
+    await git('add', '.');
+    await git('commit', '--quiet', '--message=Change the workers');
+    // Otherwise the server packs npm's cache again for each pod.
+    await git('repack', '-adq', '--window=0');
   }
 
   const proxOps = (...args: string[]) =>
@@ -55,33 +72,37 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
   }
 
   async function addAutomation() {
-    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-    await lab.apply(...DEFINITIONS, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: ARGO, labels } });
+    const repository = await serve('git.ts', inLab('git'), inLab('git.crt'));
+    await addArgoImages(lab, inLab('git.crt'));
+    await installArgo(lab);
+    await lab.apply(...DEFINITIONS);
     const { configUrl, image } = AUTOMATION.runners!;
-    const trigger = { image: AUTOMATION.trigger!.image, repository: AUTOMATION.trigger!.repository, stack: 'lab' };
+    const trigger = { image: await addDriverImage(lab), repository, stack: 'lab' };
     lab.set('automation', { runners: { configUrl, image, ports: [9000] }, trigger });
     await proxOps('up', '--yes');
     await lab.apply(secretIn(RUNNERS), secretIn(ARGO));
   }
 
   before(async function () {
-    // A new machine compiles Talos first.
-    this.timeout(45 * MINUTE);
+    // A new machine compiles Talos and Argo first.
+    this.timeout(60 * MINUTE);
     Object.assign(process.env, keys);
     lab = await RealLab.start('test-in-cluster', 1, 2);
-    await Promise.all([startBucket(), addIdleController(lab)]);
+    backend = await serve('bucket.ts', (await ensureTools(['versitygw'])).versitygw, inLab('s3'));
+    await addIdleController(lab);
     await proxOps('up');
     await lab.succeeds('monitor', '--wait');
     await addAutomation();
     // A change that replaces only the workers: a pod may not replace the only control plane.
     for (const worker of WORKERS) lab.set(`nodes.${worker}.hardware.cores`, 1);
     lab.set('rollout.strategy', 'replace');
-    await addDriverImages(lab);
+    project = await userProject(lab);
+    await addRunnerImage(lab, project);
   });
 
   after(async () => {
-    bucket?.stdin?.end();
     await lab?.close();
+    for (const server of servers) server.stdin?.end();
     for (const name of Object.keys(keys)) delete process.env[name];
   });
 
@@ -93,8 +114,8 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     return items.filter((pod) => isReady(pod) && pod.spec?.nodeName === node).map(({ metadata }) => metadata!.name!);
   }
 
-  const job = (runner: string, ...command: string[]) =>
-    lab.command('run', 'kubectl', 'exec', '-n', RUNNERS, runner, '-c', 'runner', '--', ...command);
+  const job = (runner: string, ...words: string[]) =>
+    lab.command('run', 'kubectl', 'exec', '-n', RUNNERS, runner, '-c', 'runner', '--', ...words);
 
   async function labelled() {
     const { items } = await lab.get<V1NodeList>('nodes', '-l', LABEL);
@@ -137,17 +158,41 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     await eventually(async () => assert.equal((await runnersOn(OTHER)).length, 2), 120);
   });
 
-  it('continues on the new worker, in the pod of Argo with its service account', async () => {
-    const stepPod = async () => (await lab.get<V1PodList>('pods', '-n', ARGO)).items[0];
+  it('continues in a workflow of Argo, which holds its mutexes and hands over to the other worker', async () => {
+    // The new worker must change again, so this run also comes to its own node.
+    lab.set(`nodes.${OTHER}.hardware.cores`, 2);
+    await commitProject();
 
     const { replaced } = await lab.watching(async () => {
-      await lab.apply(await workflowStep(lab, 'workers'));
-      await eventually(async () => assert.match((await stepPod())?.status?.phase ?? '', /Succeeded|Failed/), 300);
+      await submit(lab, 'first');
+      await eventually(async () => assert.equal((await statusOf(lab, 'first')).phase, 'Running'));
+      await submit(lab, 'second');
+      await eventually(async () => assert.match((await statusOf(lab, 'second')).message ?? '', /Waiting for .*Mutex/));
+      const [first, second] = [await statusOf(lab, 'first'), await statusOf(lab, 'second')];
+      assert.deepEqual([second.phase, podsOf(second)], ['Pending', []]);
+      assert.deepEqual(
+        first.synchronization?.mutex?.holding?.map(({ mutex }) => mutex),
+        ['argo/Mutex/capi-rollout-default-lab', 'argo/Mutex/prox-ops-rollout-lab'],
+      );
+      // Argo forgets who holds a mutex when the drain restarts its controller. Then either workflow may get it.
+      await lab.kubectl('delete', '-n', ARGO, 'workflow/second');
+      const completed = '--for=jsonpath={.metadata.labels.workflows\\.argoproj\\.io/completed}=true';
+      await lab.kubectl('wait', '--timeout=20m', completed, '-n', ARGO, 'workflow/first');
     });
 
-    const pod = await stepPod();
-    const log = await lab.kubectl('logs', '-n', ARGO, 'job/workers', '-c', 'main');
-    assert.deepEqual([pod?.status?.phase, pod?.spec?.nodeName, replaced], ['Succeeded', OTHER, [OWN]], log);
+    const status = await statusOf(lab, 'first');
+    const pods = podsOf(status);
+    assert.deepEqual(
+      [status.phase, ...pods.map(({ step, code }) => `${step}: ${code}`)],
+      ['Succeeded', 'control-planes(0): 0', 'workers(0): 6', 'workers(1): 0'],
+      JSON.stringify(status.nodes, null, 2),
+    );
+    const [start, handedOver, last] = pods.map(({ node }) => node);
+    assert.equal(start, OTHER);
+    assert.notEqual(last, handedOver);
+    assert.deepEqual(replaced, WORKERS);
+    const [summary] = status.nodes?.['first']?.outputs?.parameters ?? [];
+    assert.match(summary?.value ?? '', new RegExp(`${handedOver}`));
     assert.deepEqual([await labelled(), await condition()], [[], 'False Done']);
-  });
+  }).timeout(25 * MINUTE);
 });

@@ -7,11 +7,12 @@ import { command } from '../../../lab/real/command';
 import type { Image, Layer } from '../../../lab/real/images';
 import { ensurePart } from '../../../lab/real/parts/cache';
 import { debianFiles } from '../../../lab/real/parts/packages';
+import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { ensureTools } from '../../../tools/index';
 import { REPOSITORY } from '../../support/stack-files';
 import type { RealLab } from '../harness';
 
-export const IMAGES = { driver: 'lab.test/driver:1', runner: 'lab.test/runner:1' };
+export const RUNNER_IMAGE = 'lab.test/runner:1';
 /** The files of the user's Git repository. */
 export const CHECKOUT = '/repository';
 export const PROXMOX_CA = '/etc/proxmox.crt';
@@ -47,18 +48,18 @@ function debian(): Promise<string> {
   return ensurePart(debianFiles('shell', ['bash', 'dash', 'coreutils', 'findutils', 'libstdc++6']), console.log);
 }
 
-async function add(lab: RealLab, name: string, image: Image): Promise<void> {
+export async function addImage(lab: RealLab, name: string, image: Image): Promise<void> {
   await clientOf(lab.target).ask('POST', '/images', { name, image });
 }
 
 /** ARC's controller needs GitHub. This one only runs. */
 export async function addIdleController(lab: RealLab): Promise<void> {
   const layers = [await debian(), { programs: { manager: idleProgram(lab) } }];
-  await add(lab, 'gha-runner-scale-set-controller', { layers });
+  await addImage(lab, 'gha-runner-scale-set-controller', { layers });
 }
 
 /** What `init` makes of the packed package, with the lab's stack file as it is now. Pods reach no registry: it has npm's cache. */
-async function userProject({ target: { directory } }: RealLab): Promise<string> {
+export async function userProject({ target: { directory } }: RealLab): Promise<string> {
   const cwd = join(directory.path, 'repository');
   mkdirSync(cwd);
   writeFileSync(join(cwd, 'package.json'), '{}');
@@ -87,31 +88,42 @@ async function nodeAt(prefix: string): Promise<Layer[]> {
   ];
 }
 
-/** Adds `IMAGES`. There is no container engine to build them, so the files of this machine take the same places. */
-export async function addDriverImages(lab: RealLab): Promise<void> {
+/** There is no container engine to build the images, so the files of this machine take the same places. */
+async function sharedLayers(lab: RealLab): Promise<Layer[]> {
   const { pulumi, talosctl } = await ensureTools(['pulumi', 'talosctl']);
   const programs = {
     'opt/pulumi/bin/pulumi': pulumi,
     'opt/bin/talosctl': talosctl,
   };
   const texts = { [PROXMOX_CA]: readFileSync(lab.target.directory.authority, 'utf8') };
-  const shared: Layer[] = [
+  return [
     await debian(),
     { programs, texts, folders: ['opt/pulumi-home/plugins'] },
     { from: REPOSITORY, to: 'opt/prox-ops', without: UNUSED },
-    { from: await userProject(lab), to: CHECKOUT.slice(1) },
   ];
+}
+
+/** Adds `RUNNER_IMAGE`. @param project the folder that its jobs find at `CHECKOUT`. */
+export async function addRunnerImage(lab: RealLab, project: string): Promise<void> {
   const runner = {
     programs: { 'home/runner/run.sh': idleProgram(lab) },
     texts: { 'etc/passwd': 'runner:x:1001:1001::/home/runner:/bin/sh\n' },
   };
-  const driver = { texts: { 'etc/passwd': accountOf('driver') } };
-  await add(lab, 'runner', {
-    layers: [...shared, ...(await nodeAt('opt/node')), runner],
+  const checkout = { from: project, to: CHECKOUT.slice(1) };
+  await addImage(lab, 'runner', {
+    layers: [...(await sharedLayers(lab)), checkout, ...(await nodeAt('opt/node')), runner],
     env: environmentOf('runner'),
   });
-  await add(lab, 'driver', {
-    layers: [...shared, ...(await nodeAt('usr/local')), driver],
+}
+
+/** @returns the name of the image with its digest, as the stack file requires it. */
+export async function addDriverImage(lab: RealLab): Promise<string> {
+  const driver = { texts: { 'etc/passwd': accountOf('driver') } };
+  await addImage(lab, 'driver', {
+    layers: [...(await sharedLayers(lab)), ...(await nodeAt('usr/local')), driver],
     env: environmentOf('driver'),
   });
+  const manifest = `http://${GATEWAY}:${PORTS.registry}/v2/driver/manifests/1`;
+  const script = `fetch('${manifest}').then(({ headers }) => console.log(headers.get('docker-content-digest')))`;
+  return `lab.test/driver:1@${(await lab.succeeds('run', process.execPath, '-e', script)).trim()}`;
 }

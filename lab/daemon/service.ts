@@ -19,7 +19,7 @@ export interface ServiceParts {
 }
 
 /** In a cluster that was not built by prox-ops, VM names may differ from node names. */
-function plannedNode({ node, role, vmid, uuid, hardware }: Machine): PlannedNode {
+export function plannedNode({ node, role, vmid, uuid, hardware }: Machine): PlannedNode {
   return { name: node, role, vmid, uuid, ...(hardware.name !== node && { vmName: hardware.name }) };
 }
 

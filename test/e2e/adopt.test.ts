@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { editStack, generations, powerCut, rollAt } from '../support/engine-cluster';
-import { dhcpLab, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../support/handmade';
+import { dhcpLab, ownImageLab, ownInstaller, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
+import { assertInvariants } from '../support/invariants';
+import { encrypted, useSops } from '../support/sops';
 import { rawStack } from '../support/stack-files';
+
+const CEPH_HOSTS = ['baldar', 'heimdall', 'odin', 'thor'];
 
 describe('adopting and rolling a cluster that was made without prox-ops', function () {
   this.timeout(10 * 60_000);
@@ -15,8 +19,8 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
 
   const stack = (): StackConfig => validate(rawStack(lab.engine.stackFile));
 
-  function useLab(base: number, shape: typeof dhcpLab): void {
-    before(async () => void (lab = await HandmadeLab.start(base, shape)));
+  function useLab(...how: Parameters<typeof HandmadeLab.start>): void {
+    before(async () => void (lab = await HandmadeLab.start(...how)));
     after(() => lab?.engine.close());
   }
 
@@ -55,6 +59,63 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
       const { vm, configuration } = await lab.machine(lab.spec.nodes[0]);
       assert.match(`${vm['hostpci0']} ${vm['scsi0']}`, /mapping=igpu.*cache=writethrough/);
       assert.ok(configuration.includes(REGISTRY_PASSWORD));
+    });
+  });
+
+  describe('with IPv6 first, an own installer and secrets in SOPS', function () {
+    this.bail(true);
+    useLab(133, ownImageLab, { ceph: CEPH_HOSTS });
+    useSops();
+    const NICS = ['ens18', 'ens19'];
+    const last = () => lab.spec.nodes[2] ?? assert.fail();
+    const network = () => lab.engine.lab.world.network;
+    const setImage = (slot: string, key: string, value: unknown): void =>
+      editStack(lab.engine, (document) =>
+        document.setIn(['config', 'prox-ops:releases', slot, 'images', 'standard', key], value),
+      );
+
+    it('describes the addresses, the image, the swap disk and the GPU with keys', async () => {
+      const secrets = join(lab.folder, 'secrets.sops.yaml');
+      writeFileSync(secrets, encrypted(readFileSync(join(lab.folder, 'secrets.yaml'), 'utf8')));
+      // Two control planes share a host.
+      const policies = { 'control-planes-on-different-hosts': { enforcementLevel: 'advisory' } };
+      writeFileSync(join(lab.engine.project, 'Pulumi.lab.policies.json'), JSON.stringify(policies));
+      await lab.attachNetwork('iot', 'ens19.30');
+      lab.watch();
+      await adoptAndUpdate('--secrets', secrets);
+      const { cluster, nodes, releases } = stack();
+      assert.deepEqual([cluster.vip, cluster.ipv6?.first, nodes['cp03']?.ipv6], ['::1', true, '::13']);
+      assert.deepEqual(releases.a?.images, { standard: { installer: ownInstaller(network(), 'a') } });
+      assert.deepEqual([nodes['cp03']?.vm?.disks?.['scsi1']?.size, nodes['cp03']?.pci], [10, ['igpu']]);
+    });
+
+    it('installs another build of the same Talos in place', async () => {
+      const before = generations(lab.engine);
+      const b = { ...stack().releases.a, images: { standard: { installer: ownInstaller(network(), 'b') } } };
+      editStack(lab.engine, (document) => {
+        document.setIn(['config', 'prox-ops:releases', 'b'], document.createNode(b));
+        document.setIn(['config', 'prox-ops:releases', 'active'], 'b');
+      });
+      await lab.proxOps(0, 'plan');
+      await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+      assert.deepEqual(generations(lab.engine), before);
+      for (const { name } of lab.spec.nodes)
+        assert.equal(lab.engine.lab.parts.talos.byNode(name)?.schematic, `own/frr@${'b'.repeat(64)}`);
+      assert.deepEqual(await lab.nicNames(last()), NICS);
+    });
+
+    it('replaces a node once there is a disk image, and its NICs keep their names', async () => {
+      const replace = ['roll', '--yes', '--replace', 'cp03', ...QUICK];
+      assert.match(await lab.proxOps(2, ...replace), /disk/);
+      const url = `${network().imageFactoryUrl}/own/frr/v1.12.4/nocloud-amd64.raw`;
+      setImage('b', 'disk', { url, sha256: 'c'.repeat(64) });
+      const before = generations(lab.engine);
+      await lab.proxOps(0, ...replace);
+      assert.notEqual(generations(lab.engine)['cp03'], before['cp03']);
+      assert.deepEqual(await lab.nicNames(last()), NICS);
+      const { vm } = await lab.machine(last());
+      assert.match(`${vm['hostpci0']} ${vm['scsi1']}`, /mapping=igpu\S* vms-ceph:vm-603-\S+size=10G/);
+      await assertInvariants(lab.engine);
     });
   });
 

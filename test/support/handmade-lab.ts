@@ -2,10 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
+import { plannedNode } from '../../lab/daemon/service';
 import { installTalos } from '../../lab/handmade/cluster';
 import { makeMachines } from '../../lab/handmade/machines';
 import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import { productionInventory } from '../../lab/inventory/production';
+import { customResourceDefinitions } from '../../lab/kubernetes/workloads/operators';
+import type { Inventory } from '../../lab/world/inventory';
 import type { LabNetwork } from '../../lab/world/network';
 import { EngineLab } from './engine-lab';
 import { testNetwork } from './network';
@@ -42,7 +46,11 @@ export class HandmadeLab {
   ) {}
 
   /** @param base 127.BASE.0.0/16 */
-  static async start(base: number, shape: (network: LabNetwork) => HandmadeSpec): Promise<HandmadeLab> {
+  static async start(
+    base: number,
+    shape: (network: LabNetwork) => HandmadeSpec,
+    proxmox: Pick<Inventory, 'release' | 'ceph'> = {},
+  ): Promise<HandmadeLab> {
     const network = testNetwork(base);
     const hosts = productionInventory(network).hosts.map((host) => ({ ...host, pci: [IGPU] }));
     // The lab's workloads need three storage nodes. It waits for this node, and so installs none.
@@ -51,7 +59,7 @@ export class HandmadeLab {
       nodes: ['absent'],
       withoutStackFile: true,
       auditedUsers: [ADMINISTRATOR],
-      inventory: { hosts },
+      inventory: { hosts, ...proxmox },
     };
     const engine = await EngineLab.start(options);
     const made = new HandmadeLab(engine, shape(network), join(engine.project, '..', 'home'));
@@ -72,6 +80,42 @@ export class HandmadeLab {
       await engine.close();
       throw error;
     }
+  }
+
+  /** Starts the safety monitor. The lab does not, because it installs no workloads. */
+  watch(): void {
+    const { monitor, parts } = this.engine.lab;
+    monitor.arm(this.spec.nodes.map(({ name }) => plannedNode(parts.talos.byNode(name) ?? assert.fail(name))));
+  }
+
+  /** Adds a network of Multus on this link. */
+  async attachNetwork(name: string, master: string): Promise<void> {
+    const config = new KubeConfig();
+    config.loadFromString(await this.engine.lab.parts.kubernetes.adminKubeconfig());
+    const api = KubernetesObjectApi.makeApiClient(config);
+    await api.create(
+      customResourceDefinitions().find(({ metadata }) => metadata.name.endsWith('.cncf.io')) ?? assert.fail(),
+    );
+    const attachment = {
+      ...{ apiVersion: 'k8s.cni.cncf.io/v1', kind: 'NetworkAttachmentDefinition' },
+      metadata: { name, namespace: 'default' },
+      spec: { config: JSON.stringify({ cniVersion: '0.3.1', type: 'macvlan', master }) },
+    };
+    // The API server serves a new kind after a moment.
+    for (let left = 100; ; left -= 1) {
+      try {
+        return void (await api.create(attachment));
+      } catch (error) {
+        if (left === 0) throw error;
+        await sleep(200);
+      }
+    }
+  }
+
+  /** The NICs that Talos has found on the node, sorted. */
+  async nicNames({ address }: HandmadeNode): Promise<string[]> {
+    const links = await this.talosctl('get', 'links', '-o', 'jsonpath={.metadata.id}', '-e', address, '-n', address);
+    return (links.match(/^e(th|ns)\d+$/gm) ?? []).sort();
   }
 
   async talosctl(...args: string[]): Promise<string> {

@@ -143,6 +143,41 @@ export function ipv6FirstLab(network: LabNetwork): HandmadeSpec {
   };
 }
 
+/** A build of the user's own Talos, with the private extension frr. @param digit of its digest. */
+export function ownInstaller(network: LabNetwork, digit: string): string {
+  return `${new URL(network.imageFactoryUrl).host}/own/frr:${RELEASE.talos}@sha256:${digit.repeat(64)}`;
+}
+
+/** The control planes of the IPv6 lab, on Ceph, with an own installer and a swap disk. The last has a GPU, and VLANs on ens19. */
+export function ownImageLab(network: LabNetwork): HandmadeSpec {
+  const spec = ipv6FirstLab(network);
+  const installer = ownInstaller(network, 'a');
+  const swap = {
+    ...{ apiVersion: 'v1alpha1', kind: 'SwapVolumeConfig', name: 'swap' },
+    provisioning: { diskSelector: { match: '!system_disk' }, minSize: '8GiB', maxSize: '8GiB' },
+  };
+  const extended = (node: HandmadeNode, options: Record<string, string>, ...patches: object[]): HandmadeNode => ({
+    ...node,
+    installer,
+    options: {
+      ...node.options,
+      ...{ machine: 'q35', scsi0: 'vms-ceph:0', scsi1: 'vms-ceph:10', ide2: 'vms-ceph:cloudinit' },
+      ...options,
+    },
+    patches: [
+      ...node.patches,
+      { machine: { install: { image: installer } }, cluster: { allowSchedulingOnControlPlanes: true } },
+      swap,
+      ...patches,
+    ],
+  });
+  const devices = { net1: 'virtio=BC:24:11:00:06:13,bridge=vmbr0', hostpci0: '0000:00:02.0,pcie=1,rombar=0' };
+  const trunk = { interface: 'ens19', dhcp: false, vlans: [{ vlanId: 30 }, { vlanId: 31 }] };
+  const [first, second, third] = spec.nodes as [HandmadeNode, HandmadeNode, HandmadeNode];
+  const last = extended(third, devices, { machine: { network: { interfaces: [trunk] } } });
+  return { ...spec, nodes: [extended(first, {}), extended(second, {}), last] };
+}
+
 /** Dual stack, a storage and an image for each node, two data disks, USB, a storage network, NUMA, UEFI and a TPM. */
 export function talhelperLab(network: LabNetwork): HandmadeSpec {
   const vip = network.map('10.20.67.20');

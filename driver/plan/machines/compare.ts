@@ -57,9 +57,11 @@ export async function compareMachine(
     differences.map((one) =>
       adopted && (adopted.undescribed?.includes(one.setting) ?? true) ? { ...one, isIntended: false } : one,
     );
+  // An adopted machine that cannot get a new VM boots the new Talos with the configuration that it has.
+  const keepsConfiguration = gets === 'image' && node.found?.keepConfiguration === true;
   return {
     vm: corrected(vm),
-    configuration: corrected(configuration),
+    configuration: keepsConfiguration ? [] : corrected(configuration),
     image: corrected(image),
     ...(unread && { unread }),
   };

@@ -6,7 +6,7 @@ import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { firstAddress, vmHardware } from '../../../config/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
-import { compareMachine, type Sources } from '../../../driver/plan/machines/compare';
+import { compareMachine, type Renewal, type Sources } from '../../../driver/plan/machines/compare';
 import { differenceLines } from '../../../driver/show/differences';
 import { production } from '../../support/stack-files';
 
@@ -23,6 +23,7 @@ interface Case {
   adopted?: { undescribed?: string[] };
   accept?: string[];
   extension?: string;
+  gets?: Renewal;
 }
 
 const stack = production();
@@ -63,6 +64,7 @@ async function plan({
   adopted,
   accept = [],
   extension,
+  gets = 'vm',
 }: Case) {
   const entry = { image: '', keep: [], keepConfiguration: true, ...adopted };
   const config: StackConfig = { ...stack, adopted: { templates: {}, nodes: adopted ? { c1: entry } : {} } };
@@ -91,7 +93,7 @@ async function plan({
     nextConfiguration: () => Promise.resolve(stringify({ machine: next })),
     encrypted: ['hush-encrypted'],
   };
-  const compared = await compareMachine(sources, { ...NODE, ...is }, 'vm');
+  const compared = await compareMachine(sources, { ...NODE, ...is }, gets);
   const all = [...compared.vm, ...compared.image, ...compared.configuration];
   const findings = lostSettingFindings({ node: 'c1', topic: 'node' }, all, [], {
     ...DEFAULT_SETTINGS,
@@ -112,6 +114,12 @@ describe('plan: the live machine and the next one', () => {
 
   it('finds no difference on a machine of prox-ops, also with a volume of Proxmox CSI', async () => {
     assert.deepEqual((await plan({ vm: { scsi5: 'fast:vm-9999-pvc-1,size=10G' } })).changed, []);
+  });
+
+  it('names no change of a configuration that an adopted machine keeps through its upgrade', async () => {
+    const upgrade: Case = { gets: 'image', adopted: {}, next: { sysctls: { 'vm.swappiness': '1' } } };
+    assert.deepEqual((await plan(upgrade)).changed, ['machine.sysctls.vm.swappiness']);
+    assert.deepEqual((await plan({ ...upgrade, is: { found: { keep: [], keepConfiguration: true } } })).changed, []);
   });
 
   const BY_HAND: [Record<string, string>, string, string][] = [

@@ -41,8 +41,11 @@ export async function describeMachines(
   const differences: Described['differences'] = [];
   for (const [pair, plan] of planned(config, pairs)) {
     const node = plan.name;
-    for (const one of pair.metal ? [] : compareVm(config, plan, pair.options))
-      differences.push({ ...one, node, of: 'vm' });
+    for (const one of pair.metal ? [] : compareVm(config, plan, pair.options)) {
+      // The pair already has the mapping of a PCI address, so the device would seem to be lost.
+      const mapping = one.part === 'host' ? pair.options[one.option]?.['mapping'] : undefined;
+      differences.push({ ...one, ...(mapping !== undefined && { next: `the mapping ${mapping}` }), node, of: 'vm' });
+    }
     for (const change of await changesOf(config, pair, secrets))
       differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
   }

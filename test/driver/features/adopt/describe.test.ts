@@ -115,7 +115,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.deepEqual(findings.problems, []);
     const { config, differences, raw: complete } = await describeMachines(raw, pairs, read('secrets.yaml'));
     const lost = differences.filter(({ vanishes }) => vanishes).map(({ setting }) => setting);
-    return { config, lost, text: stackDocument(complete) };
+    return { config, differences, lost, text: stackDocument(complete) };
   }
 
   it('keeps all of a Terraform lab, also what it has deleted, and no secret in plain text', async () => {
@@ -149,6 +149,18 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const { dhcp, vlan, endpoint } = config.cluster;
     assert.deepEqual([lost, dhcp, vlan, endpoint], [[], true, 40, 'https://127.20.67.1:6443']);
     assert.equal(config.roles.controlplane.vm?.machine, 'pc');
+  });
+
+  it('names the mapping that takes the place of a PCI address', async () => {
+    const withAddress: typeof dhcpLab = (network) => {
+      const spec = dhcpLab(network);
+      const [node] = spec.nodes;
+      const options = { ...node.options, machine: 'q35', hostpci0: 'host=0000:00:02.0,mapping=igpu,pcie=1' };
+      return { ...spec, nodes: [{ ...node, options }] };
+    };
+    const { live, next } =
+      (await adopted(withAddress)).differences.find(({ setting }) => setting === 'hostpci0.host') ?? {};
+    assert.deepEqual([live, next], ['0000:00:02.0', 'the mapping igpu']);
   });
 
   it('keeps the names and the order of the NICs of a machine from the metal image', async () => {

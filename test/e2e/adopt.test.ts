@@ -4,8 +4,16 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
-import { editStack, generations, powerCut, rollAt } from '../support/engine-cluster';
-import { dhcpLab, ownImageLab, ownInstaller, REGISTRY_PASSWORD, talhelperLab, terraformLab } from '../support/handmade';
+import { editStack, generations, powerCut, rollAt, talosVersions } from '../support/engine-cluster';
+import {
+  dhcpLab,
+  linstorMetalLab,
+  ownImageLab,
+  ownInstaller,
+  REGISTRY_PASSWORD,
+  talhelperLab,
+  terraformLab,
+} from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { assertInvariants } from '../support/invariants';
 import { encrypted, useSops } from '../support/sops';
@@ -64,7 +72,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
 
   describe('with IPv6 first, an own installer and secrets in SOPS', function () {
     this.bail(true);
-    useLab(133, ownImageLab, { ceph: CEPH_HOSTS });
+    useLab(133, ownImageLab, { proxmox: { ceph: CEPH_HOSTS } });
     useSops();
     const NICS = ['ens18', 'ens19'];
     const last = () => lab.spec.nodes[2] ?? assert.fail();
@@ -115,6 +123,40 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
       assert.deepEqual(await lab.nicNames(last()), NICS);
       const { vm } = await lab.machine(last());
       assert.match(`${vm['hostpci0']} ${vm['scsi1']}`, /mapping=igpu\S* vms-ceph:vm-603-\S+size=10G/);
+      await assertInvariants(lab.engine);
+    });
+  });
+
+  describe('on machines without a VM, with LINSTOR', function () {
+    this.bail(true);
+    useLab(136, linstorMetalLab, { workloads: true });
+
+    it('needs no Proxmox, and finds the disks of LINSTOR', async () => {
+      lab.unset = ['PROXMOX_VE_API_TOKEN', 'PROXMOX_VE_ENDPOINT'];
+      await adoptAndUpdate('--metal', '--linstor-url', lab.engine.lab.world.network.linstorUrl);
+      const { nodes, linstor } = stack();
+      assert.deepEqual([nodes['node-3']?.metal?.dataDisks, linstor?.storagePool], [['/dev/sdb'], 'lvm-thick']);
+    });
+
+    it('moves the replicas off each node before it upgrades the node in place', async () => {
+      editStack(lab.engine, (document) => {
+        document.setIn(['config', 'prox-ops:linstor', 'alwaysEvacuate'], true);
+        document.setIn(['config', 'prox-ops:rollout', 'evictUnmanagedPods'], true);
+      });
+      await lab.proxOps(0, 'release', 'v1.13.0');
+      await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+      assert.deepEqual(Object.values(talosVersions(lab.engine)), ['v1.13.0', 'v1.13.0', 'v1.13.0']);
+      const replicas = new Set<string>();
+      const heldWhenOffline: Record<string, string[]> = {};
+      for (const event of lab.engine.lab.world.events.all()) {
+        if (event.type === 'linstor.replica') {
+          const holds = event.diskful && event.change !== 'deleted';
+          replicas[holds ? 'add' : 'delete'](`${event.node} ${event.resource}`);
+        } else if (event.type === 'linstor.node' && event.status === 'OFFLINE' && replicas.size > 0)
+          (heldWhenOffline[event.node] ??= []).push(...[...replicas].filter((one) => one.startsWith(event.node)));
+      }
+      assert.deepEqual(heldWhenOffline, { 'node-1': [], 'node-2': [], 'node-3': [] });
+      assert.doesNotMatch(lab.writes().join('\n'), /^proxmox/m);
       await assertInvariants(lab.engine);
     });
   });

@@ -33,6 +33,13 @@ const IGPU = {
   mapping: 'igpu',
 };
 
+interface Surroundings {
+  /** The release of Proxmox VE, and its Ceph. */
+  proxmox?: Pick<Inventory, 'release' | 'ceph'>;
+  /** The lab's workloads and LINSTOR volumes, which need three nodes with a data disk. */
+  workloads?: boolean;
+}
+
 /** A cluster that was built without prox-ops, and a project without a stack file. */
 export class HandmadeLab {
   /** Variables of the lab that the commands do not get. */
@@ -49,20 +56,21 @@ export class HandmadeLab {
   static async start(
     base: number,
     shape: (network: LabNetwork) => HandmadeSpec,
-    proxmox: Pick<Inventory, 'release' | 'ceph'> = {},
+    { proxmox, workloads = false }: Surroundings = {},
   ): Promise<HandmadeLab> {
     const network = testNetwork(base);
+    const spec = shape(network);
     const hosts = productionInventory(network).hosts.map((host) => ({ ...host, pci: [IGPU] }));
-    // The lab's workloads need three storage nodes. It waits for this node, and so installs none.
     const options = {
       base,
-      nodes: ['absent'],
+      // The lab installs its workloads when all these nodes are Ready.
+      nodes: workloads ? spec.nodes.map(({ name }) => name) : ['absent'],
       withoutStackFile: true,
       auditedUsers: [ADMINISTRATOR],
       inventory: { hosts, ...proxmox },
     };
     const engine = await EngineLab.start(options);
-    const made = new HandmadeLab(engine, shape(network), join(engine.project, '..', 'home'));
+    const made = new HandmadeLab(engine, spec, join(engine.project, '..', 'home'));
     try {
       const { roles } = engine.lab.parts.proxmox.site.access;
       roles.set('ProxOps', [...(roles.get('ProxOps') ?? []), 'Pool.Allocate']);
@@ -75,6 +83,7 @@ export class HandmadeLab {
         assert.ok(left > 0, 'expected Ready nodes');
         await sleep(200);
       }
+      if (workloads) await engine.lab.armed();
       return made;
     } catch (error) {
       await engine.close();
@@ -82,7 +91,7 @@ export class HandmadeLab {
     }
   }
 
-  /** Starts the safety monitor. The lab does not, because it installs no workloads. */
+  /** Starts the safety monitor in a lab without workloads. */
   watch(): void {
     const { monitor, parts } = this.engine.lab;
     monitor.arm(this.spec.nodes.map(({ name }) => plannedNode(parts.talos.byNode(name) ?? assert.fail(name))));

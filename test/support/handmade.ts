@@ -277,3 +277,9 @@ export function metalLab(network: LabNetwork): HandmadeSpec {
   const first = metalNode(network, 1, 'controlplane');
   return { clusterName: 'metal', endpoint: `https://${first.address}:6443`, ...RELEASE, nodes: [first] };
 }
+
+/** Three computers with a disk for LINSTOR each. All are control planes, and run pods. */
+export function linstorMetalLab(network: LabNetwork): HandmadeSpec {
+  const node = (last: number): HandmadeNode => metalNode(network, last, 'controlplane', 100);
+  return { ...metalLab(network), nodes: [node(1), node(2), node(3)] };
+}

@@ -12,7 +12,7 @@ import {
   ownInstaller,
   REGISTRY_PASSWORD,
   talhelperLab,
-  terraformLab,
+  vlansLab,
 } from '../support/handmade';
 import { HandmadeLab, QUICK } from '../support/handmade-lab';
 import { assertInvariants } from '../support/invariants';
@@ -43,9 +43,21 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
     return output;
   }
 
-  describe('with Terraform', function () {
+  describe('with Terraform, on Proxmox VE 8.4 and its Ceph, with VLANs and firewalls', function () {
     this.bail(true);
-    useLab(131, terraformLab);
+    useLab(131, vlansLab, { proxmox: { release: '8.4', ceph: CEPH_HOSTS } });
+    const firewalls = () => lab.spec.nodes.map(({ vmid }) => lab.engine.lab.parts.proxmox.site.firewalls.of(vmid));
+    let original: unknown;
+
+    before(() => {
+      for (const { options, aliases, rules } of firewalls()) {
+        Object.assign(options, { enable: 1, policy_in: 'DROP' });
+        aliases.push({ name: 'lan', cidr: '192.0.2.0/24' });
+        rules.push({ enable: 1, type: 'in', action: 'ACCEPT', source: 'guest/lan', iface: 'net0' });
+        rules.push({ enable: 1, type: 'in', action: 'ACCEPT', proto: 'tcp', dport: '443', comment: 'from the DMZ' });
+      }
+      original = structuredClone(firewalls());
+    });
 
     it('keeps secrets out of the stack file, the state and the output', async () => {
       const output = await adoptAndUpdate();
@@ -62,11 +74,29 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
     it('changes what the plan names, and does not block a change of the stack file', async () => {
       await lab.proxOps(0, 'release', 'v1.13.0');
       editStack(lab.engine, (document) => document.setIn(['config', 'prox-ops:roles', 'worker', 'memory'], 4096));
-      await lab.roll(await lab.plan(0));
+      const plan = await lab.plan(0);
+      await lab.roll(plan, 'ctrl-00');
+      // The monitor allows no outage of etcd, which the replacement of the only control plane is.
+      lab.watch();
+      await lab.roll(plan, 'work-00');
       assert.deepEqual(stack().adopted.nodes, {});
       const { vm, configuration } = await lab.machine(lab.spec.nodes[0]);
       assert.match(`${vm['hostpci0']} ${vm['scsi0']}`, /mapping=igpu.*cache=writethrough/);
       assert.ok(configuration.includes(REGISTRY_PASSWORD));
+    });
+
+    it('has kept the firewalls, the NICs, UEFI and the TPM, and CoreDNS is still off', async () => {
+      const [controlPlane, worker = assert.fail()] = lab.spec.nodes;
+      assert.deepEqual(firewalls(), original);
+      assert.deepEqual(await lab.nicNames(worker), ['eth0', 'eth1', 'eth2']);
+      const { vm } = await lab.machine(worker);
+      assert.match(`${vm['net1']} ${vm['net2']}`, /firewall=1\S*tag=62\S* \S*firewall=1\S*tag=81/);
+      assert.match(
+        `${vm['bios']} ${vm['efidisk0']} ${vm['tpmstate0']}`,
+        /^ovmf vms-ceph:\S+ vms-ceph:\S+version=v2\.0/,
+      );
+      assert.match((await lab.machine(controlPlane)).configuration, /coreDNS:\\n +disabled: true/);
+      await assertInvariants(lab.engine);
     });
   });
 

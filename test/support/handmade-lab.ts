@@ -154,9 +154,11 @@ export class HandmadeLab {
     return JSON.parse(await this.proxOps(expected, 'plan', '--json', '--strategy', 'replace')) as PlanOutput;
   }
 
-  /** Replaces all nodes, and asserts that their machines change as the plan says. */
-  async roll(plan: PlanOutput, ...args: string[]): Promise<void> {
-    const before = await Promise.all(this.spec.nodes.map(async (node) => [node, await this.machine(node)] as const));
+  /** Replaces one node or all, and asserts that their machines change as the plan says. */
+  async roll(plan: PlanOutput, only?: string): Promise<void> {
+    const nodes = this.spec.nodes.filter(({ name }) => name === (only ?? name));
+    const args = only === undefined ? [] : ['--nodes', only];
+    const before = await Promise.all(nodes.map(async (node) => [node, await this.machine(node)] as const));
     await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', ...QUICK, ...args);
     const found = before.map(async ([node, was]) => surprises(node.name, was, await this.machine(node), plan));
     assert.deepEqual((await Promise.all(found)).flat(), []);

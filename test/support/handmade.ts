@@ -62,6 +62,40 @@ export function terraformLab(network: LabNetwork): HandmadeSpec {
   };
 }
 
+/** The Terraform lab on Ceph, with UEFI, a TPM and firewalls. The worker has a NIC in two further VLANs. Talos installs no CoreDNS. */
+export function vlansLab(network: LabNetwork): HandmadeSpec {
+  const spec = terraformLab(network);
+  const extended = (node: HandmadeNode, options: Record<string, string>, patch: object): HandmadeNode => ({
+    ...node,
+    options: {
+      ...node.options,
+      ...{ bios: 'ovmf', efidisk0: 'vms-ceph:1,efitype=4m', tpmstate0: 'vms-ceph:1,version=v2.0' },
+      scsi0: 'vms-ceph:0,cache=writethrough,discard=on,iothread=1,ssd=1',
+      net0: String(node.options['net0']).replace('firewall=0', 'firewall=1'),
+      ide2: 'vms-ceph:cloudinit',
+      ...options,
+    },
+    patches: [...node.patches, patch],
+  });
+  const vlans = {
+    net1: 'virtio=BC:24:11:2E:C8:62,bridge=vmbr1,tag=62,firewall=1',
+    net2: 'virtio=BC:24:11:2E:C8:81,bridge=vmbr1,tag=81,firewall=1',
+  };
+  const interfaces = ['10.20.62.2/23', '10.20.81.2/24'].map((address, index) => ({
+    interface: `eth${index + 1}`,
+    dhcp: false,
+    addresses: [network.map(address)],
+  }));
+  const [controlPlane, ...workers] = spec.nodes;
+  return {
+    ...spec,
+    nodes: [
+      extended(controlPlane, {}, { cluster: { coreDNS: { disabled: true } } }),
+      ...workers.map((worker) => extended(worker, vlans, { machine: { network: { interfaces } } })),
+    ],
+  };
+}
+
 /** One node with DHCP on a VLAN, without a VIP, in a pool, on virtio0 and with the defaults of Proxmox. */
 export function dhcpLab(network: LabNetwork): HandmadeSpec {
   const address = network.map('10.20.67.1');

@@ -39,16 +39,20 @@ function vmSettings({ vm }: Machine): [string, unknown][] {
 
 function leaves(value: unknown, path: string[], macs: string[]): [string, unknown][] {
   if (Array.isArray(value) && path.at(-1) === 'interfaces')
-    return value.flatMap(({ interface: name, deviceSelector, ...rest }: Record<string, unknown>, index) =>
-      leaves({ ...rest, selector: [name ?? deviceSelector] }, [...path, macs[index] ?? ''], macs),
-    );
+    return value.flatMap(({ interface: name, deviceSelector, ...rest }: Record<string, unknown>, index) => {
+      const selector = JSON.stringify(name ?? deviceSelector);
+      const mac = macs.find((one, slot) => selector.includes(one) || name === `eth${slot}`) ?? macs[index];
+      return leaves({ ...rest, selector: [name ?? deviceSelector] }, [...path, mac ?? ''], macs);
+    });
   if (Array.isArray(value)) return value.length > 0 ? [[path.join('.'), value]] : [];
   if (typeof value !== 'object') return [[path.join('.'), value]];
   return Object.entries(value ?? {}).flatMap(([key, inner]) => leaves(inner, [...path, key], macs));
 }
 
 function settingsOf(machine: Machine): Map<string, unknown> {
-  const macs = [0, 1].map((index) => /(\w\w:){5}\w\w/.exec(machine.vm[`net${index}`] ?? '')?.[0].toLowerCase() ?? '');
+  const macs = [0, 1, 2].flatMap(
+    (slot) => /(\w\w:){5}\w\w/.exec(machine.vm[`net${slot}`] ?? '')?.[0].toLowerCase() ?? [],
+  );
   const { spec } = JSON.parse(machine.configuration) as { spec: string };
   const documents = parseAllDocuments(spec).map((one) => one.toJS() as { kind?: string });
   return new Map([

@@ -67,6 +67,13 @@ export function savedEtcd(stack: ReadableStack, config: StackConfig): string | u
   return existsSync(file) ? file : undefined;
 }
 
+const NOT_BUILT =
+  'The stack has no kubeconfig and talosconfig yet. Build the cluster first: npx prox-ops up\nIf it is built, check that index.ts exports both.';
+// `up` refuses a new release, and would send the user back to `roll`.
+const NOT_TAKEN_OVER =
+  'The adoption is not finished, so the stack has no kubeconfig and talosconfig yet. Run npx prox-ops up, which changes no ' +
+  'machine. If you have already set another release, first set releases.active back to the slot that the nodes run.';
+
 const accessPorts = portsOr({ readAccess });
 export type AccessPorts = ReturnType<typeof accessPorts>;
 
@@ -78,9 +85,7 @@ export function clusterAccess(stack: ReadableStack, config: StackConfig): Promis
 async function readAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
-    throw new CommandError(
-      'The stack has no kubeconfig and talosconfig yet. Build the cluster first: npx prox-ops up\nIf it is built, check that index.ts exports both.',
-    );
+    throw new CommandError(Object.keys(config.adopted.nodes).length > 0 ? NOT_TAKEN_OVER : NOT_BUILT);
   warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);

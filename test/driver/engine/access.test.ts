@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { clusterAccess } from '../../../driver/engine/access';
+import type { ReadableStack } from '../../../driver/engine/directRead';
+import { lastOutputs } from '../../../driver/engine/state';
+import { production } from '../../support/stack-files';
+
+describe('a stack without credentials in its outputs', () => {
+  const stack = { getAllConfig: () => Promise.resolve({}) } as unknown as ReadableStack;
+  before(() => void lastOutputs.set(stack, {}));
+
+  it('must be built first', () => assert.rejects(clusterAccess(stack, production()), /Build the cluster first/));
+
+  it('must finish its adoption with the release that the nodes run', () => {
+    const config = production();
+    Object.assign(config.adopted.nodes, { 'k8s-work-1': {} });
+    return assert.rejects(clusterAccess(stack, config), /adoption is not finished.*set releases\.active back/);
+  });
+});

@@ -71,6 +71,7 @@ function membership(kind: 'ha' | 'replication', limit: number, cause: RegExp): W
     world.onSession = ({ proxmox }) =>
       Object.assign(proxmox.memberships, {
         read: () => Promise.resolve(remains() ? saved : {}),
+        readAll: ([vmId]: number[]) => Promise.resolve(new Map([[vmId, remains() ? saved : {}]])),
         isManaged: () => Promise.resolve(kind === 'ha' && remains()),
         end: () => Promise.resolve(void (isEnding = true)),
       });

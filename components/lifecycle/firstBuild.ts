@@ -10,7 +10,7 @@ export class Mark extends OwnResource {
   declare readonly isSet: pulumi.Output<boolean>;
 
   constructor(name: string, isSet: pulumi.Input<boolean>, opts: pulumi.CustomResourceOptions) {
-    super('markProvider()', 'Mark', name, { isSet }, opts);
+    super('markProvider()', 'Mark', name, { isSet }, opts, '/lifecycle/markProvider');
   }
 }
 

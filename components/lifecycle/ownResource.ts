@@ -6,9 +6,19 @@ import * as pulumi from '@pulumi/pulumi';
  * class also serializes the provider's code, and loads the TypeScript compiler for it in every update.
  */
 export class OwnResource extends pulumi.CustomResource {
-  /** @param provider call of a function in providers.ts. The state keeps it, and a later delete runs it. */
-  constructor(provider: string, type: string, name: string, inputs: object, opts: pulumi.CustomResourceOptions) {
-    const code = `exports.handler = () => require("@prox-ops/operations").${provider};`;
+  /**
+   * @param provider call of a function in providers.ts. The state keeps it, and a later delete runs it.
+   * @param path of that function's module, if the index does not have it. The state keeps that, too.
+   */
+  constructor(
+    provider: string,
+    type: string,
+    name: string,
+    inputs: object,
+    opts: pulumi.CustomResourceOptions,
+    path = '',
+  ) {
+    const code = `exports.handler = () => require("@prox-ops/operations${path}").${provider};`;
     super(typeToken(type), name, { ...inputs, __provider: code }, opts);
   }
 }

@@ -4,7 +4,10 @@ interface Mark {
   isSet: boolean;
 }
 
-/** A fact that only the state has. Once it is set, it stays set until the resource is deleted. */
+/**
+ * A fact that only the state has. Once it is set, it stays set until the resource is deleted.
+ * States store the path of this file and the name of this function, so neither may change.
+ */
 export function markProvider() {
   const outs = ({ isSet }: Mark): { outs: Mark } => ({ outs: { isSet } });
   realProcesses.endWithEngine();

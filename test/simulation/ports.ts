@@ -45,7 +45,12 @@ export function portsOf({ world, backend, file }: Site, process: Process): Ports
     clock,
     deps,
     proxmox: () => proxmox as unknown as ProxmoxClient,
-    talos: () => ({ ...session.talos, secretsOf: () => Promise.resolve('') }) as unknown as TalosCli,
+    talos: () =>
+      ({
+        ...session.talos,
+        secretsOf: () => Promise.resolve(''),
+        links: () => Promise.resolve([]),
+      }) as unknown as TalosCli,
     renderMachine: (config, node) => awake(() => configurationOf(config, node)),
     readAccess: (_stack, config) => awake(() => accessOf(config, world.plan)),
 

@@ -12,6 +12,8 @@ import { type Sources, xfsProfile } from './initramfs.js';
 const KERNEL_ARGUMENTS = [
   // Until it is configured, Talos would ask public name servers and time servers.
   `ip=:::::::${GATEWAY}::${GATEWAY}`,
+  // As for an adopted node whose NICs are called ens18 and ens19.
+  '-net.ifnames',
   // Debian's kernel has no policy for these, and its modules have lost their signatures.
   ...['-selinux', 'apparmor=0', '-module.sig_enforce'],
   // These only save an emulated CPU time.

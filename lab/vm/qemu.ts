@@ -156,9 +156,15 @@ function options({ uuid, memory, disks, macs, cloudInit }: VmDevices): string[] 
         ...(index === 0 ? ['bootindex=100'] : []),
       ].join(','),
     ]),
+    // Proxmox puts the NICs into the slots from 18 on of this bridge, which decides their names.
+    ...['-device', 'i82801b11-bridge,id=pcidmi,bus=pcie.0,addr=0x1e'],
+    ...['-device', 'pci-bridge,id=pci.0,bus=pcidmi,addr=0x1,chassis_nr=1'],
     ...macs.flatMap((mac, index) => [
       ...['-netdev', `tap,id=net${index},ifname=tap${index},script=no,downscript=no`],
-      ...['-device', `virtio-net-pci,netdev=net${index},mac=${mac},romfile=`],
+      ...[
+        '-device',
+        `virtio-net-pci,netdev=net${index},mac=${mac},bus=pci.0,addr=0x${(18 + index).toString(16)},romfile=`,
+      ],
     ]),
   ];
 }

@@ -13,6 +13,8 @@ import { GIB, soon, STAGE, VmNode } from './harness';
 import { ADDRESS, DATA, vmStack } from './stack';
 
 const PHOTO = 'a photo';
+/** After every boot: of a new VM, and of a new installation. */
+const NIC_NAMES = ['ens18', 'ens19'];
 
 // Each test continues with the VM of the one before it.
 describe('a real Talos VM', function () {
@@ -27,6 +29,11 @@ describe('a real Talos VM', function () {
   const schematic = async () => schematicOf(await node.talos.extensions(ADDRESS));
   const swapUuid = async () =>
     (await node.talos.specs(ADDRESS, 'discoveredvolumes')).find(({ name }) => name === 'swap')?.['uuid'];
+
+  async function nicNames(): Promise<(string | undefined)[]> {
+    const links = await node.talos.links(ADDRESS);
+    return node.plan.nics.map((nic) => links.find(({ mac }) => mac === nic.mac.toLowerCase())?.name);
+  }
 
   /** Of the file system, in GiB, rounded up: its own records take some space. */
   async function sizeOf(path: string): Promise<number> {
@@ -45,6 +52,7 @@ describe('a real Talos VM', function () {
     await waitForData(step, true);
     await node.runs();
     assert.equal(await node.shell(`cat ${DATA}/photo`), PHOTO);
+    assert.deepEqual(await nicNames(), NIC_NAMES);
   }
 
   describe('at its first boot', () => {
@@ -68,6 +76,11 @@ describe('a real Talos VM', function () {
         assert.ok(found?.up, `${nic.mac} is not up: ${JSON.stringify(links)}`);
         assert.equal(addresses.find(({ address }) => address === nic.address)?.link, found.name);
       }
+    });
+
+    it('names its NICs after their PCI slots, because the image removes net.ifnames=0', async () => {
+      assert.doesNotMatch(await node.shell('cat /proc/cmdline'), /net\.ifnames/);
+      assert.deepEqual(await nicNames(), NIC_NAMES);
     });
 
     it('mounts the user volume from the data disk, which counts as kept', async () => {

@@ -44,6 +44,7 @@ export function vmStack(): StackConfig {
       endpoint: 'https://192.168.77.11:8006',
       hosts: [{ name: 'pve', memory: 16384, cores: 8, bridges: ['vmbr0'], storages: ['local'] }],
       bridge: 'vmbr0',
+      trunkBridge: 'vmbr0',
       storage: 'local',
       dataStorage: 'local',
       imageStorage: 'local',
@@ -51,14 +52,24 @@ export function vmStack(): StackConfig {
     },
     talos: {
       extensions: { standard: [], gpu: [] },
+      kernelArgs: { standard: ['-net.ifnames'] },
       registryMirrors: Object.fromEntries(MIRRORS.map((name) => [name, [`http://${GATEWAY}:${PORTS.registry}`]])),
       patches: { cluster: PATCHES },
     },
+    networks: { iot: { vlan: 62, subnet: '198.51.100.0/24' } },
     releases: { active: 'a', a: RELEASE },
     roles: {
       controlplane: { cores: 2, memory: 2048, disk: 20, dataDisk: [20, 1] },
       worker: { cores: 2, memory: 2048, disk: 20 },
     },
-    nodes: { 'vm-ctrl-1': { role: 'controlplane', vmId: 101, host: 'pve', address: ADDRESS } },
+    nodes: {
+      'vm-ctrl-1': {
+        role: 'controlplane',
+        vmId: 101,
+        host: 'pve',
+        address: ADDRESS,
+        networks: { iot: '198.51.100.21/24' },
+      },
+    },
   });
 }

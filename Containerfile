@@ -1,5 +1,5 @@
 # The driver and all programs that it needs. Works with a read-only root file system.
-#   target driver  for workflows in the cluster (docs/in-cluster.md)
+#   target driver  for workflows in the cluster (docs/automation.md)
 #   target runner  for jobs of GitHub's self-hosted runner
 # The image has no stack files: prox-ops-project adds them.
 

@@ -12,7 +12,7 @@ config:
     podSubnets: [10.42.0.0/16]
     serviceSubnets: [10.43.0.0/16]
     cni: cilium
-  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: docs/cni.md.
+  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: docs/gitops.md.
   prox-ops:cilium:
     chart: oci://quay.io/cilium/charts/cilium
     version: 1.20.1

@@ -20,7 +20,7 @@ interface Installed {
 export interface NextStep {
   /** v1.12.x */
   releases: string;
-  /** See docs/in-place.md. */
+  /** See docs/upgrade.md. */
   how: 'in place' | 'replaces nodes';
   /** The upgrade that must come first, if any. */
   after?: string;

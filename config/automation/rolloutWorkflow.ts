@@ -40,7 +40,7 @@ export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackCon
     ],
     ['controlPlaneTimeout', timeFor('controlplane', 45), 'Time limit for the control planes. No node is interrupted.'],
     ['workersTimeout', timeFor('worker', 60), 'Time limit for the workers. No node is interrupted.'],
-    ['maxRemediations', `${rollout.maxRemediations}`, 'Most reboots of a node that does not become healthy.'],
+    ['maxRemediations', `${rollout.maxRemediations}`, 'Most reboots of a new machine that does not become Ready.'],
     ['rebootMode', rollout.rebootMode, 'Reboot mode of Talos.'],
   ];
   const storage: [string, string, string][] = linstor
@@ -52,7 +52,7 @@ export function rolloutParameters({ cluster, linstor, nodes, rollout }: StackCon
         ],
         ['linstorNamespace', linstor.namespace, 'Namespace of the controller.'],
         ['linstorControllerSelector', linstor.controllerSelector, 'Label selector of the controller.'],
-        ['linstorStoragePool', linstor.storagePool, 'Storage pool that must be empty before its node is replaced.'],
+        ['linstorStoragePool', linstor.storagePool, 'Storage pool whose replicas move before their disk is deleted.'],
         ['linstorEvacuationTimeout', duration(linstor.evacuationTimeout), 'Timeout to move the replicas of a node.'],
         ['linstorSettleTimeout', duration(linstor.settleTimeout), 'Timeout until all replicas are up to date again.'],
       ]

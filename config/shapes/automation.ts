@@ -76,4 +76,4 @@ export const flux = z
 
 export const automation = z
   .strictObject({ runners: runners.optional(), trigger: trigger.optional(), flux: flux.optional() })
-  .describe('Rollouts that start automatically. See docs/in-cluster.md.');
+  .describe('Rollouts that start automatically. See docs/automation.md.');

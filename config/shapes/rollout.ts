@@ -16,7 +16,11 @@ export const linstor = z
     clientSecret: text
       .optional()
       .describe('Secret in that namespace with the client certificate, for a controller with `apiTLS`.'),
-    storagePool: text.default('lvm-thick').describe('Storage pool that must be empty before its node is replaced.'),
+    storagePool: text
+      .default('lvm-thick')
+      .describe(
+        'Storage pool whose replicas move to other nodes before a node is replaced, unless they are on a data disk that is kept.',
+      ),
     alwaysEvacuate: flag
       .optional()
       .describe('Move the replicas away before each replacement, upgrade and reboot, also from a disk that is kept.'),
@@ -128,7 +132,9 @@ export const rollout = z
       .optional()
       .transform((image) => image ?? pinnedImage('agnhost'))
       .describe('Image of that Job: agnhost, or a copy of it. Default: the one in versions.yaml.'),
-    maxRemediations: whole(0).default(2).describe('Most reboots of a node that does not become healthy.'),
+    maxRemediations: whole(0)
+      .default(2)
+      .describe('How often a new machine is rebooted if its node does not become Ready.'),
     rebootMode: oneOf('default', 'powercycle', 'force').default('powercycle').describe('Reboot mode of Talos.'),
     rollback: oneOf('automatic', 'manual')
       .default('automatic')

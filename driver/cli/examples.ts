@@ -12,7 +12,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   up: [['up', 'build the cluster of the stack file']],
   release: [
     ['release', 'use the pinned releases of Talos and Kubernetes'],
-    ['release v1.13.9 --kubernetes v1.36.3', 'use other ones'],
+    ['release v1.14.8 --kubernetes v1.36.3', 'name the releases yourself'],
   ],
   adopt: [['adopt --dry-run', 'show the stack file of an existing cluster']],
   'config check': [['config check --online', 'also check the privileges of the API token']],

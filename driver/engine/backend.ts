@@ -15,7 +15,7 @@ interface Backend {
 }
 
 const CLOUD = 'https://api.pulumi.com';
-const NEXT = `Next: set PULUMI_BACKEND_URL to file://FOLDER or s3://BUCKET. To move an existing state there: ${packagePath('docs/runbooks/move-state.md')}`;
+const NEXT = `Next: set PULUMI_BACKEND_URL to file://FOLDER or s3://BUCKET. To move an existing state there: ${packagePath('docs/state.md#move-the-state-into-a-bucket')}`;
 
 /** `backend.url` of the project's Pulumi.yaml. */
 export function projectBackend(directory: string): string | undefined {

@@ -8,7 +8,7 @@ import type { PlannedNode } from './plan';
 import { changesSettings } from './settings';
 
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
-const RUNBOOK = `${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`;
+const RUNBOOK = `${packagePath('docs/control-planes.md')}#a-newer-etcd`;
 
 /** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
 export function etcdPathFindings(

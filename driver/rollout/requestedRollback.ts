@@ -55,7 +55,7 @@ export async function rollBackOnRequest(
   const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
   if (action === 'refuse')
     throw new Blocked(
-      `${name} cannot be rolled back: ${reason}. Nothing was changed. See ${packagePath('docs/runbooks/rollback.md')}#a-newer-etcd`,
+      `${name} cannot be rolled back: ${reason}. Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
   const question = `${replaces ? 'Replace' : 'Reinstall'} ${name} with slot ${slot} (Talos ${to}, Kubernetes ${kubernetes}) and keep it there?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;

@@ -154,6 +154,6 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
   return stopped(
     ExitCode.blocked,
     `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in ${packagePath('docs/in-cluster.md')}, or run elsewhere: npx prox-ops roll`,
+      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: npx prox-ops roll`,
   );
 }

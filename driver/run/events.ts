@@ -128,7 +128,7 @@ export const runEvent = z.discriminatedUnion('type', [
         .record(z.string(), z.object({ count: z.number(), bytes: z.number() }))
         .describe('replicas that LINSTOR has to move, by node'),
     })
-    .describe('results of the preflight checks (docs/plan.md); nothing is changed yet'),
+    .describe('results of the preflight checks (docs/checks.md); nothing is changed yet'),
   z.object({ type: z.literal('prepare.started'), resources: z.number() }),
   z.object({ type: z.literal('prepare.finished'), ms }),
   z

@@ -11,7 +11,7 @@ import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, resourcesText } from './resourceWords';
 import { textTable, wrapped } from './table';
 
-/** Version of the output of `prox-ops plan --json` (docs/plan.md). Increase it when the meaning of a field changes. */
+/** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
 
 export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {

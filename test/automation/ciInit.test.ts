@@ -142,7 +142,11 @@ describe('ci init', () => {
   });
 
   const refusals: [string, () => void, RegExp][] = [
-    ['a local state', () => start('file://state'), /expected an S3 bucket.* found file:.*runbooks\/move-state\.md/],
+    [
+      'a local state',
+      () => start('file://state'),
+      /expected an S3 bucket.* found file:.*docs\/state\.md#move-the-state-into-a-bucket/,
+    ],
     ['Pulumi Cloud', () => start('https://api.pulumi.com'), /expected an S3 bucket/],
     ['credentials in the address', () => start('s3://b?endpoint=https://me:hidden@nas'), /^(?!.*hidden).*credentials/],
     ['a folder without Git', () => rmSync(file('.git'), { recursive: true }), /Next: git init/],

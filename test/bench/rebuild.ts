@@ -22,7 +22,7 @@ import {
 import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
 
-const PAGE = join(REPOSITORY, 'docs/runbooks/rebuild.md');
+const PAGE = join(REPOSITORY, 'docs/performance.md');
 const SCRIPT = 'docs:rebuild';
 const PROD = parse(readFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), 'utf8')) as {
   config: { 'prox-ops:nodes': Record<string, unknown> };
@@ -52,7 +52,7 @@ interface Row {
 
 /**
  * Destroys and rebuilds the whole production inventory twice: with an empty etcd and from a snapshot. Prints how long
- * each step took; PROX_OPS_WRITE_DOCS=1 writes that into the runbook.
+ * each step took; PROX_OPS_WRITE_DOCS=1 writes that into docs/performance.md.
  */
 describe('destroying and rebuilding the production cluster of 15 nodes', () => {
   let engine: EngineLab;
@@ -131,7 +131,7 @@ describe('destroying and rebuilding the production cluster of 15 nodes', () => {
     await assertInvariants(engine);
   });
 
-  it('has every step in the timeline of the runbook', () => {
+  it('has every step in the timeline of the manual', () => {
     const text = timeline([...rows.values()]);
     process.stdout.write(`\n${text}\n\n`);
     if (process.env.PROX_OPS_WRITE_DOCS === '1')
@@ -151,8 +151,6 @@ function timeline(rows: Row[]): string {
   const row = (cells: string[]) => `| ${cells.map((text, column) => text.padEnd(widths[column] ?? 0)).join(' | ')} |`;
   const rule = `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |`;
   const [head = [], ...body] = lines;
-  const where =
-    `15 nodes in the lab with durations at their fastest, ${cpus().length} cores (${cpus()[0]?.model ?? 'unknown'}), ` +
-    `${new Date().toISOString().slice(0, 10)}:`;
+  const where = `15 nodes in the lab with durations at their fastest, ${cpus().length} cores (${cpus()[0]?.model ?? 'unknown'}):`;
   return [where, '', row(head), rule, ...body.map(row)].join('\n');
 }

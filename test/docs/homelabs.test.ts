@@ -1,20 +1,18 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { parse } from 'yaml';
 import { inspect } from '../../config/validate';
-import { REPOSITORY } from '../support/stack-files';
+import { section } from '../support/manual';
 
 type Mapping = Record<string, unknown>;
 
-const PAGE = readFileSync(join(REPOSITORY, 'docs/homelabs.md'), 'utf8');
+const PAGE = section('machines.md', 'Example home labs');
 /** Each heading with its stack file. */
-const SECTIONS = [...PAGE.matchAll(/^## (.+)\n[^]*?```yaml\n([^]*?)```/gm)].map(([, name = '', text = '']) => ({
+const SECTIONS = [...PAGE.matchAll(/^### (.+)\n[^]*?```yaml\n([^]*?)```/gm)].map(([, name = '', text = '']) => ({
   name,
   file: parse(text) as Mapping,
 }));
 
-describe('docs/homelabs.md', () => {
+describe('the home labs in docs/machines.md', () => {
   const [common, ...homelabs] = SECTIONS;
 
   it('says where it differs from each home lab', () => {

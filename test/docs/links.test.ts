@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { anchorsOf, withoutCode } from '../support/manual';
 import { REPOSITORY } from '../support/stack-files';
 
 const PAGES = [
@@ -18,7 +19,9 @@ describe('the documentation', () => {
       const links = [...text.matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g)];
       const broken = links.filter(([, file = '', heading]) => {
         const target = file === '' ? page : join(dirname(page), file);
-        return !existsSync(join(REPOSITORY, target)) || (heading !== undefined && !anchors(target).includes(heading));
+        return (
+          !existsSync(join(REPOSITORY, target)) || (heading !== undefined && !anchorsOf(read(target)).includes(heading))
+        );
       });
       assert.deepEqual(
         broken.map(([link]) => link),
@@ -38,20 +41,4 @@ describe('the documentation', () => {
 
 function read(page: string): string {
   return readFileSync(join(REPOSITORY, page), 'utf8');
-}
-
-function withoutCode(text: string): string {
-  return text.replaceAll(/^ *```[\s\S]*?^ *```$/gm, '');
-}
-
-/** The anchors that GitHub gives to the headings of a page. */
-function anchors(page: string): string[] {
-  const headings = [...withoutCode(read(page)).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading);
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\w\s-]/g, '')
-      .trim()
-      .replaceAll(' ', '-'),
-  );
 }

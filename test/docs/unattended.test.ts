@@ -6,14 +6,14 @@ import { readStackFile } from '../../driver/stack/stackFile';
 import { describeCluster, emptyProject } from '../driver/features/backup/sample';
 import { REPOSITORY } from '../support/stack-files';
 
-const PAGE = readFileSync(join(REPOSITORY, 'docs/unattended.md'), 'utf8');
+const PAGE = readFileSync(join(REPOSITORY, 'docs/automation.md'), 'utf8');
 
-describe('docs/unattended.md', function () {
+describe('docs/automation.md', function () {
   const project = emptyProject();
 
   it('has valid parts of a stack file', async () => {
     const found = [];
-    for (const [, yaml = ''] of PAGE.matchAll(/```yaml\n(.*?)```/gs)) {
+    for (const [, yaml = ''] of PAGE.matchAll(/```yaml\n(prox-ops:rollout:\n +(?:windows|silences):.*?)```/gs)) {
       describeCluster(project, yaml.replaceAll(/^(?=.)/gm, '  '));
       const { windows, silences } = (await readStackFile(project.stackFile)).rollout;
       found.push(windows[0]?.duration ?? silences?.service);

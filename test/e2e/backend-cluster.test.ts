@@ -19,7 +19,7 @@ const STATE = `${FOLDER}/.pulumi/stacks/prox-ops/${LAB_STACK}.json`;
 const ADMINISTRATOR = { accessKeyId: 'lab', secretAccessKey: 'only-for-the-lab' };
 const OPERATOR = { accessKeyId: 'operator', secretAccessKey: 'only-for-the-lab-as-well' };
 
-/** The permissions in docs/state-backend.md. */
+/** The permissions in docs/state.md. */
 const NEEDED = {
   bucket: ['s3:ListBucket'],
   objects: ['s3:GetObject', 's3:PutObject', 's3:DeleteObject'],

@@ -40,7 +40,7 @@ describe('a cluster with the access that `init` saved', function () {
     await server.start();
     try {
       const npx = `npx() { shift; "${process.execPath}" "${REPOSITORY}/driver/bin/prox-ops.js" "$@"; }`;
-      const script = [npx, ...blocksOf('move-state.md').map(({ text }) => text)].join('\n');
+      const script = [npx, ...blocksOf('move-state').map(({ text }) => text)].join('\n');
       const { code, output } = await cluster.run('bash', '-euc', script);
       assert.equal(code, 0, output);
       assert.match(output, /nothing to|no node/i);

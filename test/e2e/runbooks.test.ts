@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { editStack, release } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { blocksOf, namedCommands, runbooks, type Block } from '../support/runbooks';
+import { blocksOf, namedCommands, runbooks, type Block, type Runbook } from '../support/runbooks';
 import { NODE, Scenes } from '../support/runbook-scenes';
 import { REPOSITORY } from '../support/stack-files';
 import { assertInvariants } from '../support/invariants';
@@ -11,18 +11,18 @@ const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work
 /** These nodes stay on the first release, so a command for the whole cluster changes only two workers. */
 const KEPT = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-3'];
 /** The first runbook builds the cluster and the last one loses it. Secrets can only be rotated without pending changes. */
-const ORDER = [
-  'build.md',
-  'secrets.md',
-  'rolling-replace.md',
-  'in-place.md',
-  'rollback.md',
-  'troubleshooting.md',
-  'break-glass.md',
-  'rebuild.md',
+const ORDER: Runbook[] = [
+  'build',
+  'secrets',
+  'rolling-replace',
+  'in-place',
+  'rollback',
+  'troubleshooting',
+  'break-glass',
+  'rebuild',
 ];
 /** These runbooks stop machines that no rollout would stop, so the safety monitor is disarmed. */
-const WITHOUT_MONITOR = ['break-glass.md', 'rebuild.md'];
+const WITHOUT_MONITOR: Runbook[] = ['break-glass', 'rebuild'];
 const DRIVER = `"${process.execPath}" "${join(REPOSITORY, 'driver/bin/prox-ops.js')}"`;
 /** Makes `npx prox-ops` run the driver of this repository. */
 const PROLOGUE = `set -euo pipefail\nnpx() { shift; ${DRIVER} "$@"; }\n`;
@@ -45,36 +45,33 @@ describe('the commands of the runbooks, in the lab', () => {
   });
 
   it('include every runbook', () => {
-    // moveState.test.ts and the tests on real nodes run the others, which need a stack of `init`.
-    assert.deepEqual(
-      runbooks().sort(),
-      [...ORDER, 'move-state.md', 'lost-laptop.md', 'lost-disk.md', 'host-reboot.md', 'power-cut.md'].sort(),
-    );
+    // moveState.test.ts runs the other one, which needs a stack of `init`.
+    assert.deepEqual(runbooks().sort(), [...ORDER, 'move-state'].sort());
   });
 
-  for (const file of ORDER) {
-    describe(file, () => {
+  for (const runbook of ORDER) {
+    describe(runbook, () => {
       before(() => {
-        if (WITHOUT_MONITOR.includes(file)) engine.lab.monitor.disarm();
+        if (WITHOUT_MONITOR.includes(runbook)) engine.lab.monitor.disarm();
       });
 
       after(() => scenes.change(''));
 
-      for (const block of blocksOf(file))
+      for (const block of blocksOf(runbook))
         it(title(block), async () => {
           await scenes.change(block.scene);
           const { code, output } = await shell(block);
           assert.equal(code, block.exit, output);
         });
 
-      if (!WITHOUT_MONITOR.includes(file))
+      if (!WITHOUT_MONITOR.includes(runbook))
         it('violated no invariant', async () => {
           await engine.lab.armed();
           await assertInvariants(engine);
         });
 
       it('names only commands and options that exist', async () => {
-        for (const command of namedCommands(file)) await assertExists(command);
+        for (const command of namedCommands(runbook)) await assertExists(command);
       });
     });
   }

@@ -74,7 +74,7 @@ export async function coreApi({ lab }: EngineLab): Promise<CoreV1Api> {
   return config.makeApiClient(CoreV1Api);
 }
 
-/** Deletes and recreates lost volumes through LINSTOR's API, as docs/runbooks/rebuild.md describes. @returns their names */
+/** Deletes and recreates lost volumes through LINSTOR's API, as docs/backup.md describes. @returns their names */
 export async function recreateVolumes({ lab }: EngineLab): Promise<string[]> {
   const { linstor } = lab.parts;
   const definitions = [...linstor.model.cluster.definitions.values()];

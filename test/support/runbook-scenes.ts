@@ -47,7 +47,7 @@ export class Scenes {
     await this.scene(name).begin();
   }
 
-  /** The variables in the runbooks' README. Each export of the secrets gets a new file. */
+  /** The variables that the runbooks' commands use. Each export of the secrets gets a new file. */
   variables(commands: string): Record<string, string> {
     if (commands.includes('secrets export "$COPY"')) this.copies++;
     const { project, lab } = this.engine;

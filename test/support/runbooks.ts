@@ -1,8 +1,19 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { REPOSITORY } from './stack-files';
+import { section, withoutCode } from './manual';
 
-const FOLDER = join(REPOSITORY, 'docs/runbooks');
+/** The procedures of the manual whose `sh` blocks the tests run: the page, then the titles of its sections. */
+export const RUNBOOKS = {
+  build: ['tutorial.md', 'Check a cluster that you want to keep'],
+  secrets: ['state.md', 'Rotate secrets'],
+  'rolling-replace': ['upgrade.md', 'Upgrade to a new release'],
+  'in-place': ['upgrade.md', 'Install a patch release in place', 'Reboot a node', 'Stop, resume or undo a run'],
+  rollback: ['failed-run.md', 'Find out what happened', 'A run was killed', 'The new release is broken'],
+  troubleshooting: ['failed-run.md', 'Common blockers'],
+  'break-glass': ['outages.md', 'Something is down'],
+  rebuild: ['backup.md', 'Rebuild the cluster'],
+  'move-state': ['state.md', 'Move the state into a bucket'],
+} as const;
+
+export type Runbook = keyof typeof RUNBOOKS;
 
 /** A code block of a runbook, run by one shell. */
 export interface Block {
@@ -13,14 +24,13 @@ export interface Block {
   exit: number;
 }
 
-/** File names of the runbooks. */
-export function runbooks(): string[] {
-  return readdirSync(FOLDER).filter((file) => file.endsWith('.md') && file !== 'README.md');
+export function runbooks(): Runbook[] {
+  return Object.keys(RUNBOOKS) as Runbook[];
 }
 
 /** The `sh` blocks of a runbook, in order. */
-export function blocksOf(file: string): Block[] {
-  const text = readFileSync(join(FOLDER, file), 'utf8');
+export function blocksOf(runbook: Runbook): Block[] {
+  const text = textOf(runbook);
   const marks = text.matchAll(/^<!-- lab: (?<scene>.*?) -->$|^```sh(?: exit=(?<exit>\d+))?\n(?<block>[\s\S]*?)^```$/gm);
   let scene = '';
   const blocks: Block[] = [];
@@ -32,7 +42,12 @@ export function blocksOf(file: string): Block[] {
 }
 
 /** Commands in text and tables, like `prox-ops roll --yes` between backticks. */
-export function namedCommands(file: string): string[] {
-  const text = readFileSync(join(FOLDER, file), 'utf8').replaceAll(/^```[\s\S]*?^```$/gm, '');
+export function namedCommands(runbook: Runbook): string[] {
+  const text = withoutCode(textOf(runbook));
   return [...text.matchAll(/`(?:npx )?(prox-ops [^`]+)`/g)].map(([, command = '']) => command);
+}
+
+function textOf(runbook: Runbook): string {
+  const [page, ...titles] = RUNBOOKS[runbook];
+  return titles.map((title) => section(page, title)).join('');
 }

@@ -6,7 +6,7 @@ export interface Schema {
   default?: unknown;
   const?: unknown;
   enum?: unknown[];
-  minimum?: number;
+  minimum?: number | undefined;
   maximum?: number;
   required?: string[];
   properties?: Record<string, Schema>;
@@ -51,14 +51,29 @@ function rows(schema: Schema, path: string): string[][] {
 const MOST_CHOICES = 8;
 
 function typeOf(schema: Schema): string {
-  const { type = 'any', minimum, maximum, items } = schema;
+  const { items } = schema;
   const choices = schema.anyOf ?? schema.oneOf;
-  if (choices) return [...new Set(choices.map(typeOf))].join(' or ');
+  // Ranges would make a choice of types unreadable.
+  if (choices) return [...new Set(choices.map((choice) => typeOf({ ...choice, minimum: undefined })))].join(', or ');
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum && schema.enum.length <= MOST_CHOICES) return schema.enum.map(code).join(', ');
-  if (items) return `list of ${typeOf(items)}`;
-  if (minimum !== undefined) return maximum === undefined ? `${minimum} or more` : `${minimum} to ${maximum}`;
-  return [type].flat().join(' or ').replace('object', 'mapping');
+  if (items?.enum) return `list with any of ${typeOf(items)}`;
+  if (items) return `list of ${plural(items)}${rangeOf(items)}`;
+  return `${namesOf(schema).join(' or ')}${rangeOf(schema)}`;
+}
+
+function plural(items: Schema): string {
+  const names = new Set((items.anyOf ?? items.oneOf ?? [items]).flatMap(namesOf));
+  return [...names].map((name) => `${name}s`).join(' or ');
+}
+
+function namesOf({ type = 'value' }: Schema): string[] {
+  return [type].flat().map((name) => name.replace('object', 'mapping').replace('integer', 'number'));
+}
+
+function rangeOf({ minimum, maximum }: Schema): string {
+  if (minimum === undefined) return '';
+  return maximum === undefined ? `, at least ${minimum}` : ` from ${minimum} to ${maximum}`;
 }
 
 function code(value: unknown): string {

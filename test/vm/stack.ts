@@ -7,7 +7,7 @@ export const ADDRESS = '192.168.77.21';
 export const DATA = '/var/mnt/data';
 
 const MIRRORS = ['registry.k8s.io', 'ghcr.io', 'gcr.io', 'factory.talos.dev'];
-/** The selectors of docs/data-disks.md. */
+/** The selectors of docs/storage.md. */
 const firstDisk = { match: "disk.transport == 'virtio' && !system_disk" };
 const secondDisk = { match: "disk.symlinks.exists(link, link.endsWith('_data2') || link.endsWith('-scsi2'))" };
 const PATCHES = [

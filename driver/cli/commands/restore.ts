@@ -69,7 +69,7 @@ async function keyFor(address: string, hasPassphrase: boolean, options: RestoreO
 function nextText({ machines, open, snapshot }: Restored): string {
   if (machines === 'gone')
     return (
-      `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/runbooks/lost-disk.md')}\n` +
+      `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/backup.md#a-data-disk-is-lost')}\n` +
       'Next: npx prox-ops rebuild, which starts etcd from the archive'
     );
   if (open.length === 0)

@@ -93,7 +93,7 @@ const NEXT_APPLICATIONS = {
   flux: 'Flux now installs them: kubectl get kustomizations --all-namespaces',
   argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
 };
-const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/cni.md')}), then run: npx prox-ops health`;
+const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/gitops.md#the-pod-network')}), then run: npx prox-ops health`;
 const NOT_INSTALLED =
   'the new entries were not installed, because the cluster already exists. A rebuild installs them.';
 const NEXT_HEALTH = 'no node is Ready until a CNI runs. If prox-ops:bootstrap has yours: npx prox-ops health --wait';

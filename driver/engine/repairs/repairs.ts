@@ -8,7 +8,7 @@ import { withBootstrap } from './bootstrap';
 import { type Credentials, withCredentials, withCredentialsOf, withRenewed, withTokenSince } from './credentials';
 
 /*
- * Edits of the state that no update can make. Only this folder calls `changeState`; docs/internals.md lists the edits.
+ * Edits of the state that no update can make. Only this folder calls `changeState`; docs/architecture.md lists the edits.
  * Each is safe to repeat, and throws CommandError when another run holds the stack's lock.
  */
 

@@ -18,7 +18,7 @@ const COMMENTS: Record<string, string> = {
   releases: ' Slot a is the current release. `npx prox-ops release VERSION` adds another one in slot b.',
   roles: ' The hardware of most nodes. `hardware` of a single node has the differences.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
-  addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/add-ons.md')}.`,
+  addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/gitops.md#add-ons')}.`,
   'prox-ops:adopted': ` The machines as they were found. An entry is removed when its node is replaced: ${packagePath('docs/adopt.md')}.`,
 };
 

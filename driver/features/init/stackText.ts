@@ -50,7 +50,7 @@ config:
     gateway: ${network.gateway}
 ${network.vlan === undefined ? '' : `    vlan: ${network.vlan}\n`}    nameservers: [${stack.nameservers.join(', ')}]
     timeServers: [time.cloudflare.com]
-    # The pod network. Change it before the first build: ${packagePath('docs/cni.md')}.
+    # The pod network. Change it before the first build: ${packagePath('docs/gitops.md#the-pod-network')}.
     cni: ${cni}
 ${cni === 'cilium' ? CILIUM : ''}${gitopsText(stack.gitops)}  prox-ops:proxmox:
     endpoint: ${endpoint}
@@ -88,7 +88,7 @@ ${nodeLines(stack, ids.first, addresses).join('\n')}
 `;
 }
 
-const CILIUM = `  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: ${packagePath('docs/cni.md')}.
+const CILIUM = `  # The first build installs this Cilium. After that it belongs to Flux or Argo CD: ${packagePath('docs/gitops.md#the-pod-network')}.
   prox-ops:cilium:
     chart: oci://quay.io/cilium/charts/cilium
     version: 1.20.1

@@ -87,4 +87,4 @@ export function storageLines({ degraded, lost, unknown, nodes }: StorageReport):
   ];
 }
 
-const RESTORE = `Restore it from a backup: ${packagePath('docs/runbooks/rebuild.md')}, 'Volumes that are lost'`;
+const RESTORE = `Restore it from a backup: ${packagePath('docs/backup.md')}, 'Volumes that are lost'`;

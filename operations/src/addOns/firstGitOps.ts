@@ -48,7 +48,7 @@ export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterCont
   if (!(await contents.nodes()).some(isReady))
     throw new Error(
       `${product} needs a Ready node, and there is none. The cluster is built, but has no network yet: install your CNI ` +
-        `(${packagePath('docs/cni.md')}), then run the same command again.`,
+        `(${packagePath('docs/gitops.md#the-pod-network')}), then run the same command again.`,
     );
   for (const kind of INSTALLED_BY[tool]) {
     const [first] = await contents.objects(kind);

@@ -1,7 +1,7 @@
 import { packagePath } from './packagePath';
 
 /** Sections that messages refer to, if the next step needs more than a command. A test checks that they exist. */
-const section = (title: string): string => `${packagePath('docs/runbooks/break-glass.md')}, '${title}'`;
+const section = (title: string): string => `${packagePath('docs/outages.md')}, '${title}'`;
 
 export const DEAD_MACHINE = section('A machine is dead');
 export const DEAD_HOST = section('A Proxmox host is dead');

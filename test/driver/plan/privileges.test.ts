@@ -17,7 +17,7 @@ describe('the privileges of the Proxmox token', () => {
   const production = () => readStackFile(join(REPOSITORY, 'Pulumi.prod.yaml'));
 
   it('are the same in the documentation and in the lab', () => {
-    const text = readFileSync(join(REPOSITORY, 'docs/proxmox-token.md'), 'utf8').replaceAll('\\\n', ' ');
+    const text = readFileSync(join(REPOSITORY, 'docs/tutorial.md'), 'utf8').replaceAll('\\\n', ' ');
     for (const commands of [text, CREATE_TOKEN]) {
       const everywhere = /pveum role add ProxOps --privs "([^"]+)"/.exec(commands)?.[1]?.split(/\s+/) ?? [];
       const from9 = /^pveversion \| grep -q manager\/8 \|\| pveum role modify .* (\S+)$/m.exec(commands)?.[1];

@@ -118,7 +118,7 @@ describe('health checks', () => {
       world.linstor.find('w2').connection_status = 'OFFLINE';
       assert.equal(
         await look('storage'),
-        "fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE (if its machine is dead: docs/runbooks/break-glass.md, 'A machine is dead')",
+        "fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE (if its machine is dead: docs/outages.md, 'A machine is dead')",
       );
     });
 

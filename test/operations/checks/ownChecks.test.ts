@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { parse } from 'yaml';
 import { validate } from '../../../config/validate';
 import { foreignDestinations } from '../../../driver/cli/ci/proposed';
 import { driverRoles } from '../../../operations/src/clients/roles';
 import { join, ownChecks, stepSettings } from '../../../operations/src/index';
+import { section } from '../../support/manual';
 import { production } from '../../support/stack-files';
 import { LivedIn } from '../storage/livedIn';
 
-const examples = /```yaml\n(.*?)```/s.exec(readFileSync('docs/checks.md', 'utf8'))![1]!;
+const examples = /```yaml\n(.*?)```/s.exec(section('checks.md', 'Your own checks'))![1]!;
 const [VELERO, VOLSYNC, ARGO] = parse(examples)['prox-ops:rollout'].checks;
 const stackWith = (...checks: object[]) => validate({ ...production(), rollout: { checks } });
 

@@ -261,7 +261,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       world.linstor.find('w3').flags = ['EVACUATE'];
       await expectStepError(
         leaveTurn('w1'),
-        /satellite w2: OFFLINE \(if its machine is dead: docs\/runbooks/,
+        /satellite w2: OFFLINE \(if its machine is dead: docs\/outages/,
         /satellite w3: EVACUATE/,
       );
     });

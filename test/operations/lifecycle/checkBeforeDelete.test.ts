@@ -145,7 +145,7 @@ describe('gate', () => {
     it('fails if the VM is not listed and its host is offline', async () => {
       world.proxmox.vms.delete(8011);
       world.proxmox.offline.add('pve1');
-      await expectStepError(check(), /the VM is not listed and pve1 is offline.*if it never returns: docs\/runbooks/);
+      await expectStepError(check(), /the VM is not listed and pve1 is offline.*if it never returns: docs\/outages/);
     });
 
     it('fails if the host does not answer', async () => {

@@ -13,7 +13,7 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
     ]);
     world.linstor.find('w2').connection_status = 'OFFLINE';
     assert.deepEqual(await remedies(world), [
-      "start the machine whose satellite is offline; if it is dead: docs/runbooks/break-glass.md, 'A machine is dead'",
+      "start the machine whose satellite is offline; if it is dead: docs/outages.md, 'A machine is dead'",
       'start the machine of w2, or repair its satellite pod',
     ]);
   });

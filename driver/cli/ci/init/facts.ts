@@ -112,7 +112,7 @@ function bucketOf(directory: string): Bucket {
     throw refused(
       'State backend',
       `an S3 bucket, which a job can reach, found ${backend ? shownBackend(backend.url) : 'none'}`,
-      `move the state as ${packagePath('docs/runbooks/move-state.md')} describes`,
+      `move the state as ${packagePath('docs/state.md#move-the-state-into-a-bucket')} describes`,
     );
   if (/[@{}]/.test(`${backend.url}${location.endpoint ?? ''}`))
     throw refused(

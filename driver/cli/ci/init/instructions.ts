@@ -28,8 +28,8 @@ function publicSteps(facts: RepositoryFacts): string[] {
       'delete them: no job needs one.',
     `Protect the branch ${facts.branch}: anyone who can push to it controls the cluster.`,
     'Let the cluster pull what is merged. An https address of a public repository needs no key. Choose one:\n' +
-      `  a timer on another machine: ${packagePath('docs/unattended.md')}\n` +
-      `  Argo, with automation.trigger and rollout.windows: ${packagePath('docs/in-cluster.md')}`,
+      `  a timer on another machine: ${packagePath('docs/automation.md#a-systemd-timer')}\n` +
+      `  Argo, with automation.trigger and rollout.windows: ${packagePath('docs/automation.md#argo')}`,
     renovateStep(facts),
     `Commit the files to ${facts.branch} and push. Pull requests get no plan, so run npx prox-ops plan before you merge one.`,
   ];
@@ -45,7 +45,7 @@ function privateSteps(facts: CiFacts, project: Project): string[] {
       'For another label, set the repository variable ROLLOUT_RUNNER.',
     renovateStep(facts),
     `Commit the files to ${facts.branch} and push. To try the setup: gh workflow run prox-ops-checks.yaml\n` +
-      `Maintenance windows and the rest: ${packagePath('docs/automation.md')}`,
+      `Maintenance windows and the rest: ${packagePath('docs/automation.md#upgrades-by-pull-request')}`,
   ];
 }
 

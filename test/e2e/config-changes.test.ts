@@ -134,7 +134,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
       writeFileSync(PAGE, withGeneratedPart(readFileSync(PAGE, 'utf8'), SCRIPT, tables));
     assert.deepEqual(failures, []);
     assert.equal(generatedPart(readFileSync(PAGE, 'utf8'), SCRIPT), tables);
-  });
+  }).timeout(60 * 60_000);
 
   it('refuses a smaller disk in the preview', async () => {
     change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'hardware'], { disk: 80 }]] });

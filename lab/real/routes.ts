@@ -28,6 +28,13 @@ export interface RealStatus extends Pick<LabStatus, 'failures'> {
   }[];
 }
 
+/** What the lab adds to the answer of `talosctl get`. */
+export interface StandIns {
+  resources: object[];
+  /** The machine's own answer is left out. */
+  only?: true;
+}
+
 export interface RealComposition {
   environment: LabEnvironment;
   board: Board;
@@ -57,9 +64,7 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
     'POST /handmade': ({ spec }) => makeMachines(lab, spec as HandmadeSpec),
     'POST /vm': ({ vmid }) => lab.proxmox.site.vms.find(Number(vmid))?.config,
     'POST /power-cut': ({ node }) => lab.metal.guestPowerOff(machine(node).hardware.vmid),
-    'POST /machine/get': ({ address, kind }) => ({
-      resources: dataDiskResources(machine(address).hardware, String(kind)),
-    }),
+    'POST /machine/get': ({ address, kind }) => standIns(machine(address), String(kind)),
     'POST /machine/reboot': ({ address }) => machine(address).reboot(),
     'POST /machine/shutdown': ({ address }) => machine(address).shutDown(),
     'POST /machine/image': ({ image }) => fleet.installer(String(image)),
@@ -68,6 +73,12 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
       machine(address).reboot();
     },
   };
+}
+
+function standIns({ hardware }: RealMachine, kind: string): StandIns {
+  if (!kind.startsWith('platformmetadata')) return { resources: dataDiskResources(hardware, kind) };
+  const spec = { platform: hardware.metal ? 'metal' : 'nocloud' };
+  return { resources: [{ metadata: { id: 'platformmetadata' }, spec }], only: true };
 }
 
 function status({ fleet, board }: RealComposition): RealStatus {

@@ -3,6 +3,7 @@ import { LabClient } from '../cli/client.js';
 import { LabDirectory } from '../daemon/directory.js';
 import { DEFAULT_NAME } from '../daemon/record.js';
 import { run } from '../../tools/process.js';
+import type { StandIns } from './routes.js';
 
 const TARGET = {
   talosconfig: { type: 'string' },
@@ -21,9 +22,9 @@ async function main(args: string[]): Promise<number> {
   if (real.code !== 0) return real.code ?? 1;
   const lab = LabClient.of(DEFAULT_NAME, new LabDirectory(directory));
   const request = { address: values.nodes, kind, image: values.image ?? pulled };
-  const { resources } = await lab.ask<{ resources?: object[] }>('POST', `/machine/${verb}`, request);
-  if (resources)
-    process.stdout.write(real.stdout + resources.map((one) => `${JSON.stringify(one, undefined, 4)}\n`).join(''));
+  const { resources, only } = await lab.ask<Partial<StandIns>>('POST', `/machine/${verb}`, request);
+  const added = resources?.map((one) => `${JSON.stringify(one, undefined, 4)}\n`).join('');
+  if (added !== undefined) process.stdout.write(only ? added : real.stdout + added);
   return 0;
 }
 

@@ -9,7 +9,7 @@ import { labPatches } from '../../../lab/real/stack-patches';
 import { LabNetwork } from '../../../lab/world/network';
 import { hostname } from '../../support/handmade';
 import { surprises, type Machine, type PlanOutput } from '../../support/unnamed-changes';
-import { eventually, MINUTE, RealLab } from '../harness';
+import { eventually, MINUTE, RealLab, shellOn } from '../harness';
 
 const [OLD, NEW] = RELEASES;
 const VIP = '192.168.77.50';
@@ -39,10 +39,23 @@ function node(name: string, role: HandmadeNode['role'], last: number, link: obje
   };
 }
 
+const VMS = [node('ctrl', 'controlplane', 51, { vip: { ip: VIP } }), node('work', 'worker', 52, {})] as const;
+const WITHOUT_VM: HandmadeNode = {
+  ...node('nuc', 'worker', 53, {}),
+  ...{ vmid: 1, host: '', options: {} },
+  metal: { uuid: '4c4c4544-0000-4000-8000-000000000053', mac: '02:00:00:00:00:53', gateway: GATEWAY, prefix: 24 },
+};
 const SPEC: HandmadeSpec = {
   ...{ clusterName: 'byhand', endpoint: `https://${VIP}:6443`, ...OLD },
-  nodes: [node('ctrl', 'controlplane', 51, { vip: { ip: VIP } }), node('work', 'worker', 52, {})],
+  nodes: [...VMS, WITHOUT_VM],
 };
+
+interface AuditEvent {
+  stage: string;
+  verb: string;
+  requestURI: string;
+  user: { username: string };
+}
 
 describe('a cluster of real nodes that was made with talosctl', function () {
   this.timeout(15 * MINUTE);
@@ -52,12 +65,24 @@ describe('a cluster of real nodes that was made with talosctl', function () {
 
   const talosctl = (...args: string[]): Promise<string> => lab.succeeds('run', 'talosctl', ...args);
 
-  async function machine({ vmid, address }: HandmadeNode): Promise<Machine> {
+  async function machine({ vmid, address, metal }: HandmadeNode): Promise<Machine> {
     const target = ['--talosconfig', talosconfig, '-n', address];
     return {
-      vm: await clientOf(lab.target).ask('POST', '/vm', { vmid }),
+      vm: metal ? {} : await clientOf(lab.target).ask('POST', '/vm', { vmid }),
       configuration: await talosctl('get', 'machineconfig', 'v1alpha1', '-o', 'json', ...target),
     };
+  }
+
+  /** The administrator's requests to the API server so far. */
+  async function audited(): Promise<string[]> {
+    const target = ['--talosconfig', talosconfig, '-n', VMS[0].address];
+    const lines = (await talosctl('read', '/var/log/audit/kube/kube-apiserver.log', ...target)).split('\n');
+    // The last line may be half written.
+    return lines
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as AuditEvent)
+      .filter(({ stage, user }) => stage === 'ResponseComplete' && user.username === 'admin')
+      .map(({ verb, requestURI }) => `${verb} ${requestURI}`);
   }
 
   before(async function () {
@@ -69,27 +94,48 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     talosconfig = await installTalos(talosctl, SPEC, join(kubernetes, 'home'));
     await talosctl('kubeconfig', kubeconfig, '--force', '--talosconfig', talosconfig, '-n', SPEC.nodes[0].address);
     await eventually(
-      () => lab.kubectl('wait', '--for=condition=Ready', 'node/ctrl', 'node/work', '--timeout=60s'),
+      () => lab.kubectl('wait', '--for=condition=Ready', 'node/ctrl', 'node/work', 'node/nuc', '--timeout=60s'),
       100,
     );
     await lab.kubectl('create', 'configmap', 'photos', '--from-literal=since=talosctl');
+    await lab.apply(shellOn('nuc', 'album', 'sleep 100000'));
+    await lab.kubectl('wait', '--for=condition=Available', 'deployment/album', '--timeout=300s');
   });
   after(() => lab?.close());
 
+  it('is inspected with requests that store nothing', async () => {
+    const machines = await Promise.all(SPEC.nodes.map(machine));
+    const { length } = await audited();
+    const output = await lab.proxOps('inspect', '--talosconfig', talosconfig);
+    assert.match(output, /Until nuc is back.*\n +! Deployment default\/album/);
+    const requests = (await audited()).slice(length);
+    assert.ok(
+      requests.some((one) => one.startsWith('list /api/v1/nodes')),
+      requests.join('\n'),
+    );
+    assert.ok(requests.some((one) => one.includes('/eviction')));
+    assert.deepEqual(
+      requests.filter((one) => !/^(get|list) |^create \S+\?dryRun=All$/.test(one)),
+      [],
+    );
+    assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(machines));
+  });
+
   it('is adopted without a change of a VM or a machine configuration', async () => {
     const before = await Promise.all(SPEC.nodes.map(machine));
-    await lab.proxOps('adopt', '--talosconfig', talosconfig, '--image-factory', new LabNetwork(20).imageFactoryUrl);
+    const factory = new LabNetwork(20).imageFactoryUrl;
+    await lab.proxOps('adopt', '--talosconfig', talosconfig, '--image-factory', factory, '--metal', 'nuc');
     await lab.proxOps('up', '--yes');
     // Not deepEqual, which would print the secrets.
     assert.ok(JSON.stringify(await Promise.all(SPEC.nodes.map(machine))) === JSON.stringify(before));
   });
 
-  it('is rolled to a new Talos and Kubernetes, and changes only what the plan names', async () => {
+  it('is rolled to a new release, the node without a VM in place, and changes only what the plan names', async () => {
     await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
     const plan = JSON.parse(await lab.proxOps('plan', '--json')) as PlanOutput;
     const before = await Promise.all(SPEC.nodes.map(async (one) => [one, await machine(one)] as const));
     lab.set('rollout', undefined);
-    await lab.proxOps('roll', '--yes');
+    assert.match(await lab.proxOps('roll', '--yes'), /installing \S+\/metal-installer\//);
     const { items } = await lab.get<V1NodeList>('nodes');
     assert.deepEqual(
       items.map(({ status }) => [

@@ -1,5 +1,8 @@
 import { type Mismatch, mismatchText } from '@prox-ops/operations/runtime/errors';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { withoutSecret } from './secretShapes';
+
+export { counted };
 
 /** One problem in a stack file. */
 export class Problem implements Mismatch {
@@ -62,9 +65,4 @@ export class ConfigError extends Error {
     super(`${counted(problems.length, 'problem')} in the stack's configuration:\n${lines.join('\n')}`);
     this.name = 'ConfigError';
   }
-}
-
-/** 1 problem, 2 problems */
-export function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -15,20 +15,36 @@ export function mismatchText({ expected, found, message }: Mismatch, form: keyof
   return message ?? `${FORMS[form][0]} ${expected}${FORMS[form][1]} ${found}`;
 }
 
+/** Why an action refuses to go on. `expected` and `found` are needed only where JSON shows them. */
+export interface Refusal extends Partial<Mismatch> {
+  /** Whole sentences, with the last full stop: what happened and why. What to do belongs in `remedy`. */
+  message: string;
+  /** Absent: the step's usual one. */
+  remedy?: Remedy | undefined;
+}
+
 /** A safety check failed, so the action stopped. The step undoes its own writes and reports a StepError. */
 export class PreconditionFailed extends Error implements Mismatch {
+  readonly expected: string;
+  readonly found: string;
+  readonly remedy?: Remedy | undefined;
   /** The remedy in words. */
   readonly next: string | undefined;
 
-  /** @param remedy if it differs from the step's usual one. */
-  constructor(
-    readonly expected: string,
-    readonly found: string,
-    readonly remedy?: Remedy,
-  ) {
-    super(mismatchText({ expected, found }, 'check'));
+  constructor(refusal: Refusal);
+  /** For programs of earlier releases. */
+  constructor(expected: string, found: string, remedy?: Remedy);
+  constructor(first: Refusal | string, found = '', remedy?: Remedy) {
+    const refusal: Refusal =
+      typeof first === 'string'
+        ? { message: mismatchText({ expected: first, found }, 'check'), expected: first, found, remedy }
+        : first;
+    super(refusal.message);
     this.name = 'PreconditionFailed';
-    this.next = remedy && remedyText(remedy);
+    this.expected = refusal.expected ?? 'the step to finish';
+    this.found = refusal.found ?? refusal.message;
+    this.remedy = refusal.remedy;
+    this.next = refusal.remedy && remedyText(refusal.remedy);
   }
 }
 

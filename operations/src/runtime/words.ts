@@ -1,0 +1,15 @@
+/** 1 problem, 2 problems. @param many if it is not `one` with an s: `counted(n, 'pod is', 'pods are')`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`;
+}
+
+/** Names within a sentence: a, b and c. Long lists are cut. */
+export function named(names: readonly string[], most = 5): string {
+  const shown = names.length > most ? [...names.slice(0, most), `${names.length - most} more`] : names;
+  return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
+}
+
+/** Ends a text with a full stop, unless it has one. For text of another program, before a further sentence. */
+export function ended(text: string): string {
+  return /[.!?]$/.test(text.trimEnd()) ? text.trimEnd() : `${text.trimEnd()}.`;
+}

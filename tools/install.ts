@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { EXTRA_TOOL_NAMES, type AnyToolName, TOOL_NAMES } from './catalog';
 import { ensureTools } from './ensure';
 import { printProgress } from './progress';
+import { warn } from './print';
 
 /** `node build/tools/install.js DIRECTORY TOOL...` copies tools to a directory. */
 async function main([directory = '', ...names]: string[]): Promise<void> {
@@ -21,6 +22,6 @@ async function main([directory = '', ...names]: string[]): Promise<void> {
 }
 
 main(process.argv.slice(2)).catch((error: unknown) => {
-  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+  warn(error instanceof Error ? error.message : String(error));
   process.exitCode = 1;
 });

@@ -1,3 +1,5 @@
+import { type Output, terminalWidth, wrapped } from './print';
+
 export type Phase = 'waiting' | 'downloading' | 'building';
 
 /** Where a tool came from. */
@@ -22,17 +24,10 @@ export type ToolEvent =
 
 export type ToolReporter = (event: ToolEvent) => void;
 
-/** Where progress is written. */
-export interface ProgressStream {
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-  write(text: string): unknown;
-}
-
 /**
  * Prints progress. On a terminal, it updates one line per tool; in logs and CI, it prints a line for each step.
  */
-export function printProgress(stream: ProgressStream = process.stderr): ToolReporter {
+export function printProgress(stream: Output = process.stderr): ToolReporter {
   const line = new StatusLine(stream);
   return (event) => {
     switch (event.kind) {
@@ -89,7 +84,7 @@ class StatusLine {
   private since = 0;
   private ticker: NodeJS.Timeout | undefined;
 
-  constructor(private readonly stream: ProgressStream) {}
+  constructor(private readonly stream: Output) {}
 
   update(text: string): void {
     if (!this.stream.isTTY) {
@@ -108,7 +103,7 @@ class StatusLine {
     clearInterval(this.ticker);
     this.ticker = undefined;
     this.text = '';
-    this.stream.write(this.stream.isTTY ? `\r\u001b[K${text}\n` : `${text}\n`);
+    this.stream.write(this.stream.isTTY ? `\r\u001b[K${wrapped(text, terminalWidth(this.stream))}\n` : `${text}\n`);
   }
 
   private printOnce(text: string): void {

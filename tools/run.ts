@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { EXTRA_TOOL_NAMES, type AnyToolName, TOOL_NAMES } from './catalog';
 import { ensureTools } from './ensure';
 import { printProgress } from './progress';
+import { warn } from './print';
 
 /** `node build/tools/run.js TOOL ARGS` runs a tool, and installs it first when it is missing. */
 async function main([name = '', ...args]: string[]): Promise<number> {
@@ -21,7 +22,7 @@ main(process.argv.slice(2)).then(
     process.exitCode = code;
   },
   (error: unknown) => {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+    warn(error instanceof Error ? error.message : String(error));
     process.exitCode = 1;
   },
 );

@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { warn } from '../../tools/print';
 import { messageOf } from './exit';
 
 const OWN_FOLDER = '.prox-ops';
@@ -62,16 +63,16 @@ function protect(folder: string, name: string, isPattern: boolean): void {
         isPattern ? name.split('*').map(literal).join('*') : literal(name),
       ];
       if (addLine(root, `/${line.join('/')}`))
-        say(`Added ${shown} to ${relative(process.cwd(), join(root, '.gitignore'))}, to keep secrets out of Git.`);
+        warn(`Added ${shown} to ${relative(process.cwd(), join(root, '.gitignore'))}, to keep secrets out of Git.`);
       if (isIgnored(root, path) === false) throw new Error('a line with "!" in a .gitignore includes it again');
     }
     if (git(root, 'ls-files', '--error-unmatch', '--', `:(${isPattern ? 'glob' : 'literal'})${path}`) === 0)
-      say(
+      warn(
         `Warning: Git already tracks ${shown}, which has secrets. Remove it with git rm --cached. ` +
           'If you have pushed it without encryption, treat these secrets as leaked.',
       );
   } catch (error) {
-    say(`Warning: Git may commit ${shown}, which has secrets: ${messageOf(error)}. Move it out of this folder.`);
+    warn(`Warning: Git may commit ${shown}, which has secrets: ${messageOf(error)}. Move it out of this folder.`);
   }
 }
 
@@ -123,9 +124,4 @@ function git(cwd: string, ...args: string[]): number | null {
   // In a hook of Git, these name the repository of the hook.
   const env = { ...process.env, GIT_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined };
   return spawnSync('git', args, { cwd, env, stdio: 'ignore', timeout: GIT_TIMEOUT }).status;
-}
-
-/** Not on standard output, which may be JSON or the secret itself. */
-function say(text: string): void {
-  process.stderr.write(`${text}\n`);
 }

@@ -1,23 +1,22 @@
 import Table from 'cli-table3';
+import { terminalWidth, unbreakable, wrapped } from '../../tools/print';
 
 type Cell = string | number;
 
 /** A narrower column of wrapped text is hard to read. */
 const NARROWEST = 14;
 
-/** Columns of the terminal. In a pipe, each row stays on one line, for grep. */
-function terminalWidth(): number {
-  return process.stdout.isTTY ? process.stdout.columns || 80 : Infinity;
-}
-
 /** A table that fits the terminal. Long cells wrap between words. If that is not enough, each row becomes a paragraph. */
 export function textTable(head: string[], rows: Cell[][], width = terminalWidth()): string {
   const cells = [head, ...rows].map((row) => row.map(String));
-  const longest = (between: RegExp): number[] =>
+  const longest = (partsOf: (line: string) => string[]): number[] =>
     head.map((_, column) =>
-      Math.max(...cells.flatMap((row) => (row[column] ?? '').split(between)).map(({ length }) => length)),
+      Math.max(...cells.flatMap((row) => (row[column] ?? '').split('\n').flatMap(partsOf)).map(({ length }) => length)),
     );
-  const [widths, words] = [longest(/\n/), longest(/\s/)];
+  const [widths, words] = [
+    longest((line) => [line]),
+    longest((line) => unbreakable(line).map((piece) => piece.trim())),
+  ];
   // The last column of the terminal stays free: the live view cuts a line that fills it.
   for (let excess = widths.reduce((sum, one) => sum + one + 3, 2) - width; excess > 0; excess -= 1) {
     const shrinkable = widths.map((one, column) => (one > Math.max(NARROWEST, words[column] ?? 0) ? one : 0));
@@ -29,7 +28,7 @@ export function textTable(head: string[], rows: Cell[][], width = terminalWidth(
         .join('\n\n');
     widths[shrinkable.indexOf(widest)] = widest - 1;
   }
-  const [titles = [], ...body] = cells.map((row) => row.map((cell, column) => wrapped(cell, widths[column])));
+  const [titles = [], ...body] = cells.map((row) => row.map((cell, column) => wrapped(cell, widths[column], 0)));
   const table = new Table({ head: titles, style: { head: [], border: [], compact: true } });
   table.push(...body);
   return table.toString();
@@ -44,13 +43,4 @@ function paragraph(head: string[], row: string[], width: number): string {
     .join('\n');
 }
 
-/** Breaks lines between words, and never within one, which could be a name to copy. @param indent of further lines. */
-export function wrapped(text: string, width = terminalWidth(), indent = 0): string {
-  let column = 0;
-  return text.replaceAll(/\n| *[^ \n]+/g, (part) => {
-    const fits = part !== '\n' && (column <= indent || column + part.length <= width);
-    const next = fits ? part : ' '.repeat(indent) + part.trimStart();
-    column = (fits ? column : 0) + next.length;
-    return fits ? next : `\n${next}`;
-  });
-}
+export { wrapped };

@@ -1,3 +1,4 @@
+import { warn } from '../../tools/print.js';
 import { runCli } from './run.js';
 
 // Writing to a closed terminal fails. Ignore that, so that the lab is still stopped.
@@ -8,7 +9,7 @@ for (const stream of [process.stdout, process.stderr])
 
 void runCli(process.argv.slice(2), {
   out: (text) => void process.stdout.write(text.endsWith('\n') ? text : `${text}\n`),
-  err: (text) => void process.stderr.write(text),
+  err: warn,
 }).then((exitCode) => {
   process.exitCode = exitCode;
 });

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { ensureTools, printProgress } from '../../tools/index.js';
+import { warn } from '../../tools/print.js';
 import { EXIT, LabError } from '../daemon/errors.js';
 import { installedPlugins } from '../daemon/installed-plugins.js';
 import type { RealLabOptions } from '../daemon/lab.js';
@@ -37,7 +38,7 @@ export async function prepareReal({ name, directory }: Target, options: UpOption
     ...(options.proxmox && { proxmox: options.proxmox }),
     ...(options.plugins === 'installed' && { plugins: installedPlugins(projectDirectory(), process.env) }),
     tools: await ensureTools(['pulumi', 'talosctl', 'kubectl'], { progress: printProgress() }),
-    real: await ensureParts((line) => process.stderr.write(`${line}\n`)),
+    real: await ensureParts(warn),
   };
 }
 

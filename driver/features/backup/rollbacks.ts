@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { z } from 'zod';
 import type { StackConfig } from '../../../config/schema';
+import { warn } from '../../../tools/print';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { messageOf } from '../../run/exit';
@@ -34,11 +35,7 @@ function staysOn(node: string, slot: string): string {
 }
 
 /** Lets a preview see the rollbacks that the next rollout will keep. The stack file is not changed. */
-export async function previewRollbacks(
-  project: Project,
-  stack: StackPlace,
-  report = (message: string): void => void process.stderr.write(`${message}\n`),
-): Promise<void> {
+export async function previewRollbacks(project: Project, stack: StackPlace, report = warn): Promise<void> {
   const noted = await noteOf(project).read();
   if (!noted) return;
   const config = await readStackFile(project.stackFile);

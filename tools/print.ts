@@ -1,0 +1,93 @@
+import { stripVTControlCharacters } from 'node:util';
+
+/** Where text for a person is written. */
+export interface Output {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  write(text: string): unknown;
+}
+
+/** The programs whose commands our messages propose. */
+const PROGRAM =
+  /^\(?(npx|npm|kubectl|talosctl|pulumi|pve(um|sh|sm|sr)|qm|ha-manager|ceph|linstor|flux|helm|sops|age-keygen|openssl|security|git|gh|sudo|export|eval|[A-Z][A-Z0-9_]+=\S*)$/;
+
+/** A sentence continues after a command with one of these words. */
+const PROSE =
+  /^(a|again|and|are|because|before|can|cannot|could|did|does|first|for|from|has|if|in|is|may|on|or|shows|that|the|then|to|was|which|will|with|would|\(\w+)[.,;:]?$/;
+
+/** A word with the spaces before it. Code in backticks counts as one word. */
+const WORD = / *(?:`[^`]*`|[^ ])+/g;
+
+/** Further lines start below the text that follows this: a time, a mark or a number, and a label in its own column. */
+const MARGIN = /^(\d\d:\d\d:\d\d )? *(([-✓✗!?·]|->|\d+\.) )?((\S+ )?\S+ {2,})?/;
+
+/** Rows of a table fit already, and the second half of a comment could not be pasted into a shell. */
+const NEVER_BROKEN = /^ *[#│┌├└]/;
+
+/** Columns of the terminal. In a pipe, each line stays whole, for grep. */
+export function terminalWidth(output: Output = process.stdout): number {
+  return output.isTTY ? output.columns || 80 : Infinity;
+}
+
+/** Prints text for a person, and ends the line. JSON and other data go to the stream directly. */
+export function say(text: string, output: Output = process.stdout): void {
+  if (text !== '') output.write(wrapped(text.endsWith('\n') ? text : `${text}\n`, terminalWidth(output)));
+}
+
+/** Like `say`, on standard error. */
+export function warn(text: string): void {
+  say(text, process.stderr);
+}
+
+/** Prints the result of a command: the data with `--json`, otherwise the text. */
+export function sayResult({ json }: { json?: boolean | undefined }, data: unknown, text: string): void {
+  if (json === true) process.stdout.write(`${JSON.stringify(data, null, 2)}\n`);
+  else say(text);
+}
+
+/**
+ * Breaks lines between words. A command, a path or a URL stays in one piece even if it is too wide, so that it can be copied.
+ * @param indent of further lines. Default: they start below the text of the first line.
+ */
+export function wrapped(text: string, width = terminalWidth(), indent?: number): string {
+  const broken = (line: string): string => {
+    if (widthOf(line) <= width || NEVER_BROKEN.test(line)) return line;
+    const margin = indent ?? Math.min(MARGIN.exec(stripVTControlCharacters(line))?.[0].length ?? 0, width >> 1);
+    let column = 0;
+    const placed = unbreakable(line).map((piece) => {
+      const fits = column <= margin || column + widthOf(piece) <= width;
+      const next = fits ? piece : ' '.repeat(margin) + piece.trimStart();
+      column = (fits ? column : 0) + widthOf(next);
+      return fits ? next : `\n${next}`;
+    });
+    return placed.join('');
+  };
+  return text.split('\n').map(broken).join('\n');
+}
+
+/** The words and commands of a line, each with the spaces before it. */
+export function unbreakable(line: string): string[] {
+  const pieces: string[] = [];
+  let inCommand = false;
+  for (const spaced of line.match(WORD) ?? []) {
+    const word = stripVTControlCharacters(spaced).trimStart();
+    const command: string | undefined = inCommand ? pieces.at(-1) : undefined;
+    const continues: boolean =
+      command !== undefined && (isQuoteOpen(command) || !(PROSE.test(word) || endsClause(command)));
+    pieces.push(continues ? `${pieces.pop()}${spaced}` : spaced);
+    inCommand = continues || PROGRAM.test(word);
+  }
+  return pieces;
+}
+
+function endsClause(command: string): boolean {
+  return /[^\s.][.,;:]$/.test(command);
+}
+
+function isQuoteOpen(command: string): boolean {
+  return /[ =]['"]/.test(command.replaceAll(/(?<!\w)('[^']*'|"[^"]*")/g, 'quoted'));
+}
+
+function widthOf(text: string): number {
+  return stripVTControlCharacters(text).length;
+}

@@ -1,8 +1,8 @@
 import type { ManifestObject } from '@prox-ops/operations/addOns/firstManifest';
-import { notDecrypted } from './patches/expand';
+import { notDecrypted, unreadableAt } from './patches/expand';
 import { readPatchFile } from './patches/patchFiles';
 import { documentsIn, patchJson } from './patches/patchText';
-import { Problem } from './problem';
+import type { Problem } from './problem';
 import { CannotDecrypt, decryptedText, isSopsText } from './reading/sops';
 import { Unreadable } from './reading/textFile';
 import { isMapping, valueAt, type Mapping } from './reading/values';
@@ -67,7 +67,7 @@ export function problemsOfFile(at: PropertyKey[], file: string, read: () => void
   } catch (error) {
     if (error instanceof CannotDecrypt) return { problems: [], undecrypted: [notDecrypted(at, error)] };
     if (!(error instanceof Unreadable)) throw error;
-    return { problems: [new Problem(at, error.expected, `${error.found} (${file})`)], undecrypted: [] };
+    return { problems: [unreadableAt(at, error, file)], undecrypted: [] };
   }
 }
 

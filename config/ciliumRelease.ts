@@ -127,5 +127,13 @@ function missingValue({ path, expected, isRight }: Needed, values: Values, file:
   const value = path.split('.').reduce<unknown>((inner, key) => (isMapping(inner) ? inner[key] : undefined), values);
   if (isRight(value)) return [];
   const found = value === undefined ? 'none' : JSON.stringify(value);
-  return [new Problem(['cilium', 'values'], `${path} in ${file} to be ${expected}`, found)];
+  return [
+    new Problem(
+      ['cilium', 'values'],
+      `${path} in ${file} to be ${expected}`,
+      found,
+      `Cilium would not work, because ${file} ` +
+        `${value === undefined ? `does not set ${path}` : `sets ${path} to ${found}`}. Set it to ${expected}.`,
+    ),
+  ];
 }

@@ -9,14 +9,14 @@ export interface Exception {
   until: string;
 }
 
-/** Whether there is a valid exception for a subject; if not, a hint for the message. */
+/** Whether there is a valid exception for a subject; if not, why not, as part of a sentence. */
 export function excuse(
   exceptions: Exception[] | undefined,
   subject: string,
   today = new Date(),
 ): { excused: true } | { excused: false; hint: string } {
   const found = exceptions?.find((exception) => exception.subject === subject);
-  if (!found) return { excused: false, hint: `no exception for ${subject}` };
+  if (!found) return { excused: false, hint: `there is no exception for ${subject}` };
   // Valid until the end of the last day.
   if (today.toISOString().slice(0, 10) <= found.until) return { excused: true };
   return { excused: false, hint: `the exception of ${found.by} for ${subject} expired on ${found.until}` };

@@ -1,4 +1,4 @@
-import { Advice, type Problem } from './problem';
+import { Problem } from './problem';
 import type { StackConfig } from './schema';
 
 /** A node does not pull a tag again that it has already. */
@@ -8,6 +8,6 @@ export function installersWithoutDigest({ releases }: StackConfig): Problem[] {
     .filter(([, { installer }]) => !installer.includes('@'))
     .map(([variant, { installer }]) => {
       const text = `A new build with the tag of ${installer} changes no node, and a rollback may not find the old one. Add its digest: @sha256:...`;
-      return new Advice(['releases', active, 'images', variant, 'installer'], 'a digest', installer, text);
+      return new Problem(['releases', active, 'images', variant, 'installer'], 'a digest', installer, text);
     });
 }

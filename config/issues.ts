@@ -16,9 +16,20 @@ const TYPES: Record<string, string> = {
 /** Translates a schema issue into our messages. */
 export function problemsOf(issue: z.core.$ZodIssue, raw: unknown): Problem[] {
   const at = issue.path;
-  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(at, key));
+  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyAt(at, key, keysAt(at)));
   if (issue.code === 'invalid_key') return issue.issues.map((inner) => keyProblem(at, inner));
-  return [new Problem(at, withUnit(expectedBy(issue), at), describe(valueAt(raw, at)))];
+  const [expected, found] = [withUnit(expectedBy(issue), at), describe(valueAt(raw, at))];
+  if (expected === NO_VM) return [withoutVm(at, found)];
+  const missing =
+    expected === TYPES['object'] ? 'This section is missing. Add it.' : `This value is missing. Set it to ${expected}.`;
+  return [new Problem(at, expected, found, found === 'nothing' ? missing : undefined)];
+}
+
+const NO_VM = 'none, because a node with `metal` has no VM';
+
+/** A key of a VM on a node that has none. */
+export function withoutVm(at: PropertyKey[], found: string): Problem {
+  return new Problem(at, NO_VM, found, 'This key has no effect, because a node with `metal` has no VM. Remove it.');
 }
 
 const EXAMPLES: Record<Unit, string> = { MiB: '8GiB', GiB: '100GiB', seconds: '10m' };
@@ -43,15 +54,28 @@ function keyProblem(at: PropertyKey[], issue: z.core.$ZodIssue): Problem {
   return new Problem(at, `a key that is ${expectedBy(issue)}`, describe(at.at(-1)));
 }
 
-function unknownKey(at: PropertyKey[], key: string): Problem {
-  return new Problem([...at, key], knownKey(key, keysOf(at.reduce<unknown>(partOf, stackShape))), `'${key}'`);
+function keysAt(at: PropertyKey[]): string[] {
+  return keysOf(at.reduce<unknown>(partOf, stackShape));
 }
 
-/** The expected key, for a message about an unknown one. */
-export function knownKey(key: string, known: string[]): string {
+/** The paths of the keys that the user probably meant, if the issue is about mistyped ones. */
+export function meantKeys(issue: z.core.$ZodIssue): PropertyKey[][] {
+  if (issue.code !== 'unrecognized_keys') return [];
+  return issue.keys.flatMap((key) => meantKey(key, keysAt(issue.path)) ?? []).map((key) => [...issue.path, key]);
+}
+
+/** The known key of which this one is probably a misspelling. */
+export function meantKey(key: string, known: string[]): string | undefined {
   const best = closest(key, known);
-  const near = distance(key, best) <= Math.max(2, key.length / 3);
-  return near ? `a known key (did you mean '${best}'?)` : `one of the keys ${known.join(', ')}`;
+  return distance(key, best) <= Math.max(2, key.length / 3) ? best : undefined;
+}
+
+/** @param at of the mapping that has the key. */
+export function unknownKeyAt(at: PropertyKey[], key: string, known: string[]): Problem {
+  const meant = meantKey(key, known);
+  if (meant === undefined) return new Problem([...at, key], `one of the keys ${known.join(', ')}`, `'${key}'`);
+  const sentence = `There is no key '${key}'. Did you mean '${meant}'?`;
+  return new Problem([...at, key], `a known key (did you mean '${meant}'?)`, `'${key}'`, sentence);
 }
 
 /** A value for a message. */

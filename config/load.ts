@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ciliumRelease, type CiliumRelease } from './ciliumRelease';
 import { savedAccess } from './savedAccess';
 import type { StackConfig } from './schema';
@@ -75,7 +76,15 @@ function gitopsKey(source: pulumi.Config, { gitops }: StackConfig): pulumi.Outpu
   const key = source.getSecret('gitopsKey');
   if (key || gitops?.repository.startsWith('ssh:') !== true) return key;
   const expected = 'the private deploy key of the repository, set with `npx prox-ops secrets set gitopsKey FILE`';
-  throw new ConfigError([new Problem(['gitopsKey'], expected, 'none')]);
+  throw new ConfigError([
+    new Problem(
+      ['gitopsKey'],
+      expected,
+      'none',
+      'The cluster could not read the Git repository, because it uses ssh and there is no deploy key. ' +
+        `Store the private key: ${proxOps('secrets set gitopsKey FILE')}`,
+    ),
+  ]);
 }
 
 /** From the stack's secrets, from the variable that the Proxmox provider reads too, or else as `init` has saved it. */
@@ -86,7 +95,13 @@ function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
   if (PROXMOX_TOKEN.test(fromEnvironment)) return pulumi.secret(fromEnvironment);
   const problem =
     fromEnvironment === ''
-      ? new Problem(['proxmoxToken'], 'this secret, or PROXMOX_VE_API_TOKEN in the environment', 'neither')
+      ? new Problem(
+          ['proxmoxToken'],
+          'this secret, or PROXMOX_VE_API_TOKEN in the environment',
+          'neither',
+          'There is no API token for Proxmox. ' +
+            `Set PROXMOX_VE_API_TOKEN, or store the token: ${proxOps('secrets set proxmoxToken')}`,
+        )
       : new Problem(['proxmoxToken'], 'USER@REALM!ID=SECRET in PROXMOX_VE_API_TOKEN', 'another form');
   throw new ConfigError([problem]);
 }

@@ -13,7 +13,7 @@ export function oldBuild(root: string): string | undefined {
   const built = changedAt(join(root, 'build/tsconfig.driver.tsbuildinfo'));
   const newer = SOURCES.flatMap((path) => files(root, path)).find((path) => changedAt(join(root, path)) > built);
   if (newer === undefined) return undefined;
-  return `build/: expected the compiled program, found that ${newer} changed after the build. Nothing was changed. Next: npm run build`;
+  return `The update would ignore your change of ${newer}, because build/ is older. Nothing was changed. Next: npm run build`;
 }
 
 /** A missing file never changed. */

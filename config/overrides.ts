@@ -26,7 +26,17 @@ export function withSettings(config: StackConfig, settings: Settings | undefined
   const given = SETTABLE.filter((section) => settings[section] !== undefined);
   const absent = given.filter((section) => config[section] === undefined);
   if (absent.length > 0)
-    throw new ConfigError(absent.map((section) => new Problem([section], 'this section, because it is set', 'none')));
+    throw new ConfigError(
+      absent.map(
+        (section) =>
+          new Problem(
+            [section],
+            'this section, because it is set',
+            'none',
+            `The stack file has no section ${section}, so there is no setting to change.`,
+          ),
+      ),
+    );
   const changed = given.map((section) => [section, overridden({ ...config[section] }, { ...settings[section] })]);
   return validate({ ...config, ...(Object.fromEntries(changed) as object) }, undefined, { decrypted: true });
 }
@@ -47,7 +57,15 @@ export function withSlots(config: StackConfig, slots: RunContext['slots']): Stac
   const nodes = { ...config.nodes };
   for (const [name, release] of Object.entries(slots)) {
     const node = nodes[name];
-    if (!node) throw new ConfigError([new Problem(['nodes', name], 'a node, because this run changes it', 'none')]);
+    if (!node)
+      throw new ConfigError([
+        new Problem(
+          ['nodes', name],
+          'a node, because this run changes it',
+          'none',
+          `This run changes ${name}, but the stack file has no such node. Add it again.`,
+        ),
+      ]);
     nodes[name] = { ...node, release };
   }
   return validate({ ...config, nodes }, undefined, { decrypted: true });

@@ -43,8 +43,7 @@ export function pinsFile(from: string = __dirname): string {
   for (let folder = from; ; folder = dirname(folder)) {
     const file = join(folder, PINS_FILE);
     if (existsSync(file)) return file;
-    if (dirname(folder) === folder)
-      throw new PinsError(from, [`expected ${PINS_FILE} here or in a parent folder, found none`]);
+    if (dirname(folder) === folder) throw new PinsError(from, [`There is no ${PINS_FILE} here or in a parent folder.`]);
   }
 }
 
@@ -103,7 +102,7 @@ function problems(issue: z.core.$ZodIssue, raw: unknown): string[] {
   const at = (text: string) => (where === '' ? text : `${where}: ${text}`);
   switch (issue.code) {
     case 'unrecognized_keys':
-      return issue.keys.map((key) => at(`expected no other key here, found '${key}'`));
+      return issue.keys.map((key) => at(`There is no key '${key}'.`));
     case 'invalid_key':
       return issue.issues.map(({ message }) => at(`${message}, found '${String(issue.path.at(-1))}'`));
     case 'invalid_type':

@@ -4,22 +4,26 @@ import { withoutSecret } from './secretShapes';
 
 export { counted };
 
-/** One problem in a stack file. */
+/** One problem in a stack file, or a warning about a valid one. */
 export class Problem implements Mismatch {
   readonly expected: string;
   readonly found: string;
+  readonly sentence: string | undefined;
 
   /**
    * @param at path of keys in the stack's configuration, without the namespace.
-   * @param expected and @param found complete 'expected ..., found ...'. Secrets in them are replaced.
+   * @param expected and @param found complete 'expected ..., found ...', which is the message for a wrong value.
+   * @param sentence the message for anything else: the consequence, the cause and what to do. Secrets are replaced in all three.
    */
   constructor(
     readonly at: PropertyKey[],
     expected: string,
     found: string,
+    sentence?: string,
   ) {
     this.expected = withoutSecret(expected);
     this.found = withoutSecret(found);
+    this.sentence = sentence && withoutSecret(sentence);
   }
 
   /** `nodes.k8s-ctrl-1.vmId`. Keys with dots are in brackets. */
@@ -33,30 +37,16 @@ export class Problem implements Mismatch {
   }
 
   get message(): string {
-    return mismatchText({ expected: this.expected, found: this.found });
+    return this.sentence ?? mismatchText({ expected: this.expected, found: this.found });
   }
 
   toJSON(): object {
-    const { path, expected, found } = this;
-    return { path, expected, found };
+    const { path, expected, found, message } = this;
+    return { path, expected, found, message };
   }
 }
 
-/** A warning about a valid stack file, in sentences. JSON has `expected` and `found`, too. */
-export class Advice extends Problem {
-  constructor(
-    at: PropertyKey[],
-    expected: string,
-    found: string,
-    private readonly text: string,
-  ) {
-    super(at, expected, found);
-  }
-
-  override get message(): string {
-    return withoutSecret(this.text);
-  }
-}
+export { Problem as Advice };
 
 /** All problems of a stack file. It is thrown before anything is changed. */
 export class ConfigError extends Error {

@@ -55,9 +55,9 @@ export function pathProblem(what: string, from: string, to: string): string | un
   const difference = differenceBetween(from, to);
   const minors = semver.minor(to) - semver.minor(from);
   if (difference === 'minor' && minors > 1)
-    return `${what} ${from} -> ${to}: expected one minor at a time, ${minorOf(from, 1)}.x first`;
+    return `${what} ${from} -> ${to} skips a minor release, so upgrade to ${minorOf(from, 1)}.x first`;
   if (difference === 'major' && (semver.major(to) !== semver.major(from) + 1 || semver.minor(to) !== 0))
-    return `${what} ${from} -> ${to}: expected the first minor of the next major, v${semver.major(from) + 1}.0.x`;
+    return `${what} ${from} -> ${to} skips the start of the next major release, so upgrade to v${semver.major(from) + 1}.0.x first`;
   return undefined;
 }
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { isDeepStrictEqual } from 'node:util';
-import { problemsOf } from './issues';
+import { meantKeys, problemsOf } from './issues';
 import { NO_PROXMOX, NO_ROLES } from './metal';
 import { ConfigError, Problem } from './problem';
 import { expandPatches, type Expanded } from './patches/expand';
@@ -67,7 +67,10 @@ function inspectClean(raw: Raw, secrets: Problem[]): Inspected {
     return { config: parsed.data, problems: [...secrets, ...broken] };
   }
   const shape = parsed.error.issues.flatMap((issue) => problemsOf(issue, raw));
-  return { problems: [...shape, ...secrets, ...problemsOfValidParts(raw)] };
+  // A mistyped key is the only cause of whatever is said about the absence of the right one.
+  const absent = parsed.error.issues.flatMap(meantKeys).filter((at) => valueAt(raw, at) === undefined);
+  const problems = [...shape, ...secrets, ...problemsOfValidParts(raw)];
+  return { problems: problems.filter(({ at }) => !absent.some((meant) => isDeepStrictEqual(meant, at))) };
 }
 
 /** Which keys are required depends on the nodes that have a VM. */
@@ -136,7 +139,9 @@ function lenient(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknow
 export function plainSecrets(value: unknown, at: PropertyKey[]): Problem[] {
   if (typeof value === 'string') {
     const what = secretShape(value);
-    return what === undefined ? [] : [new Problem(at, 'no secret in plain text', `what looks like ${what}`)];
+    if (what === undefined) return [];
+    const sentence = `This looks like ${what}, and anyone who can read the file could use it. Encrypt it, or remove it.`;
+    return [new Problem(at, 'no secret in plain text', `what looks like ${what}`, sentence)];
   }
   if (value === null || typeof value !== 'object') return [];
   return Object.entries(value).flatMap(([key, inner]) => plainSecrets(inner, [...at, key]));

@@ -1,4 +1,5 @@
 import { Cron } from 'croner';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { StackConfig } from './schema';
 
 export type MaintenanceWindow = StackConfig['rollout']['windows'][number];
@@ -23,7 +24,7 @@ function cronOf({ cron, timeZone }: Pick<MaintenanceWindow, 'cron' | 'timeZone'>
 export function cronProblem(cron: string): string | undefined {
   const fields = cron.trim().split(/\s+/).length;
   // The library also takes seconds, years and dates. With a sixth field, each of the others would mean something else.
-  if (fields !== 5 && !cron.startsWith('@')) return `${fields} field(s)`;
+  if (fields !== 5 && !cron.startsWith('@')) return counted(fields, 'field');
   if (cron.includes(':')) return 'a time with a colon';
   try {
     return cronOf({ cron, timeZone: 'UTC' }).nextRun() ? undefined : 'a date that never comes';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Advice, type Problem } from '../problem';
+import { Problem } from '../problem';
 import { isMapping, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { inLayers, isDeletedAfter, isDeletion, listOf, type Layer } from './layers';
@@ -48,7 +48,7 @@ function joinedList(at: PropertyKey[], name: string, ours: unknown[], theirs: un
   const source = key === undefined ? 'prox-ops writes' : `comes from ${key}`;
   const remedy = key === undefined ? '' : key === 'cluster.subnet' ? DELETE_FIRST : ` Move your entries to ${key}.`;
   const text = `The nodes use ${entries} first, because Talos adds this list to the one that ${source}.${remedy}`;
-  return [new Advice(at, 'a list that prox-ops does not write', `one that Talos adds to ${entries}`, text)];
+  return [new Problem(at, 'a list that prox-ops does not write', `one that Talos adds to ${entries}`, text)];
 }
 
 /** Further modules work. The kernel loads each one only once. */
@@ -64,7 +64,7 @@ function repeatedModules(at: PropertyKey[], ours: unknown[], theirs: unknown[], 
   const text =
     `prox-ops loads ${names} too, with other parameters, and only one of the two entries takes effect. ` +
     'Remove it from this patch, and set the parameters in talos.kernelModules or talos.kernelArgs.';
-  return [new Advice(at, 'modules that prox-ops does not load', names, text)];
+  return [new Problem(at, 'modules that prox-ops does not load', names, text)];
 }
 
 function listsOf(patch: object): [setting: string[], entries: unknown[]][] {

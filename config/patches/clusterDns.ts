@@ -1,5 +1,5 @@
 import { patchesOf } from '../bootConfiguration';
-import { Advice, type Problem } from '../problem';
+import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
 import { nodesOf } from '../rules/rule';
 import type { StackConfig } from '../schema';
@@ -20,5 +20,5 @@ export function missingDns(config: StackConfig): Problem[] {
   const text =
     'After a first build or a rebuild, Flux or Argo CD cannot reach the repository, because a patch turns CoreDNS off. ' +
     'Add the chart of CoreDNS to prox-ops:bootstrap.';
-  return [new Advice(['gitops'], 'DNS before the GitOps tool', 'cluster.coreDNS.disabled in a patch', text)];
+  return [new Problem(['gitops'], 'DNS before the GitOps tool', 'cluster.coreDNS.disabled in a patch', text)];
 }

@@ -1,4 +1,4 @@
-import { Advice, Problem } from '../problem';
+import { Problem } from '../problem';
 import { CannotDecrypt, decryptedText, isSopsText, withoutDecrypted } from '../reading/sops';
 import { Unreadable } from '../reading/textFile';
 import { isMapping, mapping, valueAt, type Mapping } from '../reading/values';
@@ -13,6 +13,8 @@ export interface Expanded {
   encryptedFiles: string[];
   /** The encrypted patches that were left out, because this machine lacks sops or the key. */
   undecrypted: Problem[];
+  /** Patch files without settings. They are no problem, because earlier releases accepted them. */
+  empty: Problem[];
   /** Moves a problem of an expanded patch to the entry that it came from. */
   asWritten: (problem: Problem) => Problem;
 }
@@ -33,6 +35,7 @@ export function patchLists({ talos, nodes }: { talos?: unknown; nodes?: unknown 
 export function expandPatches(stack: Mapping, directory: string | undefined, decrypts = false): Expanded {
   const problems: Problem[] = [];
   const undecrypted: Problem[] = [];
+  const empty: Problem[] = [];
   const files = new Set<string>();
   const encrypted = new Set<string>();
   const read = (file: string): string => {
@@ -52,32 +55,48 @@ export function expandPatches(stack: Mapping, directory: string | undefined, dec
       if (file !== undefined && isInProject(file)) files.add(file);
       try {
         const content = file === undefined ? entry : read(file);
-        for (const document of typeof content === 'string' ? documentsIn(content) : [content]) {
+        const documents = typeof content === 'string' ? documentsIn(content) : [content];
+        const wasRead = file !== undefined && directory !== undefined && !encrypted.has(file);
+        if (wasRead && documents.length === 0) empty.push(emptyFile([...at, index], file));
+        for (const document of documents) {
           origins.set([...at, patches.length].join(' '), { index, file });
           patches.push(patchFrom(document));
         }
       } catch (error) {
         if (error instanceof CannotDecrypt) undecrypted.push(notDecrypted([...at, index], error));
-        else if (error instanceof Unreadable)
-          problems.push(new Problem([...at, index], error.expected, withFile(error.found, file)));
+        else if (error instanceof Unreadable) problems.push(unreadableAt([...at, index], error, file));
         else throw error;
       }
     }
     mapping(valueAt(stack, at.slice(0, 2)))[at[2] ?? ''] = patches;
   }
   const asWritten = (problem: Problem): Problem => {
-    const { at, expected, found } = problem;
+    const { at, expected, found, sentence } = problem;
     const origin = origins.get(at.slice(0, 4).join(' '));
     if (!origin) return problem;
     const shown = (text: string): string => (encrypted.has(origin.file ?? '') ? withoutDecrypted(text) : text);
     const parts = [at.with(3, origin.index), shown(expected), withFile(shown(found), origin.file)] as const;
-    return problem instanceof Advice ? new Advice(...parts, shown(problem.message)) : new Problem(...parts);
+    return new Problem(...parts, sentence && inFile(shown(sentence), origin.file));
   };
-  return { problems, files: [...files].sort(), encryptedFiles: [...encrypted].sort(), undecrypted, asWritten };
+  return { problems, files: [...files].sort(), encryptedFiles: [...encrypted].sort(), undecrypted, empty, asWritten };
 }
 
 export function notDecrypted(at: PropertyKey[], { message }: CannotDecrypt): Problem {
-  return new Advice(at, 'sops and the key of an encrypted file', 'not both', message);
+  return new Problem(at, 'sops and the key of an encrypted file', 'not both', message);
+}
+
+/** What is wrong with a file or a text, as a problem at this place of the stack file. */
+export function unreadableAt(at: PropertyKey[], { expected, found, sentence }: Unreadable, file?: string): Problem {
+  return new Problem(at, expected, withFile(found, file), sentence && inFile(sentence, file));
+}
+
+function emptyFile(at: PropertyKey[], file: string): Problem {
+  const sentence = `${file} changes nothing, because it has no settings. Fill it, or remove it from this list.`;
+  return new Problem(at, 'a patch', `an empty file (${file})`, sentence);
+}
+
+function inFile(sentence: string, file: string | undefined): string {
+  return file === undefined ? sentence : `${file}: ${sentence}`;
 }
 
 function withFile(found: string, file: string | undefined): string {
@@ -89,6 +108,8 @@ function patchFrom(document: unknown): Mapping {
     throw new Unreadable(
       'a strategic merge patch',
       'a JSON 6902 patch. Write the settings as in a machine configuration, and `$patch: delete` to remove one',
+      'This is a JSON 6902 patch, but prox-ops takes only strategic merge patches. ' +
+        'Write the settings as in a machine configuration, and `$patch: delete` to remove one.',
     );
   if (isMapping(document)) return canonical(document) as Mapping;
   const found = Array.isArray(document) ? 'a list' : 'none of these';

@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { Problem } from '../problem';
 import { nodesOf } from '../rules/rule';
 import type { StackConfig } from '../schema';
@@ -18,6 +19,14 @@ export function unconfiguredExtensions(config: StackConfig): Problem[] {
       .filter((name) => !configured.some(([other]) => other === name));
     if (names.length === 0) return [];
     const found = `none for ${names.join(', ')}: Talos waits for it, and never finishes its boot`;
-    return [new Problem(['talos', 'extensions'], `a patch with an ExtensionServiceConfig named ${service}`, found)];
+    return [
+      new Problem(
+        ['talos', 'extensions'],
+        `a patch with an ExtensionServiceConfig named ${service}`,
+        found,
+        `Talos would never finish its boot on ${named(names)}, because the extension ${service} waits for ` +
+          `its settings. Add a patch with an ExtensionServiceConfig named ${service}.`,
+      ),
+    ];
   });
 }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { addressNumber, familyOf } from '../ip';
 import type { NodePlan } from '../plan';
-import { Advice, type Problem } from '../problem';
+import { Problem } from '../problem';
 import { mapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { inLayers, isDeletedAfter, isDeletion, listOf, type Layer } from './layers';
@@ -42,7 +42,7 @@ function repeatedIn(layers: Layer[], node: NodePlan): Problem[] {
     const text =
       `The network of ${node.name} may not work, because this patch ${what}. prox-ops always configures the NICs itself. ` +
       "Remove that from the patch, and use the node's address and networks, cluster.gateway, cluster.vip or cluster.dhcp.";
-    return [new Advice(at, 'settings that prox-ops does not write for a NIC', `a patch that ${what}`, text)];
+    return [new Problem(at, 'settings that prox-ops does not write for a NIC', `a patch that ${what}`, text)];
   });
 }
 

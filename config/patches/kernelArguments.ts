@@ -1,6 +1,6 @@
 import { onlyVms } from '../metal';
 import { hasPredictableNames, PREDICTABLE_NAMES } from '../nicNames';
-import { Advice, type Problem } from '../problem';
+import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { listOf } from './layers';
@@ -27,12 +27,12 @@ function onlyForInstaller({ at, patch }: Received, inImage: string[], key: strin
   if (missing.every((one) => one === 'net.ifnames=0' && !hasPredictableNames(inImage))) return [];
   // An argument may have a token, so none is shown.
   const text = `A new VM does not get these kernel arguments, because it boots an image and runs no installer. Add them to ${key}.`;
-  return [new Advice([...at, ...EXTRA_ARGUMENTS], `arguments that ${key} has, too`, 'others', text)];
+  return [new Problem([...at, ...EXTRA_ARGUMENTS], `arguments that ${key} has, too`, 'others', text)];
 }
 
 function absentName({ at, patch }: Received, inImage: string[], key: string): Problem[] {
   const [name] = BY_SLOT.exec(JSON.stringify(patch)) ?? [];
   if (name === undefined || hasPredictableNames(inImage)) return [];
   const text = `This patch names the NIC ${name}, but a new VM calls its NICs eth0, eth1 and so on. Add ${PREDICTABLE_NAMES} to ${key}, or select the NIC by its MAC.`;
-  return [new Advice(at, 'the name of a NIC that a new VM has', name, text)];
+  return [new Problem(at, 'the name of a NIC that a new VM has', name, text)];
 }

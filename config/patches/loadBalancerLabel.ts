@@ -1,5 +1,5 @@
 import { runsPodsOnControlPlanes } from '../machinePatches';
-import { Advice, type Problem } from '../problem';
+import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { inLayers, isDeletedAfter } from './layers';
 
@@ -11,7 +11,7 @@ export function loadBalancerLabel(config: StackConfig): Problem[] {
   const text =
     `The control planes run pods, but MetalLB announces no address from them, because Talos gives them the label ${LABEL}. ` +
     `If you use MetalLB, add this patch: { machine: { nodeLabels: { ${LABEL}: { $patch: delete } } } }`;
-  const advice = new Advice(
+  const advice = new Problem(
     ['talos', 'patches', 'controlplane'],
     `a patch that deletes the label ${LABEL}`,
     'none',

@@ -19,7 +19,15 @@ function overwrittenIn(layers: Layer[]): Problem[] {
         const wanted = valueAt(patch, setting);
         if (wanted === undefined || [patchJson(value), value].includes(patchJson(wanted))) return [];
         const ignored = `one that prox-ops overwrites with ${patchJson(value)}`;
-        return [new Problem([...at, ...setting], 'a setting that a patch can change', ignored)];
+        return [
+          new Problem(
+            [...at, ...setting],
+            'a setting that a patch can change',
+            ignored,
+            `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. ` +
+              'Remove it from the patch.',
+          ),
+        ];
       });
   });
 }

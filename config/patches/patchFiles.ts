@@ -22,6 +22,11 @@ export function isInProject(file: string): boolean {
 export function readPatchFile(directory: string, file: string, what = 'a patch file'): string {
   const path = join(directory, file);
   if (!isInProject(file) || (existsSync(path) && !isInProject(relative(realpathSync(directory), realpathSync(path)))))
-    throw new Unreadable('a relative path within the folder of the stack file', 'a path or link that leaves it');
+    throw new Unreadable(
+      'a relative path within the folder of the stack file',
+      'a path or link that leaves it',
+      'This file is outside the folder of the stack file, so a backup would not contain it. ' +
+        'Move it there, and use a relative path.',
+    );
   return readTextFile(path, what, LARGEST);
 }

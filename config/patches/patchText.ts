@@ -54,7 +54,12 @@ export function documentsIn(text: string): unknown[] {
       try {
         return contentOf(document);
       } catch {
-        throw new Unreadable('aliases and merge keys that can be resolved', 'others');
+        throw new Unreadable(
+          'aliases and merge keys that can be resolved',
+          'others',
+          'An alias (*) or a merge key (<<) in this YAML cannot be resolved. ' +
+            'Check that its anchor (&) comes first, in the same document.',
+        );
       }
     })
     .filter((content) => content !== null);

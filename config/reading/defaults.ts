@@ -6,14 +6,22 @@ interface Default {
   key: string;
   /** For the reference and for editors. */
   text: string;
+  /** The key that it is a copy of. If that one is missing too, only that one is reported. */
+  from?: string;
   /** Undefined if this file must have the key. */
   of: (section: Mapping, whole: Mapping) => unknown;
 }
 
 /** Defaults that depend on other keys. The shapes require these keys, so that the configuration always has them. */
 export const DEFAULTS: Default[] = [
-  { section: 'cluster', key: 'nameservers', text: 'the gateway', of: ({ gateway }) => gateway && [gateway] },
-  { section: 'proxmox', key: 'dataStorage', text: '`storage`', of: ({ storage }) => storage },
+  {
+    section: 'cluster',
+    key: 'nameservers',
+    text: 'the gateway',
+    from: 'gateway',
+    of: ({ gateway }) => gateway && [gateway],
+  },
+  { section: 'proxmox', key: 'dataStorage', text: '`storage`', from: 'storage', of: ({ storage }) => storage },
   {
     section: 'releases',
     key: 'active',
@@ -33,11 +41,11 @@ export const DEFAULTS: Default[] = [
 
 /** @returns whether a problem is that of a default, and only repeats one of the keys that were typed. */
 export function addDefaults(whole: Mapping): (problem: Problem, all: Problem[]) => boolean {
-  const added = DEFAULTS.filter(({ section, key, of }) => {
+  const added = DEFAULTS.filter(({ section, key, from, of }) => {
     const values = whole[section];
     if (!isMapping(values) || (values[key] ?? null) !== null) return false;
     values[key] = of(values, whole);
-    return values[key] !== undefined;
+    return values[key] !== undefined || from !== undefined;
   });
   const isAdded = ({ at }: Problem): boolean => added.some(({ section, key }) => at[0] === section && at[1] === key);
   return (problem, all) => isAdded(problem) && all.some((other) => !isAdded(other) && other.at[0] === problem.at[0]);

@@ -72,7 +72,11 @@ function runSops(file: string, directory: string): string {
     throw cannot('the program sops is not on PATH. Install it from https://getsops.io');
   if (status === NO_KEY) throw cannot('sops has no key for it. For an age key, set SOPS_AGE_KEY_FILE or SOPS_AGE_KEY');
   if (status === null) throw cannot(`sops did not finish. ${why}`);
-  throw new Unreadable('a file that sops can decrypt', `one that is damaged, or was edited without sops. ${why}`);
+  throw new Unreadable(
+    'a file that sops can decrypt',
+    `one that is damaged, or was edited without sops. ${why}`,
+    `sops cannot decrypt this file, because it is damaged or was edited without sops. ${why}.`,
+  );
 }
 
 function contentsOf(text: string): unknown[] {

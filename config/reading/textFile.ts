@@ -9,8 +9,9 @@ export class Unreadable extends Error {
   constructor(
     readonly expected: string,
     readonly found: string,
+    readonly sentence?: string,
   ) {
-    super(mismatchText({ expected, found }));
+    super(sentence ?? mismatchText({ expected, found }));
   }
 }
 

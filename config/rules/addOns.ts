@@ -1,6 +1,7 @@
 import { normalize } from 'node:path';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
+import { named } from '@prox-ops/operations/runtime/words';
 import { isInProject } from '../patches/patchFiles';
 import { Problem } from '../problem';
 import type { BootstrapEntry } from '../shapes/bootstrap';
@@ -11,12 +12,28 @@ export const ADD_ON_RULES: Rule[] = [
   // Chart of the first Cilium.
   rule(['cluster', 'cilium'], ({ cluster, cilium }) => {
     if (cluster.cni !== 'cilium' || cilium) return [];
-    return [new Problem(['cilium'], 'chart and values, because cluster.cni is cilium', 'none')];
+    return [
+      new Problem(
+        ['cilium'],
+        'chart and values, because cluster.cni is cilium',
+        'none',
+        'The cluster would have no pod network, because cluster.cni is cilium and prox-ops:cilium is missing. ' +
+          'Add it, with chart and values.',
+      ),
+    ];
   }),
 
   rule(['cilium'], ({ cilium }) => {
     if (cilium?.chart.startsWith('oci://') !== true || cilium.version !== undefined) return [];
-    return [new Problem(['cilium', 'version'], 'a version, because the chart comes from a registry', 'none')];
+    return [
+      new Problem(
+        ['cilium', 'version'],
+        'a version, because the chart comes from a registry',
+        'none',
+        'The chart comes from a registry, so each build could install another version of Cilium. ' +
+          'Set cilium.version.',
+      ),
+    ];
   }),
 
   // Helm would treat the URL of a repository as that of an archive.
@@ -31,10 +48,25 @@ export const ADD_ON_RULES: Rule[] = [
     const { hostname, port, protocol } = new URL(gitops.repository);
     const at = ['gitops', 'knownHosts'];
     if (protocol === 'https:' && gitops.knownHosts !== undefined)
-      return [new Problem(at, 'no key of a server, because the repository uses https', 'one')];
+      return [
+        new Problem(
+          at,
+          'no key of a server, because the repository uses https',
+          'one',
+          'knownHosts has no effect, because the repository uses https. Remove it.',
+        ),
+      ];
     if (protocol === 'https:' || gitops.knownHosts !== undefined) return [];
     const command = `ssh-keyscan ${port === '' ? '' : `-p ${port} `}${hostname}`;
-    return [new Problem(at, `the output of \`${command}\`, because the repository uses ssh`, 'none')];
+    return [
+      new Problem(
+        at,
+        `the output of \`${command}\`, because the repository uses ssh`,
+        'none',
+        'The cluster could not verify the Git server, because the repository uses ssh and knownHosts is missing. ' +
+          `Set it to the output of: ${command}`,
+      ),
+    ];
   }),
 
   rule(['bootstrap'], ({ bootstrap = [] }) =>
@@ -67,9 +99,25 @@ function entryProblems(entry: BootstrapEntry, at: PropertyKey[]): Problem[] {
   if (manifest !== undefined)
     return others.length === 0
       ? outside
-      : [new Problem(at, 'no settings of a chart with a manifest', others.join(', '))];
+      : [
+          new Problem(
+            at,
+            'no settings of a chart with a manifest',
+            others.join(', '),
+            'A manifest is applied as it is, without the settings of a chart. ' +
+              `Remove ${named(others)} from this entry.`,
+          ),
+        ];
   const missing = (['name', 'namespace', 'version'] as const).filter((key) => entry[key] === undefined);
   return missing.length === 0
     ? outside
-    : [new Problem(at, 'name, namespace and version with a chart', `no ${missing.join(', ')}`)];
+    : [
+        new Problem(
+          at,
+          'name, namespace and version with a chart',
+          `no ${missing.join(', ')}`,
+          'This chart cannot be installed without its name, namespace and version. ' +
+            `Add ${named(missing)} to this entry.`,
+        ),
+      ];
 }

@@ -8,7 +8,15 @@ export const ADOPTED_RULES: Rule[] = [
     ({ adopted, nodes }) =>
       Object.keys(adopted.nodes)
         .filter((name) => !(name in nodes))
-        .map((name) => new Problem(['adopted', 'nodes', name], 'the name of a node', 'no such node')),
+        .map(
+          (name) =>
+            new Problem(
+              ['adopted', 'nodes', name],
+              'the name of a node',
+              'no such node',
+              `${name} is listed as adopted, but prox-ops:nodes has no such node. Remove this entry, too.`,
+            ),
+        ),
     { everyNode: true },
   ),
   rule(['adopted', 'nodes'], (config) => {

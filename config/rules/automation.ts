@@ -7,7 +7,15 @@ export const AUTOMATION_RULES: Rule[] = [
   rule(['automation'], ({ automation: { runners } }) => {
     if (!runners || runners.minimum <= runners.maximum) return [];
     const expected = `at least minimum = ${runners.minimum}`;
-    return [new Problem(['automation', 'runners', 'maximum'], expected, `${runners.maximum}`)];
+    return [
+      new Problem(
+        ['automation', 'runners', 'maximum'],
+        expected,
+        `${runners.maximum}`,
+        `The maximum of ${runners.maximum} runners is below their minimum of ${runners.minimum}. ` +
+          'Raise maximum, or lower minimum.',
+      ),
+    ];
   }),
 
   rule(['automation'], ({ automation }) =>
@@ -15,7 +23,14 @@ export const AUTOMATION_RULES: Rule[] = [
       const { secretStore, secretKey } = automation[feature] ?? {};
       if ((secretStore === undefined) === (secretKey === undefined)) return [];
       const [given, missing] = secretStore ? ['secretStore', 'secretKey'] : ['secretKey', 'secretStore'];
-      return [new Problem(['automation', feature, given], `${missing} with it, or neither`, `no ${missing}`)];
+      return [
+        new Problem(
+          ['automation', feature, given],
+          `${missing} with it, or neither`,
+          `no ${missing}`,
+          `${given} works only together with ${missing}. Set both, or neither.`,
+        ),
+      ];
     }),
   ),
 
@@ -25,6 +40,13 @@ export const AUTOMATION_RULES: Rule[] = [
       (name) => installedAutomation(automation)[name] !== undefined,
     );
     if (feature === undefined || addons.driverAccess) return [];
-    return [new Problem(['addons', 'driverAccess'], `true, because automation.${feature} is set`, 'false')];
+    return [
+      new Problem(
+        ['addons', 'driverAccess'],
+        `true, because automation.${feature} is set`,
+        'false',
+        `The pods of automation.${feature} would have no access to the cluster. Set addons.driverAccess to true.`,
+      ),
+    ];
   }),
 ];

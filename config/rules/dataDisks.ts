@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { hasSecureBoot } from '../images';
 import { receivedPatches, type Patch, type Received } from '../patches/receivers';
 import { dataDisksOf } from '../placement';
@@ -9,7 +10,7 @@ import { installDisk, vmArgumentsOf } from '../vmArguments';
 import { rule, type Rule } from './rule';
 
 type Part = Pick<StackConfig, 'talos' | 'proxmox' | 'roles' | 'nodes'>;
-type Trap = [expected: string, found: string] | undefined;
+type Trap = [expected: string, found: string, sentence: string] | undefined;
 
 /** Volumes of the system that Talos finds by their label on any disk. */
 const SYSTEM_VOLUMES = new Set(['EPHEMERAL', 'ETCD', 'KUBELET', 'CRI']);
@@ -43,7 +44,15 @@ export function volumesWithoutDisk(config: Part): Problem[] {
       .map(([name]) => name);
     if (names.length === 0) return [];
     const found = `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`;
-    return [new Problem(at, `a dataDisk for the volume ${String(patch['name'])}`, found)];
+    return [
+      new Problem(
+        at,
+        `a dataDisk for the volume ${String(patch['name'])}`,
+        found,
+        `Pods would write to the system disk of ${named(names)}, because there is no data disk for the ` +
+          `volume ${String(patch['name'])}. Set dataDisk, or apply the patch only to nodes that have one.`,
+      ),
+    ];
   });
 }
 
@@ -58,19 +67,34 @@ function dataDiskTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
     return [
       `${name} on the system disk, because a new machine would get the old one from its data disk`,
       selector ?? '',
+      `A new VM would start with the old ${name} volume, because this patch puts it on a data disk ` +
+        `(${selector}). Keep ${name} on the system disk.`,
     ];
   const keys = OWN_VOLUME.test(String(patch['kind'])) ? keysAt(patch, ['encryption']) : [];
   if (keys.length > 0 && keys.every((key) => isInTpm(key) || key['lockToState'] === true))
     return keys.every(isInTpm)
-      ? ['a key of the kind nodeID, static or kms, because a new machine has a new TPM', 'only tpm']
+      ? [
+          'a key of the kind nodeID, static or kms, because a new machine has a new TPM',
+          'only tpm',
+          `After a replacement, the node could not open the volume ${name}, because its only key is in the TPM ` +
+            'of the old VM. Add a key of the kind nodeID, static or kms.',
+        ]
       : [
           'a key without lockToState, because a new machine could not open its data disk',
           'none. If the volume exists, keep its key as it is, and add the new one in another slot',
+          `After a replacement, the node could not open the volume ${name}, because lockToState ties its key ` +
+            'to the old system disk. Add a key without lockToState in another slot, and keep the old key if the ' +
+            'volume exists.',
         ];
   const disk = valueAt(patch, ['machine', 'install', 'disk']);
   const own = installDisk(vmArgumentsOf(config, node));
   if (typeof disk === 'string' && disk !== own)
-    return [`the system disk ${own}, because the installer wipes the disk`, disk];
+    return [
+      `the system disk ${own}, because the installer wipes the disk`,
+      disk,
+      `The installer would wipe ${disk}, which is not the system disk of a node with a data disk. ` +
+        `Set machine.install.disk to ${own}, or remove it.`,
+    ];
   return undefined;
 }
 
@@ -79,9 +103,19 @@ function tpmTrap(config: Part, node: NodeConfig, patch: Patch): Trap {
   const ofSystem = ['state', 'ephemeral'].map((volume) => ['machine', 'systemDiskEncryption', volume]);
   const lists = [['encryption'], ...ofSystem].map((at) => keysAt(patch, at)).filter((keys) => keys.some(isInTpm));
   if (lists.length > 0 && !vmArgumentsOf(config, node).tpmState)
-    return ['keys of the kinds nodeID, static or kms, because the VM has no TPM', 'tpm'];
+    return [
+      'keys of the kinds nodeID, static or kms, because the VM has no TPM',
+      'tpm',
+      'Talos cannot encrypt this volume with a tpm key, because the VM has no TPM. Use keys of the kinds ' +
+        'nodeID, static or kms.',
+    ];
   if (!hasSecureBoot(config, node.variant) && lists.some((keys) => keys.every(isInTpm)))
-    return ['a key of the kind nodeID, static or kms, because Talos cannot use a TPM without Secure Boot', 'only tpm'];
+    return [
+      'a key of the kind nodeID, static or kms, because Talos cannot use a TPM without Secure Boot',
+      'only tpm',
+      'Talos cannot encrypt this volume, because its only key is tpm and the node has no Secure Boot. ' +
+        'Add a key of the kind nodeID, static or kms.',
+    ];
   return undefined;
 }
 
@@ -90,7 +124,12 @@ function sizeTrap(name: string, node: NodeConfig, patch: Patch, sizes: number[])
   const largest = Math.max(...sizes);
   // The partition table needs some of the disk.
   if (sizes.length === 0 || !needsDataDisk(node, patch) || bytesOf(least) < largest * GIB) return undefined;
-  return [`a minSize below the ${largest} GiB of the largest data disk of ${name}`, String(least)];
+  return [
+    `a minSize below the ${largest} GiB of the largest data disk of ${name}`,
+    String(least),
+    `Talos cannot create this volume on ${name}, because ${String(least)} does not fit on its largest ` +
+      `data disk (${largest} GiB). Lower minSize, or enlarge the disk.`,
+  ];
 }
 
 /** A device that is passed through may bring disks that the stack file does not list. */

@@ -9,7 +9,14 @@ export const DUAL_STACK_RULES: Rule[] = [
   rule(['cluster', 'nodes'], ({ cluster: { ipv6, subnet }, nodes }) => {
     if (!ipv6) return [];
     if (parseNetwork(subnet).family === 6)
-      return [new Problem(['cluster', 'ipv6'], 'none, because cluster.subnet is IPv6 already', ipv6.subnet)];
+      return [
+        new Problem(
+          ['cluster', 'ipv6'],
+          'none, because cluster.subnet is IPv6 already',
+          ipv6.subnet,
+          'cluster.ipv6 adds IPv6 to an IPv4 cluster, but cluster.subnet is IPv6 already. Remove cluster.ipv6.',
+        ),
+      ];
     const { family, bits } = parseNetwork(ipv6.subnet);
     // The other 64 bits of a derived address are the IPv4 address.
     const fits = bits === 64 || Object.values(nodes).every((node) => node.ipv6 !== undefined);
@@ -21,7 +28,15 @@ export const DUAL_STACK_RULES: Rule[] = [
       if (ipv6 === undefined) return [];
       const at = ['nodes', name, 'ipv6'];
       if (config.cluster.ipv6) return hostAddress(at, ipv6, config.cluster.ipv6.subnet);
-      return [new Problem(at, 'none, because cluster.ipv6 is not set', ipv6)];
+      return [
+        new Problem(
+          at,
+          'none, because cluster.ipv6 is not set',
+          ipv6,
+          `${name} cannot have the address ${ipv6}, because the cluster has no IPv6. ` +
+            'Set cluster.ipv6, or remove this address.',
+        ),
+      ];
     }),
   ),
 

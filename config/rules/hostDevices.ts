@@ -17,7 +17,18 @@ export const HOST_DEVICE_RULES: Rule[] = [
       if (system === '' && absent === '') return [];
       const found = system === '' ? `which is no data disk of ${absent}` : `the system disk of ${system}`;
       const expected = 'a data disk that every LINSTOR node has';
-      return [new Problem(['addons', 'linstorHostDevices', index], expected, `${device}, ${found}`)];
+      const sentence =
+        system === ''
+          ? `LINSTOR could not create its storage pool on ${absent}, because ${device} is not a data disk there.`
+          : `LINSTOR would make its storage pool of ${device}, which is the system disk of ${system}.`;
+      return [
+        new Problem(
+          ['addons', 'linstorHostDevices', index],
+          expected,
+          `${device}, ${found}`,
+          `${sentence} Name a data disk that every LINSTOR node has.`,
+        ),
+      ];
     }),
   ),
 ];

@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { hardwareOf, usesTrunkBridge, type Place } from '../placement';
 import { Problem } from '../problem';
 import type { HostConfig, NodeConfig, StackConfig } from '../schema';
@@ -51,7 +52,15 @@ export const HOST_RULES: Rule[] = [
       const { cores, sockets } = hardwareOf(config, node);
       if (cores * sockets <= host.cores) return [];
       const expected = `at most the ${host.cores} cores of ${host.name}`;
-      return [new Problem(['nodes', name, 'hardware', 'cores'], expected, String(cores * sockets))];
+      return [
+        new Problem(
+          ['nodes', name, 'hardware', 'cores'],
+          expected,
+          String(cores * sockets),
+          `${name} would not start, because it has ${cores * sockets} cores${origin(node, 'cores')} and ` +
+            `${host.name} has only ${host.cores}. Set a lower nodes.${name}.hardware.cores.`,
+        ),
+      ];
     }),
   ),
 
@@ -61,6 +70,11 @@ export const HOST_RULES: Rule[] = [
 
   rule(['proxmox', 'roles', 'nodes'], (config) => [...mappings(config, 'pci'), ...mappings(config, 'usb')]),
 ];
+
+/** The stack file may not have the key that a message names. */
+function origin({ hardware, role }: NodeConfig, key: 'cores' | 'memory'): string {
+  return hardware[key] === undefined ? ` (from roles.${role})` : '';
+}
 
 const PCI_ADDRESS = /^([\da-f]{4}:)?[\da-f]{2}:[\da-f]{2}/i;
 
@@ -79,6 +93,8 @@ function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind
             at,
             'the name of a PCI mapping, because Proxmox lets no API token attach a device by its address',
             mapping,
+            'Proxmox lets no API token attach a device by its address. ' +
+              `Create a resource mapping for ${mapping} in Proxmox, and use its name here.`,
           ),
         ];
       if (devices === 0)
@@ -92,6 +108,8 @@ function mappings(config: Pick<StackConfig, 'proxmox' | 'roles' | 'nodes'>, kind
           at,
           `a ${what} with a free device on ${host.name}`,
           `${mapping}, already used by ${earlier.join(', ')}`,
+          `${name} would not start, because ${mapping} on ${host.name} is already used by ${named(earlier)}. ` +
+            'Give each node its own device.',
         ),
       ];
     }),
@@ -151,7 +169,13 @@ function missingDefault(proxmox: StackConfig['proxmox'], kind: Kind, key: Place,
     .filter(([, , host]) => !host[kind].includes(wanted))
     .map(([name, , host]) => {
       const expected = `a host with the ${what} ${wanted} (proxmox.${key}), or with another one in proxmox.hosts[].${key}`;
-      return new Problem(['nodes', name, 'host'], expected, `${host.name}, which has ${host[kind].join(', ')}`);
+      return new Problem(
+        ['nodes', name, 'host'],
+        expected,
+        `${host.name}, which has ${host[kind].join(', ')}`,
+        `${name} cannot be created, because ${host.name} has no ${what} ${wanted} (proxmox.${key}). ` +
+          `Set ${key} of this host in proxmox.hosts to one that it has: ${host[kind].join(', ')}.`,
+      );
     });
 }
 
@@ -161,15 +185,29 @@ function memoryOf(
   index: number,
 ): Problem[] {
   const nodes = placed(config).filter(([, , { name }]) => name === host.name);
-  const sizes = nodes.map(([name, node]) => ({ name, memory: hardwareOf(config, node).memory }));
+  const sizes = nodes.map(([name, node]) => ({ name, node, memory: hardwareOf(config, node).memory }));
   const tooLarge = sizes.filter(({ memory }) => memory > host.memory);
   if (tooLarge.length > 0)
-    return tooLarge.map(({ name, memory }) => {
+    return tooLarge.map(({ name, node, memory }) => {
       const expected = `at most the ${host.memory} MiB of ${host.name}`;
-      return new Problem(['nodes', name, 'hardware', 'memory'], expected, `${memory} MiB`);
+      return new Problem(
+        ['nodes', name, 'hardware', 'memory'],
+        expected,
+        `${memory} MiB`,
+        `${name} would not start, because it has ${memory} MiB of memory${origin(node, 'memory')} and ` +
+          `${host.name} has only ${host.memory} MiB. Set a lower nodes.${name}.hardware.memory.`,
+      );
     });
   const sum = sizes.reduce((total, { memory }) => total + memory, 0);
   if (sum <= host.memory) return [];
   const expected = `at least the ${sum} MiB of its nodes (${sizes.map(({ name }) => name).join(', ')})`;
-  return [new Problem(['proxmox', 'hosts', index, 'memory'], expected, `${host.memory} MiB`)];
+  return [
+    new Problem(
+      ['proxmox', 'hosts', index, 'memory'],
+      expected,
+      `${host.memory} MiB`,
+      `${host.name} has ${host.memory} MiB of memory, but ${named(sizes.map(({ name }) => name))} need ` +
+        `${sum} MiB together. Give them less memory, or move a node to another host.`,
+    ),
+  ];
 }

@@ -32,7 +32,13 @@ export const IDENTITY_RULES: Rule[] = [
         .filter((slot) => isInSlot(slot, vmId))
         .map(({ first, last }) => {
           const expected = `an id outside the template slot ${first}-${last}`;
-          return new Problem(['nodes', name, 'vmId'], expected, String(vmId));
+          return new Problem(
+            ['nodes', name, 'vmId'],
+            expected,
+            String(vmId),
+            `The VM id ${vmId} is reserved for templates (${first}-${last}, from proxmox.templateIds). ` +
+              'Choose an id outside this range.',
+          );
         }),
     ),
   ),
@@ -44,14 +50,31 @@ export const IDENTITY_RULES: Rule[] = [
       all
         .slice(0, index)
         .filter((earlier) => Math.abs(earlier - first) < width)
-        .map((earlier) => new Problem(['proxmox', 'templateIds'], expected, `${earlier} and ${first}`)),
+        .map(
+          (earlier) =>
+            new Problem(
+              ['proxmox', 'templateIds'],
+              expected,
+              `${earlier} and ${first}`,
+              `The templates that start at ${earlier} and at ${first} would get the same VM ids. ` +
+                `Choose numbers at least ${width} apart: each host needs two.`,
+            ),
+        ),
     );
   }),
 
   rule(['nodes'], (config) =>
     nodesOf(config)
       .filter(([name]) => /^talos-v\d+-\d+-\d+/.test(name))
-      .map(([name]) => new Problem(['nodes', name], 'a name that does not begin like that of a template', name)),
+      .map(
+        ([name]) =>
+          new Problem(
+            ['nodes', name],
+            'a name that does not begin like that of a template',
+            name,
+            'prox-ops would mistake this node for a template, because their names begin alike. Choose another name.',
+          ),
+      ),
   ),
 
   rule(['cluster', 'nodes'], (config) =>

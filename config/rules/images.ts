@@ -1,5 +1,5 @@
 import { hasSecureBoot, isPrivateExtension, ownImageOf, releaseInTag } from '../images';
-import { knownKey } from '../issues';
+import { unknownKeyAt } from '../issues';
 import { onlyVms } from '../metal';
 import { Problem } from '../problem';
 import { vmArgumentsOf } from '../vmArguments';
@@ -19,7 +19,7 @@ export const IMAGE_RULES: Rule[] = [
     return byVariant.flatMap(([at, found = {}]) =>
       Object.keys(found)
         .filter((key) => !variants.includes(key))
-        .map((key) => new Problem([...at, key], knownKey(key, variants), `'${key}'`)),
+        .map((key) => unknownKeyAt(at, key, variants)),
     );
   }),
 
@@ -29,7 +29,13 @@ export const IMAGE_RULES: Rule[] = [
       .flatMap(([variant, names]) =>
         names.filter(isPrivateExtension).map((name) => {
           const expected = `a name with its publisher, like siderolabs/${name}, because the image factory builds this variant`;
-          return new Problem(['talos', 'extensions', variant], expected, name);
+          return new Problem(
+            ['talos', 'extensions', variant],
+            expected,
+            name,
+            `The image factory builds this variant, and knows ${name} only with its publisher. ` +
+              `Write it like siderolabs/${name}.`,
+          );
         }),
       ),
   ),
@@ -44,7 +50,17 @@ export const IMAGE_RULES: Rule[] = [
         const fits =
           tagged === undefined ? !isOfOther || slot !== releases.active : release?.talos.split('-')[0] === tagged;
         const at = ['releases', slot, 'images', variant, 'installer'];
-        return fits ? [] : [new Problem(at, `an installer of Talos ${release?.talos}`, installer)];
+        return fits
+          ? []
+          : [
+              new Problem(
+                at,
+                `an installer of Talos ${release?.talos}`,
+                installer,
+                `An upgrade would install another release than Talos ${release?.talos}, because ${installer} is not ` +
+                  'its installer. Set the installer of that release.',
+              ),
+            ];
       });
     }),
   ),
@@ -55,9 +71,23 @@ export const IMAGE_RULES: Rule[] = [
       const bootloader = config.talos.customization?.[node.variant]?.bootloader;
       const because = `because the variant ${node.variant} has ${isSecure ? 'Secure Boot' : 'the boot loader sd-boot'}`;
       if ((isSecure || bootloader === 'sd-boot') && node.bios !== 'ovmf')
-        return [new Problem(['nodes', name, 'bios'], `ovmf, ${because}`, node.bios)];
+        return [
+          new Problem(
+            ['nodes', name, 'bios'],
+            `ovmf, ${because}`,
+            node.bios,
+            `${name} would not boot with ${node.bios}, ${because}. Set bios to ovmf.`,
+          ),
+        ];
       if (isSecure && vmArgumentsOf(config, node).efiDisk?.type === '2m')
-        return [new Problem(['nodes', name, 'vm', 'efiDisk', 'type'], `4m, ${because}`, '2m')];
+        return [
+          new Problem(
+            ['nodes', name, 'vm', 'efiDisk', 'type'],
+            `4m, ${because}`,
+            '2m',
+            `${name} would not boot with an EFI disk of the type 2m, ${because}. Set the type to 4m.`,
+          ),
+        ];
       return [];
     }),
   ),
@@ -66,7 +96,15 @@ export const IMAGE_RULES: Rule[] = [
     Object.entries(config.talos.customization ?? {}).flatMap(([variant, { bootloader = 'sd-boot' }]) => {
       if (bootloader === 'sd-boot' || !hasSecureBoot(config, variant)) return [];
       const at = ['talos', 'customization', variant, 'bootloader'];
-      return [new Problem(at, 'sd-boot, because the variant has Secure Boot', bootloader)];
+      return [
+        new Problem(
+          at,
+          'sd-boot, because the variant has Secure Boot',
+          bootloader,
+          `The variant ${variant} has Secure Boot, which does not work with the boot loader ${bootloader}. ` +
+            'Set it to sd-boot.',
+        ),
+      ];
     }),
   ),
 ];

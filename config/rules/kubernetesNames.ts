@@ -38,7 +38,13 @@ export const LABEL_RULES: Rule[] = [
           .filter((key) => RESERVED_PREFIX.test(key) && !ALLOWED.includes(key) && !ALLOWED_PREFIX.test(key))
           .map((key) => {
             const expected = 'a label that a worker may set on itself (NodeRestriction)';
-            return new Problem(['nodes', name, 'labels', key], expected, key);
+            return new Problem(
+              ['nodes', name, 'labels', key],
+              expected,
+              key,
+              `Kubernetes lets no worker give itself the label ${key} (NodeRestriction). ` +
+                'Use a label with another prefix, like example.org/.',
+            );
           }),
       ),
   ),

@@ -4,6 +4,7 @@ import { onlyVms } from '../metal';
 import { Problem } from '../problem';
 import { mapping } from '../reading/values';
 import { metalNodeShape } from '../shapes/nodes';
+import { withoutVm } from '../issues';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
 
 /** All other keys of a node describe its VM. */
@@ -28,16 +29,31 @@ export const METAL_RULES: Rule[] = [
       const { role, address, metal, uuid } = node;
       if (!metal) return [];
       const defaults = mapping(metalNodeShape.parse({ role, address }));
+      const problem = (at: string[], ...texts: [string, string, string]): Problem =>
+        new Problem(['nodes', name, ...at], ...texts);
       const problems = Object.entries(node)
         .filter(([key, value]) => !OF_ANY_MACHINE.includes(key) && !isDeepStrictEqual(value, defaults[key]))
-        .map(([key, value]) => [[key], 'none, because a node with `metal` has no VM', JSON.stringify(value)]);
+        .map(([key, value]) => withoutVm(['nodes', name, key], JSON.stringify(value)));
+      const command = `talosctl -n ${address} get systeminformation`;
       if (uuid === undefined)
-        problems.push([['uuid'], `the UUID that talosctl -n ${address} get systeminformation shows`, 'none']);
+        problems.push(
+          problem(
+            ['uuid'],
+            `the UUID that ${command} shows`,
+            'none',
+            `prox-ops cannot recognize the machine of ${name} without its UUID. Set uuid to the value from: ${command}`,
+          ),
+        );
       if (metal.dataDisks.includes(metal.installDisk))
-        problems.push([['metal', 'dataDisks'], 'other disks than the system disk', metal.installDisk]);
-      return (problems as [string[], string, string][]).map(
-        ([at, expected, found]) => new Problem(['nodes', name, ...at], expected, found),
-      );
+        problems.push(
+          problem(
+            ['metal', 'dataDisks'],
+            'other disks than the system disk',
+            metal.installDisk,
+            `${metal.installDisk} cannot be a data disk, because Talos is installed on it. Remove it from this list.`,
+          ),
+        );
+      return problems;
     }),
   ),
 
@@ -59,7 +75,13 @@ export const METAL_RULES: Rule[] = [
       .filter(([, node]) => !JSON.stringify(patchesOf(config, node)).includes(`"${vip}"`))
       .map(([name]) => {
         const expected = `the MAC address of the NIC for cluster.vip, or a patch that gives ${vip} to a link`;
-        return new Problem(['nodes', name, 'mac'], expected, 'neither');
+        return new Problem(
+          ['nodes', name, 'mac'],
+          expected,
+          'neither',
+          `${name} could not take over the VIP, because prox-ops does not know its NIC. Set mac, or add a ` +
+            `patch that gives ${vip} to a link.`,
+        );
       });
   }),
 ];

@@ -1,3 +1,4 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import { duplicates, hostAddressProblem, reservedAddresses } from '../conditions';
 import { contains, familyOf, networkOf, overlap, parseNetwork } from '../ip';
 import { Problem } from '../problem';
@@ -37,7 +38,13 @@ export const NETWORK_RULES: Rule[] = [
       .filter(([, { mac, metal }]) => config.cluster.dhcp && mac === undefined && !metal)
       .map(([name, { address }]) => {
         const expected = `the MAC address for which your DHCP server reserves ${address}, because cluster.dhcp is true`;
-        return new Problem(['nodes', name, 'mac'], expected, 'none');
+        return new Problem(
+          ['nodes', name, 'mac'],
+          expected,
+          'none',
+          `${name} would not get the address ${address}, because cluster.dhcp is true and the node has no mac. ` +
+            'Set the MAC address for which your DHCP server reserves that address.',
+        );
       }),
   ),
 
@@ -66,7 +73,14 @@ export const NETWORK_RULES: Rule[] = [
     );
     if (!tagged) return [];
     const expected = `a bridge for further NICs, because ${tagged[0]} has one`;
-    return [new Problem(['proxmox', 'trunkBridge'], expected, 'none')];
+    return [
+      new Problem(
+        ['proxmox', 'trunkBridge'],
+        expected,
+        'none',
+        `${tagged[0]} has a further NIC, but there is no bridge for it. Set proxmox.trunkBridge.`,
+      ),
+    ];
   }),
 
   rule(['cluster', 'proxmox', 'networks'], ({ cluster, proxmox, networks }) => {
@@ -86,13 +100,29 @@ export const NETWORK_RULES: Rule[] = [
       all
         .slice(0, index)
         .filter((earlier) => overlap(parseNetwork(earlier.cidr), parseNetwork(cidr)))
-        .map((earlier) => new Problem(at, `a network that does not overlap ${earlier.name} (${earlier.cidr})`, cidr)),
+        .map(
+          (earlier) =>
+            new Problem(
+              at,
+              `a network that does not overlap ${earlier.name} (${earlier.cidr})`,
+              cidr,
+              `${cidr} overlaps ${earlier.name} (${earlier.cidr}), so traffic would go to the wrong network. ` +
+                'Change one of them.',
+            ),
+        ),
     );
   }),
 
   rule(['cluster'], ({ cluster: { dhcp, subnet } }) =>
     dhcp && parseNetwork(subnet).family === 6
-      ? [new Problem(['cluster', 'dhcp'], 'false, because DHCP is only possible with IPv4', 'true')]
+      ? [
+          new Problem(
+            ['cluster', 'dhcp'],
+            'false, because DHCP is only possible with IPv4',
+            'true',
+            'cluster.dhcp works only with IPv4, but cluster.subnet is IPv6. Remove cluster.dhcp.',
+          ),
+        ]
       : [],
   ),
 
@@ -117,7 +147,7 @@ export const NETWORK_RULES: Rule[] = [
         const ofNode = family === 4 ? 24 : 64;
         // The controller manager refuses a network that has more than 65536 of these.
         if (bits >= ofNode - 16 && bits <= ofNode && 2 ** (ofNode - bits) >= count) return [];
-        const expected = `a /${ofNode - 16} or smaller with room for ${count} nodes, each with a /${ofNode}`;
+        const expected = `a /${ofNode - 16} or smaller with room for ${counted(count, 'node')}, each with a /${ofNode}`;
         return [new Problem(at, expected, cidr)];
       });
     },

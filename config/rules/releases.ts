@@ -14,7 +14,13 @@ export const RELEASE_RULES: Rule[] = [
     [...patchPaths(config)].flatMap(([patch, at]) =>
       newKinds([mapping(patch)]).map((kind) => {
         const found = `${kind}, which is new in 1.14 and not supported yet. Write it as the manual of Talos 1.13 does`;
-        return new Problem(at, 'a patch in the form of Talos 1.13, which 1.14 reads too', found);
+        return new Problem(
+          at,
+          'a patch in the form of Talos 1.13, which 1.14 reads too',
+          found,
+          `prox-ops cannot apply ${kind} yet, which is new in Talos 1.14. ` +
+            'Write the setting as the manual of Talos 1.13 does: 1.14 reads that form, too.',
+        );
       }),
     ),
   ),
@@ -22,13 +28,28 @@ export const RELEASE_RULES: Rule[] = [
   rule(['releases'], ({ releases }) => {
     const { active } = releases;
     if (releases[active]) return [];
-    return [new Problem(['releases', 'active'], 'a slot with a release', `${active}, which is empty`)];
+    return [
+      new Problem(
+        ['releases', 'active'],
+        'a slot with a release',
+        `${active}, which is empty`,
+        `The active slot ${active} has no release. Add releases.${active}, or make the other slot active.`,
+      ),
+    ];
   }),
 
   rule(['releases', 'nodes'], ({ releases, nodes }) =>
     nodesOf({ nodes }).flatMap(([name, { release }]) => {
       if (release === undefined || releases[release]) return [];
-      return [new Problem(['nodes', name, 'release'], 'a slot with a release', `${release}, which is empty`)];
+      return [
+        new Problem(
+          ['nodes', name, 'release'],
+          'a slot with a release',
+          `${release}, which is empty`,
+          `${name} is held on the slot ${release}, which has no release. ` +
+            `Add releases.${release}, or remove this key.`,
+        ),
+      ];
     }),
   ),
 
@@ -56,7 +77,13 @@ export const RELEASE_RULES: Rule[] = [
       .filter(([, { talos }]) => semver.lt(talos, '1.12.0-alpha.0'))
       .map(([slot, { talos }]) => {
         const expected = `Talos v1.12 or newer, because talos.contract is ${contract}`;
-        return new Problem(['releases', slot, 'talos'], expected, talos);
+        return new Problem(
+          ['releases', slot, 'talos'],
+          expected,
+          talos,
+          `Talos ${talos} cannot read the machine configuration, because talos.contract is ${contract}. ` +
+            'Use Talos v1.12 or newer.',
+        );
       });
   }),
 
@@ -66,7 +93,15 @@ export const RELEASE_RULES: Rule[] = [
     const [left, right] = [semver.minor(a.kubernetes), semver.minor(b.kubernetes)];
     if (semver.major(a.kubernetes) === semver.major(b.kubernetes) && Math.abs(left - right) <= 1) return [];
     const expected = `a Kubernetes release at most one minor version from ${a.kubernetes} in slot a`;
-    return [new Problem(['releases', 'b', 'kubernetes'], expected, b.kubernetes)];
+    return [
+      new Problem(
+        ['releases', 'b', 'kubernetes'],
+        expected,
+        b.kubernetes,
+        `Kubernetes ${a.kubernetes} (slot a) and ${b.kubernetes} (slot b) cannot run together during a rollout. ` +
+          'Upgrade by one minor version at a time.',
+      ),
+    ];
   }),
 ];
 

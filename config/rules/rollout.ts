@@ -16,7 +16,15 @@ export const ROLLOUT_RULES: Rule[] = [
     const needed = healthTries * healthPasses * healthCheckTimeout;
     if (healthTimeout >= needed) return [];
     const expected = `at least healthTries x healthPasses x healthCheckTimeout = ${needed} s`;
-    return [new Problem(['rollout', 'healthTimeout'], expected, `${healthTimeout} s`)];
+    return [
+      new Problem(
+        ['rollout', 'healthTimeout'],
+        expected,
+        `${healthTimeout} s`,
+        `The health checks could run out of time: they may need ${needed} s (healthTries x healthPasses x ` +
+          `healthCheckTimeout), but healthTimeout is ${healthTimeout} s. Raise healthTimeout.`,
+      ),
+    ];
   }),
 
   // Each of the user's checks can run.
@@ -45,7 +53,16 @@ export const ROLLOUT_RULES: Rule[] = [
     const at = ['rollout', 'silences'];
     if ((url === undefined) === (service === undefined))
       return [new Problem(at, 'either service or url', url === undefined ? 'neither' : 'both')];
-    return labels.length + alerts.length > 0 ? [] : [new Problem(at, 'an entry in labels or alerts', 'none')];
+    return labels.length + alerts.length > 0
+      ? []
+      : [
+          new Problem(
+            at,
+            'an entry in labels or alerts',
+            'none',
+            'No alert would be silenced, because labels and alerts are both empty. Add an entry to one of them.',
+          ),
+        ];
   }),
 ];
 
@@ -61,7 +78,14 @@ function problemsOf(check: OwnCheck, at: PropertyKey[]): Problem[] {
   if (check.name !== undefined && check.labelSelector)
     problems.push(new Problem(at, 'either name or labelSelector', 'both'));
   if (check.apiVersion === 'v1' && check.kind === 'Secret')
-    problems.push(new Problem([...at, 'kind'], 'a kind without secrets, because results appear in reports', 'Secret'));
+    problems.push(
+      new Problem(
+        [...at, 'kind'],
+        'a kind without secrets, because results appear in reports',
+        'Secret',
+        'A check cannot read Secrets, because its results appear in reports. Check another kind.',
+      ),
+    );
   const wrong = check.expr === undefined ? undefined : expressionProblem(check.expr);
   if (wrong !== undefined)
     problems.push(new Problem([...at, 'expr'], 'a CEL expression over object and status that is true or false', wrong));

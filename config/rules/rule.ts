@@ -37,6 +37,14 @@ export interface Claim {
 /** A problem for each value that an earlier claim has too. @param what kind of value: 'VM id'. */
 export function claimedTwice(what: string, claims: Claim[]): Problem[] {
   return [...duplicates(claims, ({ value }) => value).values()].flatMap(([first, ...others]) =>
-    others.map(({ at, value }) => new Problem(at, `a unique ${what}`, `${value}, already used by ${first.owner}`)),
+    others.map(
+      ({ at, value }) =>
+        new Problem(
+          at,
+          `a unique ${what}`,
+          `${value}, already used by ${first.owner}`,
+          `${value} is already used by ${first.owner}. Each ${what} may be used only once.`,
+        ),
+    ),
   );
 }

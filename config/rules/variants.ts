@@ -1,5 +1,5 @@
 import { gpuProblem, hasNvidia, templateSlots } from '../conditions';
-import { knownKey } from '../issues';
+import { unknownKeyAt } from '../issues';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
@@ -34,7 +34,15 @@ export const VARIANT_RULES: Rule[] = [
       // NVIDIA's services wait for their card, so the machine would never finish its boot.
       const needsCard = variant === 'gpu' || (variant !== 'standard' && hasNvidia(extensionsOf(config, variant)));
       if (!needsCard || pci.length > 0 || metal) return [];
-      return [new Problem(['nodes', name, 'pci'], `a PCI mapping, because the variant is ${variant}`, 'none')];
+      return [
+        new Problem(
+          ['nodes', name, 'pci'],
+          `a PCI mapping, because the variant is ${variant}`,
+          'none',
+          `${name} has the variant ${variant}, which is for nodes with a GPU, but no device is passed through. ` +
+            'Add a PCI mapping to pci, or choose another variant.',
+        ),
+      ];
     });
   }),
 
@@ -44,7 +52,15 @@ export const VARIANT_RULES: Rule[] = [
       const problem = gpuProblem(extensionsOf(config, variant));
       if (!problem) return [];
       const expected = `${problem.expected}, because a node has the variant ${variant}`;
-      return [new Problem(['talos', 'extensions', variant], expected, problem.found)];
+      return [
+        new Problem(
+          ['talos', 'extensions', variant],
+          expected,
+          problem.found,
+          `Pods could not use the GPU of the ${variant} nodes, because this list lacks ${problem.expected}. ` +
+            `${problem.found === 'none' ? 'Add the extension' : `Use it instead of ${problem.found}`}.`,
+        ),
+      ];
     });
   }),
 
@@ -57,7 +73,13 @@ export const VARIANT_RULES: Rule[] = [
         .filter((name) => !variantsWithIds(proxmox).includes(name))
         .map((name, index) => {
           const expected = `the first VM id for the templates of this variant, like ${freeRange(proxmox, index)}`;
-          return new Problem(['proxmox', 'templateIds', name], expected, 'none');
+          return new Problem(
+            ['proxmox', 'templateIds', name],
+            expected,
+            'none',
+            `The templates of the variant ${name} have no VM ids. ` +
+              `Set the first one here, like ${freeRange(proxmox, index)}.`,
+          );
         }),
     ];
   }),
@@ -66,7 +88,7 @@ export const VARIANT_RULES: Rule[] = [
 function unknownKeys(at: string[], found: object, known: string[]): Problem[] {
   return Object.keys(found)
     .filter((key) => !known.includes(key))
-    .map((key) => new Problem([...at, key], knownKey(key, known), `'${key}'`));
+    .map((key) => unknownKeyAt(at, key, known));
 }
 
 function freeRange(proxmox: StackConfig['proxmox'], index: number): number {

@@ -9,7 +9,7 @@ import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../vmArguments'
 import { nodesOf, rule, type Rule } from './rule';
 
 /** @param path below `vm`, with dots. */
-type Wrong = [path: string, expected: string, found: string | number];
+type Wrong = [path: string, expected: string, found: string | number, sentence?: string];
 type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
 
 const LAST_SLOT = 30;
@@ -28,7 +28,10 @@ export const VM_ARGUMENT_RULES: Rule[] = [
         ...scratchDisks(config, name, node, vm),
         ...shares(vm),
         ...models(vm, nics),
-      ].map(([path, expected, found]) => new Problem(origin(config, name, node, path), expected, String(found)));
+      ].map(
+        ([path, expected, found, sentence]) =>
+          new Problem(origin(config, name, node, path), expected, String(found), sentence),
+      );
     });
     // Several nodes have the arguments of their role.
     return [...new Map(problems.map((problem) => [`${problem.path} ${problem.message}`, problem])).values()];
@@ -71,7 +74,17 @@ function isDisk(slot: string): boolean {
 function sharedTemplate(config: Part, node: NodeConfig, vm: VmArguments): Wrong[] {
   const [own, shared] = [systemDiskSlot(vm), templateDiskSlot(config, node)];
   const expected = `${shared} or another variant, because the ${node.variant} nodes on ${node.host} share a template`;
-  return own === shared ? [] : [['disks.system.interface', expected, own]];
+  return own === shared
+    ? []
+    : [
+        [
+          'disks.system.interface',
+          expected,
+          own,
+          `The system disk cannot be ${own}, because the ${node.variant} nodes on ${node.host} share a ` +
+            `template whose disk is ${shared}. Use ${shared}, or another variant.`,
+        ],
+      ];
 }
 
 function machine({ machine: type = 'q35', cpu, hostpcis }: VmArguments, { pci }: NodeConfig): Wrong[] {
@@ -79,7 +92,13 @@ function machine({ machine: type = 'q35', cpu, hostpcis }: VmArguments, { pci }:
   const problem = cpuTypeProblem(cpu?.type ?? '');
   if (problem) wrong.push(['cpu.type', problem.expected, problem.found]);
   const isExpress = pci.some((_, index) => hostpcis?.[`hostpci${index}`]?.pcie !== false);
-  if (isExpress && !type.includes('q35')) wrong.push(['machine', 'q35 on a node with PCI Express devices', type]);
+  if (isExpress && !type.includes('q35'))
+    wrong.push([
+      'machine',
+      'q35 on a node with PCI Express devices',
+      type,
+      `The VM would not start, because the machine type ${type} has no PCI Express for its devices. Use q35.`,
+    ]);
   return wrong;
 }
 
@@ -88,9 +107,22 @@ function memory(vm: VmArguments, { memory: total, cores, sockets }: Hardware): W
   const [floating, numas] = [vm.memory?.floating ?? 0, vm.numas ?? []];
   if (floating > total) wrong.push(['memory.floating', `at most the ${total} MiB of the node`, floating]);
   if (numas.length === 0) return wrong;
-  if (vm.cpu?.numa !== true) wrong.push(['numas', 'cpu.numa: true with them', 'false']);
+  if (vm.cpu?.numa !== true)
+    wrong.push([
+      'numas',
+      'cpu.numa: true with them',
+      'false',
+      'numas works only with NUMA turned on. Set cpu.numa to true.',
+    ]);
   const sum = numas.reduce((all, one) => all + one.memory, 0);
-  if (sum !== total) wrong.push(['numas', `the ${total} MiB of the node in all`, `${sum} MiB`]);
+  if (sum !== total)
+    wrong.push([
+      'numas',
+      `the ${total} MiB of the node in all`,
+      `${sum} MiB`,
+      `The VM would not start, because its NUMA nodes have ${sum} MiB in all and the node has ${total} ` +
+        'MiB. Make the two equal.',
+    ]);
   const highest = Math.max(...numas.flatMap(({ cpus }) => cpus.split(/[;-]/).map(Number)));
   if (highest >= cores * sockets) wrong.push(['numas', `cpus from 0 to ${cores * sockets - 1}`, highest]);
   const devices = numas.map(({ device }) => device);
@@ -104,11 +136,22 @@ function disks(vm: VmArguments): Wrong[] {
   for (const [slot, { aio, cache = 'none' }] of Object.entries(vm.disks ?? {})) {
     if (!isDisk(slot)) wrong.push([`disks.${slot}`, 'system, or the slot of a data disk like scsi1', slot]);
     if (aio === 'native' && cache.startsWith('write'))
-      wrong.push([`disks.${slot}.cache`, 'none or directsync, because aio is native', cache]);
+      wrong.push([
+        `disks.${slot}.cache`,
+        'none or directsync, because aio is native',
+        cache,
+        `The VM would not start, because aio: native does not work with the cache mode ${cache}. ` +
+          'Use none or directsync.',
+      ]);
   }
   // The provider does not send it, and would report a difference each time.
   if (systemDiskSlot(vm) === 'virtio0' && vm.disks?.system?.ssd === true)
-    wrong.push(['disks.system.ssd', 'false on virtio0', 'true']);
+    wrong.push([
+      'disks.system.ssd',
+      'false on virtio0',
+      'true',
+      'A disk on virtio0 cannot be marked as an SSD. Remove ssd.',
+    ]);
   return wrong;
 }
 
@@ -118,7 +161,15 @@ function scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArgume
   const usual = placeOf(config, node, 'storage');
   const wrong = Object.entries(vm.disks ?? {}).flatMap(([slot, disk]): Wrong[] =>
     'datastoreId' in disk && !('size' in disk)
-      ? [[`disks.${slot}.datastoreId`, 'a size with it, for a scratch disk', 'none']]
+      ? [
+          [
+            `disks.${slot}.datastoreId`,
+            'a size with it, for a scratch disk',
+            'none',
+            'datastoreId is only for a scratch disk, and a scratch disk needs a size. ' +
+              'Add size, or remove datastoreId.',
+          ],
+        ]
       : [],
   );
   for (const { slot, size, storage } of scratchDisksOf({ vm, storage: usual })) {
@@ -129,6 +180,8 @@ function scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArgume
         `${at}.size`,
         `0 for ${name}, because data on a scratch disk would count as kept on a node with a data disk`,
         size,
+        `${name} cannot have both a scratch disk and a data disk, because data on the scratch disk would ` +
+          `count as kept and then be deleted. Set this size to 0 for ${name}.`,
       ]);
     if (storage !== usual && storages?.includes(storage) === false)
       wrong.push([`${at}.datastoreId`, `one of the storages of ${node.host} (${storages.join(', ')})`, storage]);
@@ -140,7 +193,14 @@ function scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArgume
 function shares({ virtiofs = [] }: VmArguments): Wrong[] {
   return virtiofs.flatMap(({ exposeAcl, exposeXattr }, index): Wrong[] =>
     exposeAcl === true && exposeXattr !== true
-      ? [[`virtiofs.${index}`, 'exposeXattr: true with exposeAcl', 'false']]
+      ? [
+          [
+            `virtiofs.${index}`,
+            'exposeXattr: true with exposeAcl',
+            'false',
+            'exposeAcl works only together with exposeXattr. Set exposeXattr to true.',
+          ],
+        ]
       : [],
   );
 }
@@ -149,6 +209,13 @@ function models({ networkDevices = {} }: VmArguments, nics: NicPlan[]): Wrong[] 
   return nics.flatMap(({ mtu }, index): Wrong[] => {
     const { model = 'virtio' } = networkDevices[`net${index}`] ?? {};
     if (mtu === undefined || model === 'virtio') return [];
-    return [[`networkDevices.net${index}.model`, 'virtio, because the NIC has an MTU', model]];
+    return [
+      [
+        `networkDevices.net${index}.model`,
+        'virtio, because the NIC has an MTU',
+        model,
+        `This NIC has an MTU, which Proxmox cannot set on the model ${model}. Use virtio.`,
+      ],
+    ];
   });
 }

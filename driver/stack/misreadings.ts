@@ -1,5 +1,6 @@
 import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { visit, type Document } from 'yaml';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { Problem } from '../../config/problem';
 import { valueAt } from '../../config/reading/values';
 import type { Respelled } from '../../config/reading/yaml';
@@ -7,13 +8,33 @@ import type { Respelled } from '../../config/reading/yaml';
 /** What is wrong at a position in the text. */
 type TextProblem = Mismatch & { offset: number };
 
-const SPACES = { expected: 'ordinary spaces', found: 'a non-breaking one. Type the spaces of this line again' };
+const SPACES = {
+  expected: 'ordinary spaces',
+  found: 'a non-breaking one. Type the spaces of this line again',
+  message: 'This line has a non-breaking space, which YAML reads as text. Type its spaces again.',
+};
 
 /** Causes that the message of a YAML reader misses. */
 const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [
-  { pattern: /\r(?![\r\n]|$)/, expected: 'lines that end with LF or CRLF', found: 'only CR. Save the file with LF' },
-  { pattern: /(?![\t\n\r\u0085])\p{Cc}/u, expected: 'text', found: 'a control character. Type this line again' },
-  { pattern: /^```/m, onlyIfBroken: true, expected: 'YAML', found: 'a Markdown fence. Remove the lines with ```' },
+  {
+    pattern: /\r(?![\r\n]|$)/,
+    expected: 'lines that end with LF or CRLF',
+    found: 'only CR. Save the file with LF',
+    message: 'The lines of this file end with CR, which Pulumi cannot read. Save it with LF.',
+  },
+  {
+    pattern: /(?![\t\n\r\u0085])\p{Cc}/u,
+    expected: 'text',
+    found: 'a control character. Type this line again',
+    message: 'This line has a control character, which Pulumi cannot read. Type the line again.',
+  },
+  {
+    pattern: /^```/m,
+    onlyIfBroken: true,
+    expected: 'YAML',
+    found: 'a Markdown fence. Remove the lines with ```',
+    message: 'This line is a Markdown fence, not YAML. Remove the lines with ```',
+  },
   {
     pattern: /^[^#\n]*\u00a0/m,
     onlyIfBroken: true,
@@ -24,26 +45,45 @@ const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [
 /** Why Pulumi or prox-ops cannot read the file at all. */
 export function unreadableText(text: string, document: Document): TextProblem | undefined {
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
-  for (const { pattern, onlyIfBroken, expected, found } of CAUSES) {
+  for (const { pattern, onlyIfBroken, ...cause } of CAUSES) {
     const offset = onlyIfBroken && !broken ? -1 : text.search(pattern);
-    if (offset >= 0) return { offset, expected, found };
+    if (offset >= 0) return { offset, ...cause };
   }
   const offset = broken?.pos[0] ?? 0;
   if (broken?.code === 'MULTIPLE_DOCS')
-    return { offset, expected: 'one YAML document', found: 'a second one, which Pulumi would ignore' };
-  if (broken) return text[offset] === '@' ? { offset, expected: 'quotes around "@FILE"', found: 'none' } : undefined;
+    return {
+      offset,
+      expected: 'one YAML document',
+      found: 'a second one, which Pulumi would ignore',
+      message: 'Pulumi would ignore everything from here on, because a second YAML document begins. Remove the `---`.',
+    };
+  if (broken)
+    return text[offset] === '@'
+      ? {
+          offset,
+          expected: 'quotes around "@FILE"',
+          found: 'none',
+          message: 'YAML cannot read a value that starts with @. Put it in quotes: "@FILE"',
+        }
+      : undefined;
   if (document.contents === null)
     return {
       offset,
       expected: 'a stack file',
       found: 'an empty one. To create one, delete it and run npx prox-ops init',
+      message: `The stack file is empty. To create one, delete it and run: ${proxOps('init')}`,
     };
   let problem: TextProblem | undefined;
   visit(document, {
     Scalar: (_, { type, value, source = '', range }, parents) => {
       const endsEarly = type === 'PLAIN' && /\?|^:/.test(source) && parents.some((node) => 'flow' in node && node.flow);
       if (endsEarly || Number.isNaN(value))
-        problem ??= { offset: range?.[0] ?? 0, expected: 'quotes', found: 'a value that Pulumi cannot read without' };
+        problem ??= {
+          offset: range?.[0] ?? 0,
+          expected: 'quotes',
+          found: 'a value that Pulumi cannot read without',
+          message: 'Pulumi cannot read this value. Put it in quotes.',
+        };
     },
   });
   return problem;
@@ -65,7 +105,7 @@ export function disputedValues(respelled: Respelled[]): Problem[] {
 
 /** Names a cause that cannot be seen in the file: a disputed value, or a space that makes a value part of its key. */
 export function withCause(problem: Problem, disputed: Problem[]): Problem {
-  if (problem.path.includes('\u00a0')) return new Problem(problem.at, SPACES.expected, SPACES.found);
+  if (problem.path.includes('\u00a0')) return new Problem(problem.at, SPACES.expected, SPACES.found, SPACES.message);
   return disputed.find(({ path }) => path === problem.path) ?? problem;
 }
 

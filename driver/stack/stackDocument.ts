@@ -1,8 +1,9 @@
 import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ciliumFileProblems } from '../../config/ciliumRelease';
-import { knownKey } from '../../config/issues';
-import { Advice, Problem } from '../../config/problem';
+import { meantKey, unknownKeyAt } from '../../config/issues';
+import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
 import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
 import type { StackConfig } from '../../config/schema';
@@ -29,7 +30,7 @@ export interface CheckedStack {
   /** Undefined if the structure of the file is wrong. */
   config?: StackConfig;
   problems: FileProblem[];
-  /** Values that YAML readers disagree on. They have the meaning that Pulumi gives them. */
+  /** Empty patch files, and values that YAML readers disagree on, which have the meaning that Pulumi gives them. */
   warnings: FileProblem[];
   /** Relative to the stack file. */
   patchFiles: string[];
@@ -62,11 +63,8 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
   const content = resolved(document, lines);
   if ('problem' in content) return { ...unread, problems: [...syntax, content.problem] };
   const inspected = contentProblems(content.value, directory, runsSops);
-  const { config, problems, files, encryptedFiles, undecrypted, asWritten } = inspected;
-  const withText = (problem: Problem): FileProblem => ({
-    ...placed(fromTop(problem)),
-    ...(problem instanceof Advice && { message: problem.message }),
-  });
+  const { config, problems, files, encryptedFiles, undecrypted, empty, asWritten } = inspected;
+  const inConfig = (problem: Problem): FileProblem => placed(fromTop(problem));
   const disputed = disputedValues(respelled);
   const located = [...problems.map((problem) => withCause(problem, disputed)), ...changedTexts(respelled, config)];
   return {
@@ -75,11 +73,11 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
     problems: [...syntax, ...lostNegations(document, lines), ...located.map(placed)].sort(
       (left, right) => (left.line ?? 0) - (right.line ?? 0),
     ),
-    warnings: disputed.map(placed),
+    warnings: [...disputed.map(placed), ...empty.map(inConfig)],
     patchFiles: files,
     encryptedFiles,
-    undecrypted: undecrypted.map(withText),
-    locate: (problem) => withText(asWritten(problem)),
+    undecrypted: undecrypted.map(inConfig),
+    locate: (problem) => inConfig(asWritten(problem)),
   };
 }
 
@@ -106,7 +104,10 @@ function lostNegations(document: Document, lines: LineCounter): FileProblem[] {
       if (value?.tag?.startsWith('!') !== true) return [];
       const { line } = lines.linePos(value.range?.[0] ?? 0);
       const path = `prox-ops:rollout.checks.${index}.${key}`;
-      return [{ line, path, expected: 'quotes around text that starts with !', found: 'none, so YAML drops the !' }];
+      const message = 'The check would do the opposite, because YAML drops a ! at the start. Put the text in quotes.';
+      return [
+        { line, path, expected: 'quotes around text that starts with !', found: 'none, so YAML drops the !', message },
+      ];
     }),
   );
 }
@@ -122,13 +123,21 @@ function syntaxProblems(document: Document, text: string, lines: LineCounter): F
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
   const tab = document.errors.find(({ code }) => code === 'TAB_AS_INDENT');
   const shown = tab ? [tab] : document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
-  return shown.map(({ code, message, pos }) => {
+  return shown.map(({ code, message: reason, pos }) => {
     const line = lines.linePos(pos[0]).line;
     // The rest of the message repeats text of the file.
-    const description = withoutSecret(message.replace(/ at line [^]*/, ''));
-    if (code !== 'DUPLICATE_KEY') return { line, path: '', expected: 'YAML', found: description };
+    const description = withoutSecret(reason.replace(/ at line [^]*/, ''));
+    if (code !== 'DUPLICATE_KEY')
+      return {
+        line,
+        path: '',
+        expected: 'YAML',
+        found: description,
+        message: `This is not valid YAML: ${description}.`,
+      };
     const key = /^[^:\s]*(:[^:\s]+)?/.exec(text.slice(pos[0]))?.[0] ?? '';
-    return { line, path: '', expected: 'each key once', found: withoutSecret(`'${key}' again`) };
+    const message = withoutSecret(`The key '${key}' occurs twice. Remove or rename one of them.`);
+    return { line, path: '', expected: 'each key once', found: withoutSecret(`'${key}' again`), message };
   });
 }
 
@@ -143,48 +152,77 @@ function contentProblems(
   const raw: Record<string, unknown> = {};
   const problems = Object.keys(top)
     .filter((key) => !TOP_KEYS.includes(key))
-    .map((key) => new Problem([key], knownKey(key, TOP_KEYS), `'${key}'`));
+    .map(topKeyProblem);
   for (const [key, value] of Object.entries(settings)) {
     const [namespace = '', name] = key.split(':');
     if (name === undefined)
-      problems.push(new Problem(['config', key], `a namespace (${NAMESPACE}:${key})`, `'${key}'`));
+      problems.push(
+        new Problem(
+          ['config', key],
+          `a namespace (${NAMESPACE}:${key})`,
+          `'${key}'`,
+          `This key has no namespace. Write ${NAMESPACE}:${key}.`,
+        ),
+      );
     else if (namespace !== NAMESPACE) problems.push(...foreignKeyProblems(key, namespace, value));
     else if (name in SECRET_KEYS) problems.push(...secretProblems(key, value));
     else raw[name] = value;
   }
   const inspected = inspect(raw, directory, { runsSops });
-  const { config, problems: inside } = inspected;
+  const { config } = inspected;
+  // A section that is in the wrong place is not reported as missing, too.
+  const misplaced = problems.map(({ at }) => String(at.at(-1)).split(':').at(-1));
+  const hasNoConfig = top.config === undefined && problems.length > 0;
+  const inside = inspected.problems.filter(
+    ({ at: [section] }) => String(section) in raw || !(hasNoConfig || misplaced.includes(String(section))),
+  );
   const named = config && inside.length === 0 && directory !== undefined ? ciliumFileProblems(config, directory) : [];
   return { ...inspected, problems: [...problems, ...[...inside, ...named].map(fromTop)] };
 }
 
-function fromTop({ at: [section, ...rest], expected, found }: Problem): Problem {
-  return new Problem(['config', `${NAMESPACE}:${String(section)}`, ...rest], expected, found);
+function topKeyProblem(key: string): Problem {
+  const problem = unknownKeyAt([], key, TOP_KEYS);
+  if (!key.startsWith(`${NAMESPACE}:`)) return problem;
+  const sentence = 'This key belongs below the line `config:`. Indent it, and all that belongs to it, by two spaces.';
+  return new Problem(problem.at, problem.expected, problem.found, sentence);
+}
+
+function fromTop({ at: [section, ...rest], expected, found, sentence }: Problem): Problem {
+  return new Problem(['config', `${NAMESPACE}:${String(section)}`, ...rest], expected, found, sentence);
 }
 
 /** Checks a key of another namespace. It belongs to Pulumi or a provider, unless `prox-ops` is misspelt. */
 function foreignKeyProblems(key: string, namespace: string, value: unknown): Problem[] {
   const at = ['config', key];
-  const hint = knownKey(namespace, [NAMESPACE]);
-  if (hint.includes('did you mean')) return [new Problem(at, hint.replace('key', 'namespace'), `'${namespace}'`)];
-  return plainSecrets(value, at);
+  if (meantKey(namespace, [NAMESPACE]) === undefined) return plainSecrets(value, at);
+  const sentence = `There is no namespace '${namespace}'. Did you mean '${NAMESPACE}'?`;
+  return [new Problem(at, `a known namespace (did you mean '${NAMESPACE}'?)`, `'${namespace}'`, sentence)];
 }
 
 /** Checks that a secret is encrypted (`secure: v1:...`). Its value is never part of a message. */
 function secretProblems(key: string, value: unknown): Problem[] {
   if (typeof mapping(value).secure === 'string') return [];
-  const expected = `a secret, as \`npx prox-ops secrets set ${key.replace(`${NAMESPACE}:`, '')}\` writes it`;
-  return [new Problem(['config', key], expected, typeof value === 'string' ? 'plain text' : 'none')];
+  const command = `secrets set ${key.replace(`${NAMESPACE}:`, '')}`;
+  const expected = `a secret, as \`npx prox-ops ${command}\` writes it`;
+  return [
+    new Problem(
+      ['config', key],
+      expected,
+      typeof value === 'string' ? 'plain text' : 'none',
+      `This secret is not encrypted. Remove it from the file, and store it with: ${proxOps(command)}`,
+    ),
+  ];
 }
 
 function inFile(problem: Problem, document: Document, lines: LineCounter): FileProblem {
-  const { at, expected, found, path } = problem;
+  const { at, expected, found, message, path } = problem;
   const offset = offsetOf(document.contents, at);
   return {
     ...(offset !== undefined && { line: lines.linePos(offset).line }),
     path: path.replace(/^config\./, ''),
     expected,
     found,
+    message,
   };
 }
 

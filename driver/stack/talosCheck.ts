@@ -50,7 +50,15 @@ export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
       break;
     }
     const expected = `settings that Talos accepts for ${node.name}`;
-    problems.set(refusal, new Problem(at ?? ['nodes', node.name], expected, withHint(refusal)));
+    problems.set(
+      refusal,
+      new Problem(
+        at ?? ['nodes', node.name],
+        expected,
+        `this error: ${withHint(refusal)}`,
+        `Talos refuses these settings for ${node.name}: ${withHint(refusal)}`,
+      ),
+    );
   }
   return [...problems.values()];
 }
@@ -72,5 +80,5 @@ function oneLine(stderr: string): string {
 function withHint(refusal: string): string {
   const collides = /already|both/.test(refusal);
   const hint = OWN_SETTINGS.find(([inMessage]) => collides && inMessage.test(refusal))?.[1];
-  return `this error: ${refusal}${hint === undefined ? '' : `. ${hint}`}`;
+  return hint === undefined ? refusal : `${refusal}. ${hint}`;
 }

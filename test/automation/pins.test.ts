@@ -101,7 +101,7 @@ describe('a wrong versions.yaml', () => {
           '  release.kubernetes: expected a pinned version like v1.12.0, found nothing',
           '  tools.pulumi: expected a pinned version like v1.12.0, found 3',
           '  images.x: expected an image with registry and tag, like quay.io/name/image:v1.2.3, found "y"',
-          "  expected no other key here, found 'more'",
+          "  There is no key 'more'.",
         ].join('\n'),
       },
     );

@@ -70,7 +70,7 @@ describe('config: an adopted node', () => {
     config.adopted.templates['a-odin-standard'] = { image: 'x', vmId: 8001, keep: [] };
     assert.throws(
       () => validate({ ...config }),
-      /adopted\.nodes\.k8s-work-99: expected the name of a node, found no such node[\s\S]*adopted\.templates\.a-odin-standard\.vmId: expected a unique VM id, found 8001, already used by node k8s-ctrl-1/,
+      /adopted\.nodes\.k8s-work-99: k8s-work-99 is listed as adopted, but prox-ops:nodes has no such node[\s\S]*adopted\.templates\.a-odin-standard\.vmId: 8001 is already used by node k8s-ctrl-1\. Each VM id/,
     );
   });
 });

@@ -55,8 +55,14 @@ describe('the credentials of runs inside the cluster', () => {
     });
 
   it('need a store and its key, or neither', () => {
-    assert.throws(withRunners({ secretKey: undefined }), /runners.secretStore: expected secretKey with it, or neither/);
-    assert.throws(withRunners({ secretStore: undefined }), /runners.secretKey: expected secretStore with it/);
+    assert.throws(
+      withRunners({ secretKey: undefined }),
+      /runners.secretStore: secretStore works only together with secretKey\. Set both, or neither/,
+    );
+    assert.throws(
+      withRunners({ secretStore: undefined }),
+      /runners.secretKey: secretKey works only together with secretStore/,
+    );
     assert.doesNotThrow(withRunners({ secretStore: undefined, secretKey: undefined }));
   });
 });

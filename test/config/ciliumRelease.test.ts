@@ -43,12 +43,15 @@ describe('config: the files of the first Cilium', () => {
     dual.cluster.ipv6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112' };
     const single = production();
     single.cluster.subnet = 'fd00:1::/64';
-    assert.match(problemsWith(shipped, dual).join(), /ipv6\.enabled in cilium\.yaml to be true, .* found none$/);
+    assert.match(problemsWith(shipped, dual).join(), /cilium\.yaml does not set ipv6\.enabled\. Set it to true, /);
     assert.match(
       problemsWith(enable(true, true), single).join(),
-      /ipv4\.enabled in cilium\.yaml to be false, .* found true$/,
+      /cilium\.yaml sets ipv4\.enabled to true\. Set it to false, /,
     );
-    assert.match(problemsWith(enable(true, true)).join(), /ipv6\.enabled in cilium\.yaml to be false, .* found true$/);
+    assert.match(
+      problemsWith(enable(true, true)).join(),
+      /cilium\.yaml sets ipv6\.enabled to true\. Set it to false, /,
+    );
     assert.deepEqual([...problemsWith(enable(true, true), dual), ...problemsWith(enable(false, true), single)], []);
   });
 
@@ -56,18 +59,22 @@ describe('config: the files of the first Cilium', () => {
     [
       'kubeProxyReplacement',
       false,
-      /kubeProxyReplacement in cilium\.yaml to be true, because kube-proxy is off, found false/,
+      /cilium\.yaml sets kubeProxyReplacement to false\. Set it to true, because kube-proxy is off/,
     ],
-    ['k8sServiceHost', undefined, /k8sServiceHost .* localhost \(KubePrism\).* found none/],
-    ['k8sServicePort', undefined, /k8sServicePort .* 7445 \(KubePrism\), found none/],
-    ['cgroup.autoMount.enabled', true, /cgroup\.autoMount\.enabled .* allows no other mount, found true/],
-    ['cgroup.hostRoot', '/run/cilium/cgroupv2', /cgroup\.hostRoot .* \/sys\/fs\/cgroup, found "\/run/],
+    ['k8sServiceHost', undefined, /does not set k8sServiceHost\. .* localhost \(KubePrism\)/],
+    ['k8sServicePort', undefined, /does not set k8sServicePort\. .* 7445 \(KubePrism\)/],
+    ['cgroup.autoMount.enabled', true, /cgroup\.autoMount\.enabled to true\. .* allows no other mount/],
+    ['cgroup.hostRoot', '/run/cilium/cgroupv2', /cgroup\.hostRoot to "\/run.* \/sys\/fs\/cgroup/],
     [
       'securityContext.capabilities.ciliumAgent',
       ['SYS_MODULE'],
-      /ciliumAgent .* without SYS_MODULE.* found \["SYS_MODULE"\]/,
+      /ciliumAgent to \["SYS_MODULE"\].* without SYS_MODULE/,
     ],
-    ['securityContext.capabilities.cleanCiliumState', undefined, /cleanCiliumState .* without SYS_MODULE.* found none/],
+    [
+      'securityContext.capabilities.cleanCiliumState',
+      undefined,
+      /does not set \S+cleanCiliumState\. .* without SYS_MODULE/,
+    ],
   ] as const)
     it(`reports a value of ${path} that does not work on Talos`, () => {
       const document = parseDocument(shipped);

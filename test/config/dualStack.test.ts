@@ -84,22 +84,22 @@ describe('dual stack', () => {
     [
       'an IPv6 address without dual stack',
       { 'cluster.ipv6': undefined, 'nodes.ctrl-1.ipv6': 'fd00:1::11' },
-      'nodes.ctrl-1.ipv6: expected none, because cluster.ipv6 is not set, found fd00:1::11',
+      'nodes.ctrl-1.ipv6: ctrl-1 cannot have the address fd00:1::11, because the cluster has no IPv6. Set cluster.ipv6, or remove this address.',
     ],
     [
       'the VIP as the address of a node',
       { 'cluster.vip': 'fd00:1::9', 'nodes.ctrl-1.ipv6': 'fd00:1::9' },
-      "nodes.ctrl-1.ipv6: expected a unique address, found fd00:1::9, already used by the cluster's VIP",
+      "nodes.ctrl-1.ipv6: fd00:1::9 is already used by the cluster's VIP. Each address may be used only once.",
     ],
     [
       'the derived address of another node',
       { 'nodes.ctrl-1.ipv6': 'fd00:1::10:0:0:2' },
-      'nodes.ctrl-1.ipv6: expected a unique address, found fd00:1::10:0:0:2, already used by work-1',
+      'nodes.ctrl-1.ipv6: fd00:1::10:0:0:2 is already used by work-1. Each address may be used only once.',
     ],
     [
       'the IPv6 address of a worker as the endpoint',
       { 'nodes.work-1.ipv6': 'fd00:1::21', 'cluster.endpoint': 'https://[fd00:1::21]:6443' },
-      'cluster.endpoint: expected an address of control planes, found that of the worker work-1',
+      'cluster.endpoint: No API server listens at this address, because it belongs to the worker work-1. Use the VIP or a control plane.',
     ],
   ];
   for (const [title, changes, problem] of REFUSED)

@@ -25,14 +25,18 @@ describe('images in the stack file', () => {
     ['a registry in an extension', extension('ghcr.io/siderolabs/zfs'), /without a registry or a version/],
     ['a private extension for the factory', extension('frr'), /like siderolabs\/frr/],
     ['an installer without a tag', withImage({ installer: 'registry.example.org/talos' }), /a tag or a digest/],
-    ['an installer of another Talos', withImage({ installer: ownInstaller('1', 'v1.11.5') }), /of Talos v1\.12\.4/],
+    [
+      'an installer of another Talos',
+      withImage({ installer: ownInstaller('1', 'v1.11.5') }),
+      /another release than Talos v1\.12\.4/,
+    ],
     ['a compressed disk image', withDisk('https://example.org/a.raw.xz'), /uncompressed/],
     ['an unknown variant', smallStack({ talos: { secureBoot: { standart: true } } }), /secureBoot\.standart/],
-    ['Secure Boot without UEFI', smallStack({ talos: secure }), /bios: expected ovmf/],
+    ['Secure Boot without UEFI', smallStack({ talos: secure }), /bios: .* would not boot .* Set bios to ovmf/],
     [
       'Secure Boot with GRUB',
       smallStack({ talos: { ...secure, customization: { standard: { bootloader: 'grub' } } }, node: { bios: 'ovmf' } }),
-      /expected sd-boot/,
+      /Secure Boot, .* Set it to sd-boot/,
     ],
   ];
   for (const [title, raw, expected] of wrong)

@@ -211,9 +211,9 @@ describe('config: the machines that people have', () => {
     [
       'a misspelt key of a data disk',
       { 'roles.worker.dataDisk': [{ size: 9, storge: 'zfs' }] },
-      /did you mean 'storage'/,
+      /Did you mean 'storage'/,
     ],
-    ['a misspelt option of a data disk', { 'proxmox.vm.disks.scsi1.cach': 'none' }, /did you mean 'cache'/],
+    ['a misspelt option of a data disk', { 'proxmox.vm.disks.scsi1.cach': 'none' }, /Did you mean 'cache'/],
     ['a USB device that the host does not list', { 'nodes.work-1.usb': ['sdr'] }, /a USB mapping of thor/],
     ['a USB device twice', { 'nodes.ctrl-1.usb': ['sdr', 'sdr'] }, /already used by ctrl-1/],
     ['an unknown variant', { 'nodes.work-1.variant': 'intel' }, /a variant of talos.extensions \(standard, gpu\)/],
@@ -225,10 +225,10 @@ describe('config: the machines that people have', () => {
     [
       'a variant with the ids of a slot',
       { 'talos.extensions.zfs': [], 'proxmox.templateIds.zfs': 9003 },
-      /9000 and 9003/,
+      /at 9000 and at 9003/,
     ],
     ['a variant named like a role', { 'talos.extensions.worker': [] }, /^talos.extensions.worker: .*except/],
-    ['patches for no role or variant', { 'talos.patches.workers': [] }, /did you mean 'worker'/],
+    ['patches for no role or variant', { 'talos.patches.workers': [] }, /Did you mean 'worker'/],
     ['three control planes without an endpoint', { ...THREE, 'cluster.vip': undefined }, /or cluster.endpoint/],
     ['a worker as the endpoint', { 'cluster.endpoint': 'https://10.0.0.2:6443' }, /the worker work-1/],
     ['an endpoint with an impossible port', { 'cluster.endpoint': 'https://k8s:99999' }, /a URL with a port/],
@@ -240,7 +240,11 @@ describe('config: the machines that people have', () => {
     ],
     ['a balloon above the memory', { 'proxmox.vm.memory.floating': 6000 }, /at most the 4096 MiB/],
     ['a CPU on which Talos does not boot', { 'nodes.work-1.vm.cpu.type': 'kvm64' }, /found kvm64/],
-    ['PCI Express without q35', { 'nodes.work-1.pci': ['igpu'], 'proxmox.vm.machine': 'pc' }, /expected q35/],
+    [
+      'PCI Express without q35',
+      { 'nodes.work-1.pci': ['igpu'], 'proxmox.vm.machine': 'pc' },
+      /no PCI Express .* Use q35/,
+    ],
     ['arguments for a missing device', { 'nodes.work-1.vm.networkDevices.net1.queues': 2 }, /of the node \(net0\)/],
     [
       'two buses for one template',
@@ -255,12 +259,12 @@ describe('config: the machines that people have', () => {
           numas: [{ device: 'numa0', cpus: '0-3', hostnodes: '0', memory: 4096 }],
         },
       },
-      /the 8192 MiB of the node in all/,
+      /4096 MiB in all and the node has 8192 MiB/,
     ],
     [
       'a data disk that only the TPM opens',
       { 'roles.worker.dataDisk': 9, 'proxmox.vm.tpmState.version': 'v2.0', 'nodes.work-1.patches': [encrypted] },
-      /a new machine has a new TPM/,
+      /its only key is in the TPM of the old VM/,
     ],
   ];
   for (const [what, edits, message] of REFUSED)

@@ -80,18 +80,18 @@ describe('a stack file with nodes without a VM', () => {
     assert.match(withMac ?? '', /02:00:00:00:00:12.*192.0.2.12\/24/);
   });
 
-  const NO_VM = 'expected none, because a node with `metal` has no VM, found';
+  const NO_VM = 'This key has no effect, because a node with `metal` has no VM. Remove it.';
   const REFUSED: [Raw, string][] = [
-    [{ vmId: 112 }, `vmId: ${NO_VM} 112`],
-    [{ hardware: { memory: 8192 } }, `hardware: ${NO_VM} {"memory":8192}`],
+    [{ vmId: 112 }, `vmId: ${NO_VM}`],
+    [{ hardware: { memory: 8192 } }, `hardware: ${NO_VM}`],
     [
       { uuid: undefined },
-      'uuid: expected the UUID that talosctl -n 192.0.2.12 get systeminformation shows, found none',
+      'uuid: prox-ops cannot recognize the machine of one without its UUID. Set uuid to the value from: talosctl -n 192.0.2.12 get systeminformation',
     ],
-    [{ metal: {} }, 'metal.installDisk: expected a device path like /dev/sdb, found nothing'],
+    [{ metal: {} }, 'metal.installDisk: This value is missing. Set it to a device path like /dev/sdb.'],
     [
       { metal: { installDisk: '/dev/sda', dataDisks: ['/dev/sda'] } },
-      'metal.dataDisks: expected other disks than the system disk, found /dev/sda',
+      'metal.dataDisks: /dev/sda cannot be a data disk, because Talos is installed on it. Remove it from this list.',
     ],
   ];
   for (const [more, message] of REFUSED)
@@ -103,7 +103,7 @@ describe('a stack file with nodes without a VM', () => {
     const cluster = { name: 'home', subnet: '192.0.2.0/24', gateway: '192.0.2.1', vip: '192.0.2.9' };
     assert.match(
       problems(withoutProxmox({}, { cluster })).join(),
-      /^nodes.ctrl.mac: expected the MAC address of the NIC for cluster.vip/,
+      /^nodes.ctrl.mac: ctrl could not take over the VIP, .* Set mac, or add a patch that gives 192.0.2.9/,
     );
   });
 });

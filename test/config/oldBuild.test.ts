@@ -27,7 +27,7 @@ describe('config/oldBuild', () => {
     write('build/tsconfig.driver.tsbuildinfo', 1_000);
     write('components/cluster.ts', 900);
     write('config/shapes/nodes.ts', 1_100);
-    assert.match(oldBuild(root) ?? '', /found that config\/shapes\/nodes\.ts changed.*Next: npm run build$/);
+    assert.match(oldBuild(root) ?? '', /ignore your change of config\/shapes\/nodes\.ts.*Next: npm run build$/);
   });
 
   it('accepts a build that is newer than its sources, and one without sources', () => {

@@ -54,18 +54,18 @@ const REFUSED: Record<string, [typed: string, message: RegExp]> = {
   'memory that may be GiB': [briefWith('8192', '8'), /at least 2048 \(MiB, or with a unit like 8GiB\), found 8$/],
   'a part of a GiB': [briefWith('disk: 20', 'disk: 20000M'), /\(GiB, .*found "20000M"/],
   'a decimal comma': [worker('hardware: {dataDisk: "1,5T"}'), /found "1,5T"/],
-  'a misspelt key of a disk': [worker('hardware: {dataDisk: [{size: 5, storge: ceph}]}'), /did you mean 'storage'/],
+  'a misspelt key of a disk': [worker('hardware: {dataDisk: [{size: 5, storge: ceph}]}'), /Did you mean 'storage'/],
   'a unit for a count': [rollout('{drainAttempts: 3m}'), /at least 1, found "3m"/],
   'the prefix of another network': [briefWith('10.0.0.2}', '10.0.0.2/16}'), /found "10.0.0.2\/16"/],
   'text that may be one value or two': [briefWith('timeServers: [10.0.0.254]', 'timeServers: "a, b"'), /a list/],
-  'a key in two spellings': [worker('vmid: 103'), /did you mean 'vmId'/],
+  'a key in two spellings': [worker('vmid: 103'), /Did you mean 'vmId'/],
   'a date as a label': [worker('labels: {bought: 2024-05-01}'), /line 22.*expected quotes around a date/],
   'a label that loses digits': [worker('labels: {rack: 007}'), /in quotes, found 007, which Pulumi reads as 7/],
   'a wrong value that is also a default': [briefWith('254, nameservers: [10.0.0.254]', '999'), /cluster.gateway/],
-  'a non-breaking space after a key': [worker('onBoot:\u00a0true'), /ordinary spaces/],
-  'an empty file': ['', /line 1: .*an empty one/],
+  'a non-breaking space after a key': [worker('onBoot:\u00a0true'), /a non-breaking space, .* Type its spaces again/],
+  'an empty file': ['', /line 1: The stack file is empty/],
   'a Markdown fence': [`\`\`\`yaml\n${BRIEF}\`\`\`\n`, /line 1: .*Markdown fence/],
-  'only CR as line end': [BRIEF.replaceAll('\n', '\r'), /only CR/],
+  'only CR as line end': [BRIEF.replaceAll('\n', '\r'), /end with CR/],
   'a second document': [`${BRIEF}---\na: 1\n`, /line 23: .*Pulumi would ignore/],
   'an alias of itself': [worker('tags: &t [*t]'), /aliases that can be resolved/],
   'a merge of text': [worker('<<: first'), /<< without a mapping/],
@@ -87,7 +87,7 @@ describe('config/reading: a stack file as people type it', () => {
 
   it('needs the hardware of workers only if it has one', () => {
     const text = BRIEF.replace(/ +worker: .*\n/, '');
-    assert.match(problemsIn(text), /roles.worker: expected a mapping/);
+    assert.match(problemsIn(text), /roles.worker: This section is missing/);
     assert.equal(problemsIn(text.replace(/ +work-1: .*\n/, '')), '0 problems:');
   });
 

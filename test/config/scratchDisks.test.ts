@@ -70,7 +70,7 @@ describe('a scratch disk', () => {
     const hardware = { dataDisk: 100 };
     assert.match(
       problems({ scsi2: { size: 10 } }, { hardware }),
-      /^\S*vm\.disks\.scsi2\.size: expected 0 for c1, [^\n]*$/,
+      /^\S*vm\.disks\.scsi2\.size: c1 cannot have both [^\n]* Set this size to 0 for c1\.$/,
     );
     assert.equal(problems({ scsi2: { size: 10 } }, { hardware, vm: { disks: { scsi2: { size: 0 } } } }), '');
   });
@@ -78,9 +78,9 @@ describe('a scratch disk', () => {
   it('needs a size, a slot and a storage that exist, and room for its volume', () => {
     assert.equal(problems({ scsi1: { size: 10, datastoreId: 'nvme' } }), '');
     assert.match(problems({ scsi1: { size: 10, datastoreId: 'tank' } }), /storages of pve1.*found tank/);
-    assert.match(problems({ scsi1: { datastoreId: 'nvme' } }), /expected a size with it/);
+    assert.match(problems({ scsi1: { datastoreId: 'nvme' } }), /a scratch disk needs a size/);
     assert.match(problems({ scsi31: { size: 10 } }), /up to scsi30/);
-    assert.match(problems({ scsi1: { size: 8 } }), /a minSize below the 8 GiB/);
+    assert.match(problems({ scsi1: { size: 8 } }), /largest data disk \(8 GiB\)\. Lower minSize/);
   });
 });
 

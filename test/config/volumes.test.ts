@@ -28,14 +28,18 @@ describe('volumes in patches', () => {
   const REFUSED: [what: string, edits: Edits, message: RegExp][] = [
     ['a TPM key for the system disk of a VM without a TPM', system(TPM), /the VM has no TPM/],
     ['the same in a VolumeConfig', encrypted('VolumeConfig', 'EPHEMERAL', TPM, OWN), /the VM has no TPM/],
-    ['only a TPM key for the system disk', { ...system(TPM), ...HAS_TPM }, /without Secure Boot/],
+    ['only a TPM key for the system disk', { ...system(TPM), ...HAS_TPM }, /has no Secure Boot/],
     [
       'only keys that are deleted with the VM',
       { ...DATA_DISK, ...HAS_TPM, ...encrypted('RawVolumeConfig', 'osd', LOCKED, { ...TPM, slot: 1 }) },
-      /keep its key as it is/,
+      /keep the old key/,
     ],
-    ['a volume above the largest data disk', { ...sized('10GB'), 'roles.worker.dataDisk': [4, 8] }, /the 8 GiB .*10GB/],
-    ['a volume as large as the disk', { ...sized('10GiB'), ...DATA_DISK }, /below the 10 GiB/],
+    [
+      'a volume above the largest data disk',
+      { ...sized('10GB'), 'roles.worker.dataDisk': [4, 8] },
+      /10GB does not fit .*\(8 GiB\)/,
+    ],
+    ['a volume as large as the disk', { ...sized('10GiB'), ...DATA_DISK }, /does not fit .*\(10 GiB\)/],
   ];
   for (const [what, edits, message] of REFUSED)
     it(`refuses ${what}`, () => {
@@ -54,16 +58,13 @@ describe('volumes in patches', () => {
   for (const [what, edits] of ACCEPTED) it(`accepts ${what}`, () => assert.deepEqual(problemsOf(edits), []));
 
   it('warns about a node that has no data disk for its volume', () => {
-    assert.match(adviceOn(sized('1GB')), /a dataDisk for the volume data, found none on work-1/);
+    assert.match(adviceOn(sized('1GB')), /of work-1, because there is no data disk for the volume data/);
     assert.doesNotMatch(adviceOn({ ...sized('1GB'), ...DATA_DISK }), /dataDisk/);
   });
 
   it('warns about an extension that would wait for its configuration', () => {
     const edits = { 'talos.extensions.standard': ['siderolabs/tailscale'] };
     const configured = patched({ kind: 'ExtensionServiceConfig', name: 'tailscale' });
-    assert.match(
-      adviceOn({ ...edits, ...configured }),
-      /ExtensionServiceConfig named tailscale, found none for ctrl-1:/,
-    );
+    assert.match(adviceOn({ ...edits, ...configured }), /boot on ctrl-1, .* ExtensionServiceConfig named tailscale/);
   });
 });

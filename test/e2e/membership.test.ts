@@ -74,7 +74,7 @@ describe('changing the address of a node, and removing nodes', () => {
     take('k8s-ctrl-3');
     const refused = await engine.proxOps('roll', '--yes');
     assert.notEqual(refused.code, 0);
-    assert.match(refused.output, /expected an odd number of control planes, so that etcd keeps a majority, found 2/);
+    assert.match(refused.output, /has 2 control planes, but etcd needs an odd number to keep a majority/);
   });
 
   it('shrinks three control planes to one, one etcd member at a time', async () => {

@@ -49,7 +49,7 @@ describe('driver/engine/directRead', () => {
       assert.equal(error.name, 'CommandError');
       assert.match(
         error.message,
-        /Pulumi\.lab\.yaml: [^]*line 3: expected YAML, found Tabs are not allowed as indentation/,
+        /Pulumi\.lab\.yaml: [^]*line 3: This is not valid YAML: Tabs are not allowed as indentation/,
       );
       return true;
     });

@@ -89,7 +89,7 @@ describe('files that sops has encrypted', () => {
     for (const patch of ['machine: {unknown: hunter2}', 'machine: {certSANs: hunter2hunter2}']) {
       const { status, output } = await configCheck(encrypted(patch));
       assert.equal(status, 1, output);
-      assert.match(output, /expected settings that Talos accepts for ctrl-1.*\[secret\].*\(a\.sops\.yaml\)/);
+      assert.match(output, /a\.sops\.yaml: Talos refuses these settings for ctrl-1.*\[secret\]/);
       assert.doesNotMatch(output, /hunter/);
     }
   });

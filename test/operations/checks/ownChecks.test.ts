@@ -64,9 +64,9 @@ describe('rollout.checks', () => {
     [{ kind: undefined }, /found no kind/],
     [{ command: 'true' }, /found command and apiVersion/],
     [{ name: 'a', labelSelector: {} }, /either name or labelSelector/],
-    [{ apiVersion: 'v1', kind: 'Secret' }, /without secrets/],
+    [{ apiVersion: 'v1', kind: 'Secret' }, /cannot read Secrets/],
     [{ timeout: 'soon' }, /a duration like/],
-    [{ exp: 'true' }, /did you mean 'expr'/],
+    [{ exp: 'true' }, /Did you mean 'expr'/],
   ] as const)
     it(`refuses a stack file with ${JSON.stringify(wrong)}`, () => {
       assert.throws(() => stackWith({ ...VELERO, ...wrong }), message);

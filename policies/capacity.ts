@@ -1,4 +1,5 @@
 import type { PolicyConfigSchema, StackValidationArgs } from '@pulumi/policy';
+import { named } from '@prox-ops/operations/runtime/words';
 import { CORES_PER_THREAD, hostReserve } from '../config/capacity';
 import type { HostConfig } from '../config/schema';
 import { stackPolicy } from './support/define';
@@ -49,8 +50,9 @@ export const hostMemory = stackPolicy(
       const room = host.memory - reserve;
       if (used <= room) continue;
       report(
-        `${host.name}: expected at most ${room} MiB for VMs (${host.memory} minus ${reserve} for the host), found ${used} ` +
-          `MiB in ${names.join(', ')}. Move a node to another host, or reduce roles.*.memory.`,
+        `${host.name}: The host may run out of memory, because its VMs (${named(names)}) need ${used} MiB ` +
+          `and only ${room} MiB are available (${host.memory} minus ${reserve} for the host). Move a node to ` +
+          'another host, or reduce roles.*.memory.',
       );
     }
   },
@@ -66,8 +68,9 @@ export const hostCpu = stackPolicy(
       const room = Math.floor(host.cores * ratio);
       if (used <= room) continue;
       report(
-        `${host.name}: expected at most ${room} virtual cores (${ratio} per thread, ${host.cores} threads), found ${used} ` +
-          `in ${names.join(', ')}. Move a node to another host, or reduce roles.*.cores.`,
+        `${host.name}: The CPU would be overloaded, because its VMs (${named(names)}) have ${used} virtual ` +
+          `cores and the limit is ${room} (${ratio} per thread, ${host.cores} threads). Move a node to another ` +
+          'host, or reduce roles.*.cores.',
       );
     }
   },
@@ -94,8 +97,8 @@ export const hostLoss = stackPolicy(
       );
       if (used <= free) continue;
       report(
-        `${host.name}: expected ${used} MiB free on the other hosts, in case this one fails, found ${free} MiB. Move ` +
-          `nodes, reduce roles.*.memory, or accept that some VMs stay down until the host is back.`,
+        `${host.name}: If this host fails, some of its VMs stay down, because they need ${used} MiB and the ` +
+          `other hosts have ${free} MiB free. Accept that, move nodes, or reduce roles.*.memory.`,
       );
     }
   },

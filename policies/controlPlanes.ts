@@ -1,3 +1,4 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import { controlPlanesPerHost } from '../config/capacity';
 import { isGoodForQuorum } from '../config/conditions';
 import { stackPolicy } from './support/define';
@@ -12,7 +13,10 @@ export const oddControlPlanes = stackPolicy(
     const roles = nodes(stack).flatMap(({ metal }) => metal ?? []);
     const count = vms.filter(isControlPlane).length + roles.filter((role) => role === 'controlplane').length;
     if (vms.length + roles.length === 0 || isGoodForQuorum(count)) return;
-    report(`Expected an odd number of control planes, found ${count}. Add or remove one in prox-ops:nodes.`);
+    report(
+      `The cluster would have ${counted(count, 'control plane')}, but etcd needs an odd number to keep a ` +
+        'majority. Add or remove one in prox-ops:nodes.',
+    );
   },
 );
 
@@ -31,8 +35,8 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
     for (const [host, names] of byHost) {
       if (names.length <= most) continue;
       report(
-        `${names.join(', ')}: expected at most ${most} control plane(s) per host, with ${hosts} hosts, found ` +
-          `${names.length} on ${host}. Change their host in prox-ops:nodes.`,
+        `${names.join(', ')}: These control planes would fail together, because ${names.length} of them are ` +
+          `on ${host}. Move one in prox-ops:nodes: with ${counted(hosts, 'host')}, each may have ${most}.`,
         controlPlanes.find(({ name }) => name === names.at(-1))?.resource.urn,
       );
     }

@@ -21,26 +21,34 @@ export const gpuVmHardware = resourcePolicy(
     const tagged = unknowns.attempt(() => props.tags?.includes('gpu') === true && props.template !== true) ?? false;
     if (devices.length === 0 && !tagged) return;
     if (devices.length === 0)
-      report(`${name}: expected a PCI mapping, because the variant is gpu, found none. Set nodes.${name}.pci.`);
+      report(
+        `${name}: The node would have no GPU, because its variant is gpu but it has no PCI mapping. ` +
+          `Set nodes.${name}.pci.`,
+      );
     const plain = plainDevices(name);
     unknowns.attempt(() => {
       if (
         props.machine?.includes('q35') !== true &&
         (plain.length === 0 || devices.some(({ device }) => !plain.includes(device)))
       )
-        report(`${name}: expected machine q35 for a PCI device, found ${props.machine ?? 'the default'}. ${WHERE}`);
+        report(
+          `${name}: Its PCI device needs the machine type q35, but the VM has ` +
+            `${props.machine ?? 'the default'}. ${WHERE}`,
+        );
     });
     unknowns.each(devices.entries(), ([index, device]) => {
       const at = `${name}: ${device.device ?? `hostpci${index}`}:`;
       if (device.id !== undefined && device.id !== '')
         report(
-          `${at} expected the name of a PCI mapping, found the raw id ${device.id}, which changes with the slot. Set ` +
-            `nodes.${name}.pci.`,
+          `${at} The VM may get another device after a restart, because the raw id ${device.id} changes with ` +
+            `the slot. Name a PCI mapping in nodes.${name}.pci.`,
         );
       else if (device.mapping === undefined || device.mapping === '')
-        report(`${at} expected the name of a PCI mapping, found none. Set nodes.${name}.pci.`);
+        report(`${at} Proxmox cannot find this device, because it names no PCI mapping. Set nodes.${name}.pci.`);
       if (device.pcie !== true && !plain.includes(device.device))
-        report(`${at} expected pcie: true, found ${String(device.pcie)}. ${WHERE}`);
+        report(
+          `${at} The device may not work in the VM, because pcie is ${String(device.pcie)} instead of true. ${WHERE}`,
+        );
     });
   },
 );
@@ -63,12 +71,13 @@ export const gpuSchematic = stackPolicy(
       const installed = extensionsOf(vm) ?? [];
       const missing = extensions.filter((pattern) => !installed.some((name) => new RegExp(pattern).test(name)));
       const problem = gpuProblem(installed);
-      for (const { expected, found } of [
-        ...(problem ? [problem] : []),
-        ...missing.map((pattern) => ({ expected: `a system extension like /${pattern}/`, found: 'none' })),
+      const instead = problem && problem.found !== 'none' ? ` (it has ${problem.found})` : '';
+      for (const lacking of [
+        ...(problem ? [`${problem.expected}${instead}`] : []),
+        ...missing.map((pattern) => `a system extension like /${pattern}/`),
       ])
         report(
-          `${vm.name}: expected ${expected} in its schematic, found ${found}. Add it to prox-ops:talos.extensions.gpu.`,
+          `${vm.name}: Pods could not use its GPU, because its image lacks ${lacking}. Change prox-ops:talos.extensions.gpu.`,
           vm.resource.urn,
         );
     });

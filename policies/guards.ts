@@ -23,8 +23,8 @@ export const noDisabledGuard = resourcePolicy(
       const verdict = excuse(exceptions, guard);
       if (verdict.excused) continue;
       report(
-        `${name}: ${problem} (${verdict.hint}). Enable it in the stack file, or add an exception with reason, name and last ` +
-          `day under no-disabled-guard.exceptions in the policy configuration.`,
+        `${name}: ${problem} and ${verdict.hint}. Change it in the stack file, or add an exception with ` +
+          'reason, name and last day under no-disabled-guard.exceptions in the policy configuration.',
       );
     }
   },
@@ -38,12 +38,15 @@ export const noDisabledGuard = resourcePolicy(
 function disabled(type: string, settings: StepSettings, minimum: number): { guard: string; problem: string }[] {
   const problems: { guard: string; problem: string }[] = [];
   if (type === EVACUATION && settings.linstorGuardEnabled === false)
-    problems.push({ guard: 'linstor', problem: 'expected linstor.guardEnabled: true, found false' });
+    problems.push({
+      guard: 'linstor',
+      problem: 'A replacement could delete the last copy of a volume, because linstor.guardEnabled is false',
+    });
   const { healthPasses } = settings;
   if (type === HEALTH_GATE && healthPasses !== undefined && healthPasses < minimum)
     problems.push({
       guard: 'health',
-      problem: `expected rollout.healthPasses of at least ${minimum}, found ${healthPasses}`,
+      problem: `An unstable node could count as healthy, because rollout.healthPasses is ${healthPasses} instead of at least ${minimum}`,
     });
   return problems;
 }

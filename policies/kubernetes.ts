@@ -1,4 +1,5 @@
 import type { types } from '@pulumi/kubernetes';
+import { named } from '@prox-ops/operations/runtime/words';
 import { type Exception, excuse } from '../config/exceptions';
 import { exceptionsSchema, resourcePolicy } from './support/define';
 
@@ -13,7 +14,8 @@ export const rbacWithoutWildcards = resourcePolicy(
       const role = resource.props.roleRef as { name?: string } | undefined;
       if (role?.name === 'cluster-admin')
         report(
-          `${resource.name}: expected a role with few permissions, found cluster-admin. List only those it needs.`,
+          `${resource.name}: This binding grants full control of the cluster, because its role is cluster-admin. ` +
+            'Bind a role with only the permissions that are needed.',
         );
     });
     unknowns.each(
@@ -21,7 +23,10 @@ export const rbacWithoutWildcards = resourcePolicy(
       ([index, rule]) => {
         for (const field of ['apiGroups', 'resources', 'verbs', 'nonResourceURLs'] as const)
           if (rule[field]?.includes('*'))
-            report(`${resource.name}: rules[${index}].${field}: expected names, found *. List only those it needs.`);
+            report(
+              `${resource.name}: This role grants more than is needed, because rules[${index}].${field} has *. ` +
+                'List the names instead.',
+            );
       },
     );
   },
@@ -65,7 +70,7 @@ function containers(pod: PodSpec): Container[] {
   return [...Array.from(pod.initContainers ?? []), ...Array.from(pod.containers ?? [])];
 }
 
-/** A policy on every container of a workload. */
+/** A policy on every container of a workload. @param problem continues the sentence "The container NAME". */
 function containerPolicy(
   name: string,
   description: string,
@@ -84,7 +89,8 @@ function containerPolicy(
         const verdict = excuse(exceptions, resource.name);
         if (found === undefined || verdict.excused) return;
         report(
-          `${resource.name}: container ${container.name ?? '?'}: ${found} (${verdict.hint}). Set it in the pod's template.`,
+          `${resource.name}: The container ${container.name ?? '?'} ${found} and ${verdict.hint}. ` +
+            "Change the pod's template.",
         );
       });
     },
@@ -96,10 +102,12 @@ export const workloadsNonRoot = containerPolicy(
   'workloads-non-root',
   'A container that runs as root is one kernel bug away from the node and its disks.',
   ({ securityContext: own }, { securityContext: pod }) => {
-    if (own?.privileged === true) return 'expected no privileged container, found privileged: true';
-    if ((own?.runAsUser ?? pod?.runAsUser) === 0) return 'expected a user other than root, found runAsUser: 0';
-    if ((own?.runAsNonRoot ?? pod?.runAsNonRoot) !== true) return 'expected runAsNonRoot: true, found it off';
-    if (own?.allowPrivilegeEscalation !== false) return 'expected allowPrivilegeEscalation: false, found it on';
+    if (own?.privileged === true) return 'has full access to its node, because it sets privileged: true';
+    if ((own?.runAsUser ?? pod?.runAsUser) === 0) return 'runs as root, because it sets runAsUser: 0';
+    if ((own?.runAsNonRoot ?? pod?.runAsNonRoot) !== true)
+      return 'may run as root, because it lacks runAsNonRoot: true';
+    if (own?.allowPrivilegeEscalation !== false)
+      return 'can gain privileges, because it lacks allowPrivilegeEscalation: false';
     return undefined;
   },
 );
@@ -109,6 +117,8 @@ export const workloadsWithLimits = containerPolicy(
   'A container without limits can use all of the node’s memory, and the kernel then kills other pods.',
   ({ resources }) => {
     const missing = ['cpu', 'memory'].filter((name) => resources?.limits?.[name] === undefined);
-    return missing.length === 0 ? undefined : `expected resources.limits for ${missing.join(' and ')}, found none`;
+    return missing.length === 0
+      ? undefined
+      : `can starve other pods, because it lacks resources.limits for ${named(missing)}`;
   },
 );

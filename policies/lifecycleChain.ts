@@ -25,7 +25,7 @@ export const nodeLifecycleComplete = stackPolicy(
     unknowns.each(nodeVms(stack), ({ resource, name }) => {
       if (resource.parent?.type !== NODE)
         report(
-          `${name}: expected a TalosNode as the VM's parent, found none, so no lifecycle step protects it. ${WHERE}`,
+          `${name}: This VM would be deleted without a drain, because its parent is no TalosNode. ${WHERE}`,
           resource.urn,
         );
     });
@@ -35,7 +35,11 @@ export const nodeLifecycleComplete = stackPolicy(
       const missing = expected.filter((type) => !node.resources.some((resource) => resource.type === type));
       if (missing.length === 0) return;
       const names = missing.map(shortType).join(', ');
-      report(`${node.name}: expected every lifecycle resource, found no ${names}. ${WHERE}`, node.urn);
+      report(
+        `${node.name}: A replacement would skip a step, because the program creates no ${names} for this ` +
+          `node. ${WHERE}`,
+        node.urn,
+      );
     });
   },
 );
@@ -53,8 +57,8 @@ export const nodeLifecycleOrder = stackPolicy(
         const inner = chain[index - 1];
         if (inner && !outer.dependencies.some(({ urn }) => urn === inner.urn))
           report(
-            `${node.name}: expected ${shortType(outer.type)} to depend on ${shortType(inner.type)}, found no such ` +
-              `dependency. ${WHERE}`,
+            `${node.name}: A replacement could run its steps in the wrong order, because ` +
+              `${shortType(outer.type)} does not depend on ${shortType(inner.type)}. ${WHERE}`,
             outer.urn,
           );
         const problem = node.vm && cascadeProblem(outer, node.vm.resource);
@@ -74,7 +78,7 @@ function cascadeProblem(resource: PolicyResource, vm: PolicyResource): string | 
   const property = VM_INPUT[resource.type];
   if (property === undefined) return undefined;
   if (resource.propertyDependencies[property]?.some(({ urn }) => urn === vm.urn)) return undefined;
-  return `expected ${shortType(resource.type)}.${property} to come from the VM, so that both are replaced together, found another value`;
+  return `A replacement would skip a step, because ${shortType(resource.type)}.${property} does not come from the VM`;
 }
 
 export const nodeDeleteBeforeReplace = resourcePolicy(
@@ -84,6 +88,9 @@ export const nodeDeleteBeforeReplace = resourcePolicy(
   ({ resource, report }) => {
     if (resource.opts.deleteBeforeReplace === true) return;
     const name = nodeNameOf(resource);
-    report(`${name}: expected deleteBeforeReplace: true on ${shortType(resource.type)}, found false. ${WHERE}`);
+    report(
+      `${name}: A replacement would create the new ${shortType(resource.type)} while the old one exists, ` +
+        `because deleteBeforeReplace is not set. ${WHERE}`,
+    );
   },
 );

@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { proxmoxTag } from '../config/shapes/scalars';
 import { isAsFound, stackFacts } from './support/facts';
 import { resourcePolicy } from './support/define';
@@ -17,9 +18,14 @@ export const vmNames = resourcePolicy(
     if (template === true) {
       if (name?.startsWith('talos-') !== true)
         report(
-          `${resource.name}: expected a template named talos-RELEASE-VARIANT-HOST, found ${name ?? 'none'}. ${WHERE}`,
+          `${resource.name}: This template is easy to mistake for another VM, because its name is ` +
+            `${name ?? 'missing'} instead of talos-RELEASE-VARIANT-HOST. ${WHERE}`,
         );
-    } else if (name !== node) report(`${node}: expected the VM to be named ${node}, found ${name ?? 'none'}. ${WHERE}`);
+    } else if (name !== node)
+      report(
+        `${node}: Its VM is easy to delete by mistake, because its name is ${name ?? 'missing'} instead of ` +
+          `${node}. ${WHERE}`,
+      );
   },
 );
 
@@ -38,13 +44,26 @@ export const vmTags = resourcePolicy(
     const own = props.template === true ? ['template'] : [...(cluster === undefined ? [] : [cluster]), ...required];
     for (const wanted of new Set(['prox-ops', ...own]))
       if (!tags.includes(wanted))
-        report(`${name}: expected the tag ${wanted}, found ${tags.join(', ') || 'none'}. ${where}`);
+        report(
+          `${name}: Whatever selects VMs by the tag ${wanted} would miss this one, which has ` +
+            `${named(tags, Infinity) || 'no tags'}. ${where}`,
+        );
     if (props.template !== true && tags.filter((tag) => tag === 'controlplane' || tag === 'worker').length !== 1)
-      report(`${name}: expected one of the tags controlplane and worker, found ${tags.join(', ') || 'none'}. ${WHERE}`);
+      report(
+        `${name}: The role of this VM is unclear, because it needs either the tag controlplane or worker, ` +
+          `and has ${named(tags, Infinity) || 'no tags'}. ${WHERE}`,
+      );
     // Proxmox changes tags to lower case, and the provider then reports a difference each time.
     for (const invalid of tags.filter((tag) => !proxmoxTag.safeParse(tag).success))
-      report(`${name}: expected tags of lower-case letters, digits and _.+-, found ${invalid}. ${where}`);
-    if (new Set(tags).size < tags.length) report(`${name}: expected each tag once, found ${tags.join(', ')}. ${where}`);
+      report(
+        `${name}: Proxmox would change or refuse the tag ${invalid}, because a tag may have only lower-case ` +
+          `letters, digits and the signs _.+- in it. ${where}`,
+      );
+    if (new Set(tags).size < tags.length)
+      report(
+        `${name}: Every update would show a change, because one of its tags (${tags.join(', ')}) occurs ` +
+          `twice. ${where}`,
+      );
   },
   { config: { properties: { required: { type: 'array', items: { type: 'string' } } } } },
 );

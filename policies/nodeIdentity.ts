@@ -1,4 +1,4 @@
-import type { Mismatch } from '@prox-ops/operations/runtime/errors';
+import { named } from '@prox-ops/operations/runtime/words';
 import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/conditions';
 import { contains, familyOf, parseNetwork } from '../config/ip';
 import { cidr, mac } from '../config/shapes/scalars';
@@ -18,9 +18,15 @@ export const vmIdFixed = resourcePolicy(
     const { first = 100, last = 999_999_999 } = resource.getConfig<{ first?: number; last?: number }>();
     const where = `Set nodes.${name}.vmId in the stack file.`;
     if (vmId === undefined || !Number.isInteger(vmId))
-      report(`${name}: expected a fixed VM id, found ${String(vmId)}. ${where}`);
+      report(
+        `${name}: Proxmox would choose another VM id at each replacement, because vmId is ` +
+          `${vmId ?? 'not set'} instead of a whole number. ${where}`,
+      );
     else if (vmId < first || vmId > last)
-      report(`${name}: expected a VM id from ${first} to ${last}, found ${vmId}. ${where}`);
+      report(
+        `${name}: The VM id ${vmId} is outside the range ${first} to ${last}, which the policy configuration ` +
+          `allows. ${where}`,
+      );
     else if (!isAsFound(resource.name)) slotProblem(name, vmId, template === true, report);
   },
   {
@@ -38,9 +44,15 @@ function slotProblem(name: string, vmId: number, template: boolean, report: (mes
   const inSlot = slots.some((slot) => isInSlot(slot, vmId));
   const ranges = slots.map(({ first, last }) => `${first}-${last}`).join(' and ');
   if (template && !inSlot)
-    report(`${name}: expected an id in the template slots ${ranges}, found ${vmId}. Set proxmox.templateIds.`);
+    report(
+      `${name}: This template could collide with a node, because its id ${vmId} is outside the template ` +
+        `slots ${ranges}. Set proxmox.templateIds.`,
+    );
   if (!template && inSlot)
-    report(`${name}: expected an id outside the template slots ${ranges}, found ${vmId}. Set nodes.${name}.vmId.`);
+    report(
+      `${name}: This node could collide with a template, because its id ${vmId} is in the template slots ` +
+        `${ranges}. Set nodes.${name}.vmId.`,
+    );
 }
 
 export const vmIdsUnique = stackPolicy(
@@ -52,7 +64,10 @@ export const vmIdsUnique = stackPolicy(
       return vmId === undefined ? [] : [[vmId, name] as const];
     });
     for (const [vmId, owners] of sharedValues(pairs))
-      report(`${owners.join(', ')}: expected unique VM ids, found ${vmId} ${owners.length} times. Set nodes.*.vmId.`);
+      report(
+        `${owners.join(', ')}: These VMs would overwrite each other, because they share the id ${vmId}. ` +
+          'Set nodes.*.vmId.',
+      );
   },
 );
 
@@ -69,9 +84,15 @@ export const macFixed = resourcePolicy(
       const { macAddress = 'none' } = nic;
       const at = `${name}: NIC ${index}:`;
       if (!mac.safeParse(macAddress).success)
-        report(`${at} expected a unicast MAC address in upper case, found ${macAddress}. Set nodes.${name}.mac.`);
+        report(
+          `${at} The node would not be recognized after a replacement, because its MAC address (${macAddress}) ` +
+            `is no fixed unicast address in upper case. Set nodes.${name}.mac.`,
+        );
       else if (!macAddress.startsWith(prefix))
-        report(`${at} expected a MAC address that begins with ${prefix}, found ${macAddress}. Set nodes.${name}.mac.`);
+        report(
+          `${at} The MAC address ${macAddress} does not begin with ${prefix}, which the policy configuration ` +
+            `demands. Set nodes.${name}.mac.`,
+        );
     });
   },
   { config: { properties: { prefix: { type: 'string', pattern: '^([0-9A-F]{2}(:|$)){0,6}$' } } } },
@@ -89,8 +110,8 @@ export const macsUnique = stackPolicy(
     });
     for (const [address, owners] of sharedValues(pairs))
       report(
-        `${owners.join(', ')}: expected unique MAC addresses, found ${address} ${owners.length} times. Set nodes.*.mac, or ` +
-          `nodes.*.macs for further NICs.`,
+        `${owners.join(', ')}: These NICs would disconnect each other, because they share the MAC address ` +
+          `${address}. Set nodes.*.mac, or nodes.*.macs for further NICs.`,
       );
   },
 );
@@ -108,10 +129,9 @@ export const addressFixed = resourcePolicy(
     if (address === 'dhcp' && stackFacts()?.cluster.dhcp === true) return;
     const problem = cidr.safeParse(address).success
       ? nodeAddressProblem(address?.split('/')[0] ?? '')
-      : { expected: 'a fixed address in CIDR notation', found: address ?? 'none' };
-    if (!problem) return;
-    const { expected, found } = problem;
-    report(`${name}: expected ${expected}, found ${found}. Set nodes.${name}.address in the stack file.`);
+      : `its address (${address ?? 'none'}) is no fixed address in CIDR notation`;
+    if (problem === undefined) return;
+    report(`${name}: The node would be unreachable, because ${problem}. Set nodes.${name}.address in the stack file.`);
   },
 );
 
@@ -120,12 +140,13 @@ function firstAddress({ initialization }: VmProps): string | undefined {
   return (ipv4 ?? ipv6)?.address;
 }
 
-function nodeAddressProblem(address: string): Mismatch | undefined {
+function nodeAddressProblem(address: string): string | undefined {
   const facts = stackFacts();
   if (!facts) return undefined;
   const owner = reservedAddresses(facts).find(({ value }) => value === address)?.owner;
-  if (owner !== undefined) return { expected: 'a unique address', found: `${address}, already used by ${owner}` };
-  return hostAddressProblem(address, facts.cluster.subnet);
+  if (owner !== undefined) return `${address} is already used by ${owner}`;
+  const problem = hostAddressProblem(address, facts.cluster.subnet);
+  return problem && `no host in ${facts.cluster.subnet} can have ${problem.found}`;
 }
 
 /** Only the machine configuration has the addresses of further NICs. */
@@ -144,8 +165,9 @@ export const addressesInNetworks = resourcePolicy(
     for (const address of configuredAddresses(resource.props, { loopbacks: false }).filter(ofSameFamily))
       if (!subnets.some((subnet) => contains(parseNetwork(subnet), address)))
         report(
-          `${name}: expected addresses in ${subnets.join(', ')}, found ${address}. Set nodes.${name}.networks, or declare ` +
-            `the network in prox-ops:networks.`,
+          `${name}: The address ${address} would be unreachable, because it is in none of the networks ` +
+            `${named(subnets, Infinity)}. Set nodes.${name}.networks, or declare the network in ` +
+            'prox-ops:networks.',
         );
   },
 );
@@ -166,8 +188,8 @@ export const addressesUnique = stackPolicy(
     });
     for (const [address, owners] of sharedValues(pairs))
       report(
-        `${owners.join(', ')}: expected unique addresses, found ${address} ${owners.length} times. Set nodes.*.address, or ` +
-          `nodes.*.networks for further NICs.`,
+        `${owners.join(', ')}: These nodes would receive each other's traffic, because they share the ` +
+          `address ${address}. Set nodes.*.address, or nodes.*.networks for further NICs.`,
       );
   },
 );

@@ -9,7 +9,8 @@ export const nodeVmsNotProtected = resourcePolicy(
   ({ resource, report }) => {
     if (resource.props.protection !== true) return;
     report(
-      `${nodeNameOf(resource)}: expected protection: false, found true. Remove it in a separate update, before the node is replaced.`,
+      `${nodeNameOf(resource)}: A replacement would leave this node down, because Proxmox refuses to ` +
+        'delete a VM with protection: true. Remove it in a separate update, before the node is replaced.',
     );
   },
 );

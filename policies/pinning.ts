@@ -13,8 +13,8 @@ export const noUnpinnedImages = resourcePolicy(
         const problem = imageProblem(image);
         if (problem !== undefined)
           report(
-            `${resource.name}: ${leaf.path}: expected an image with a fixed tag or digest, found ${image} (${problem}). Pin it to a ` +
-              `release or a digest.`,
+            `${resource.name}: ${leaf.path}: Each node could get another build of ${image}, because ${problem}. ` +
+              'Pin it to a release or a digest.',
           );
       }
     });
@@ -49,7 +49,11 @@ export const noUnpinnedVersions = resourcePolicy(
       const moves = isVersion
         ? MOVING.test(value) || isRange(value)
         : /\/(latest|stable)\//.test(value) && /url$/i.test(key);
-      if (moves) report(`${resource.name}: ${path}: expected a pinned version, found ${value}. Pin it to one release.`);
+      if (moves)
+        report(
+          `${resource.name}: ${path}: Each update could install another version, because ${value} is not fixed. ` +
+            'Pin it to one release.',
+        );
     });
   },
 );
@@ -75,6 +79,9 @@ export const chartsPinned = resourcePolicy(
   ({ resource, report }) => {
     const version = resource.props.version as string | undefined;
     if (version !== undefined && semver.valid(version) !== null) return;
-    report(`${resource.name}: expected a pinned chart version like 1.2.3, found ${version ?? 'none'}. Set version.`);
+    report(
+      `${resource.name}: Each update could install another chart, because its version is ` +
+        `${version ?? 'not set'}. Set a fixed version like 1.2.3.`,
+    );
   },
 );

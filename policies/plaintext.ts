@@ -41,7 +41,8 @@ export const noPlaintextSecrets = resourcePolicy(
     const secrets = marks.get(resource.urn);
     if (!secrets) {
       report(
-        `${resource.name}: expected a record of secret inputs, found none. Set the level of secret-marks back to remediate.`,
+        `${resource.name}: Its secrets cannot be checked, because the policy secret-marks did not run. ` +
+          'Set the level of secret-marks back to remediate.',
       );
       return;
     }
@@ -52,8 +53,8 @@ export const noPlaintextSecrets = resourcePolicy(
       // Never the value: messages are printed.
       if (kind !== undefined)
         report(
-          `${resource.name}: ${path}: expected no secret in plain text, found ${kind}. Wrap it in pulumi.secret(), or add ` +
-            `its path and a reason to no-plaintext-secrets.allow.`,
+          `${resource.name}: ${path}: The state and the logs would show ${kind} in plain text. ` +
+            'Wrap it in pulumi.secret(), or add its path and a reason to no-plaintext-secrets.allow.',
         );
     });
   },

@@ -13,12 +13,18 @@ export const proxmoxTlsVerified = resourcePolicy(
       const insecure = resource.props.insecure as string | boolean | undefined;
       // The engine passes a provider's inputs as JSON text.
       if (String(insecure) === 'false') return;
-      const found = insecure === undefined ? 'none, so PROXMOX_VE_INSECURE applies' : `insecure: ${insecure}`;
-      report(`${resource.name}: expected insecure: false, found ${found}. ${WHERE}`);
+      const cause =
+        insecure === undefined
+          ? 'insecure is not set to false, so PROXMOX_VE_INSECURE applies'
+          : `insecure is ${insecure}`;
+      report(`${resource.name}: Anyone on the network could steal the API token, because ${cause}. ${WHERE}`);
     });
     const endpoint = resource.props.endpoint as string | undefined;
     if (endpoint?.startsWith('https://') !== true)
-      report(`${resource.name}: expected an https endpoint, found ${endpoint ?? 'none'}. Set proxmox.endpoint.`);
+      report(
+        `${resource.name}: The API token could travel unencrypted, because the endpoint ` +
+          `(${endpoint ?? 'none'}) does not use https. Set proxmox.endpoint.`,
+      );
   },
 );
 
@@ -30,10 +36,14 @@ export const proxmoxNoRootPassword = resourcePolicy(
     const input = (name: string) => unknowns.attempt(() => resource.props[name] as string | undefined);
     if (input('password') !== undefined)
       report(
-        `${resource.name}: expected an API token, found a password of ${input('username') ?? 'an unnamed user'}. ${WHERE}`,
+        `${resource.name}: Its access cannot be limited like that of an API token, because it uses a ` +
+          `password of ${input('username') ?? 'an unnamed user'}. ${WHERE}`,
       );
     else if (input('username')?.startsWith('root@') === true)
-      report(`${resource.name}: expected an API token, found the user root@pam. ${WHERE}`);
+      report(
+        `${resource.name}: Its access cannot be limited like that of an API token, because it logs in as ` +
+          `root@pam. ${WHERE}`,
+      );
   },
 );
 
@@ -56,8 +66,8 @@ export const noInsecureOptions = resourcePolicy(
       const option = OPTION.test(key.replaceAll('-', '')) && (value === true || value === 'true');
       if (option || (typeof value === 'string' && IN_TEXT.some((pattern) => pattern.test(value))))
         report(
-          `${resource.name}: ${path}: expected a verified TLS connection, found verification disabled. Remove the option, and ` +
-            `configure the certificate of your private CA instead.`,
+          `${resource.name}: ${path}: The connection could go to an attacker, because TLS verification is off. ` +
+            'Remove the option, and configure the certificate of your private CA instead.',
         );
     });
   },

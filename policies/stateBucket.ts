@@ -9,10 +9,16 @@ export const stateBucketProtected = resourcePolicy(
   'Without its state, Pulumi no longer knows the cluster, so the bucket must survive a destroy.',
   BUCKETS,
   ({ resource, unknowns, report }) => {
-    if (!resource.opts.protect) report(`${resource.name}: expected protect: true on the bucket, found false. ${WHERE}`);
+    if (!resource.opts.protect)
+      report(
+        `${resource.name}: A destroy would delete the bucket with the state, because it lacks protect: true. ${WHERE}`,
+      );
     unknowns.attempt(() => {
       if (resource.props.forceDestroy === true)
-        report(`${resource.name}: expected forceDestroy: false, found true, which deletes every state. ${WHERE}`);
+        report(
+          `${resource.name}: A destroy would delete every state in the bucket, because it lacks forceDestroy: ` +
+            `false. ${WHERE}`,
+        );
     });
   },
 );
@@ -22,17 +28,18 @@ function settingPolicy(
   name: string,
   description: string,
   type: string,
-  wanted: { what: string; holds: (props: Record<string, unknown>) => boolean },
+  wanted: { risk: string; what: string; holds: (props: Record<string, unknown>) => boolean },
 ) {
   return stackPolicy(name, description, ({ stack, unknowns, report }) => {
     const buckets = stack.resources.filter(({ type }) => BUCKETS.includes(type));
     unknowns.each(buckets, (bucket) => {
       const found = settingsOf(stack, bucket, type);
-      if (found.length === 0) report(`${bucket.name}: expected ${wanted.what}, found none. ${WHERE}`, bucket.urn);
+      if (found.length === 0)
+        report(`${bucket.name}: ${wanted.risk}, because the bucket lacks ${wanted.what}. ${WHERE}`, bucket.urn);
       unknowns.each(found, (setting) => {
         if (!wanted.holds(setting.props))
           report(
-            `${bucket.name}: expected ${wanted.what}, found another value in ${setting.name}. ${WHERE}`,
+            `${bucket.name}: ${wanted.risk}, because ${setting.name} does not set ${wanted.what}. ${WHERE}`,
             bucket.urn,
           );
       });
@@ -54,6 +61,7 @@ export const stateBucketEncrypted = settingPolicy(
   'The state holds the secrets of the whole cluster, otherwise encrypted only by a passphrase.',
   'BucketServerSideEncryptionConfiguration',
   {
+    risk: 'The state would be stored with only its passphrase as protection',
     what: 'server-side encryption with AES256 or aws:kms',
     holds: (props) => {
       const rules = props.rules as { applyServerSideEncryptionByDefault?: { sseAlgorithm?: string } }[] | undefined;
@@ -69,7 +77,8 @@ export const stateBucketVersioned = settingPolicy(
   'A state that was overwritten or deleted can only be restored from an older version.',
   'BucketVersioning',
   {
-    what: 'versioning Enabled',
+    risk: 'An overwritten state could not be restored',
+    what: 'versioning with the status Enabled',
     holds: (props) => (props.versioningConfiguration as { status?: string } | undefined)?.status === 'Enabled',
   },
 );
@@ -80,5 +89,9 @@ export const stateBucketPrivate = settingPolicy(
   'state-bucket-private',
   'A public state bucket exposes the inventory and the encrypted secrets of the cluster.',
   'BucketPublicAccessBlock',
-  { what: `all of ${BLOCKS.join(', ')}`, holds: (props) => BLOCKS.every((block) => props[block] === true) },
+  {
+    risk: 'The state could become public',
+    what: `all of ${BLOCKS.join(', ')}`,
+    holds: (props) => BLOCKS.every((block) => props[block] === true),
+  },
 );

@@ -20,14 +20,14 @@ export const linstorNodeDataDisk = stackPolicy(
       const satellite = isSatellite(node);
       if (satellite && !hasDataDisk)
         report(
-          `${node.name}: expected a data disk on a LINSTOR node, found none. Set roles.*.dataDisk or ` +
-            `nodes.${node.name}.hardware.dataDisk.`,
+          `${node.name}: LINSTOR would have no place for replicas on this node, because it has no data disk. ` +
+            `Set roles.*.dataDisk or nodes.${node.name}.hardware.dataDisk.`,
           node.vm?.resource.urn,
         );
       if (!satellite && hasDataDisk)
         report(
-          `${node.name}: expected satellite: true on its NodeReady resource, because the node has a data disk, found false. ` +
-            `Create nodes with components/talosNode.ts.`,
+          `${node.name}: A replacement would not wait for the replicas on its data disk, because the program ` +
+            'does not mark it with satellite: true. Create nodes with components/talosNode.ts.',
           node.vm?.resource.urn,
         );
     });
@@ -43,8 +43,9 @@ export const linstorNodeDrbd = stackPolicy(
       const found = extensionsOf(node.vm);
       if (found?.includes(DRBD)) return;
       report(
-        `${node.name}: expected ${DRBD} in its schematic, found ${found?.join(', ') ?? 'no schematic'}. Add it to ` +
-          `prox-ops:talos.extensions.`,
+        `${node.name}: LINSTOR would not start on this node, because its image lacks ${DRBD} (it has ` +
+          `${found ? found.join(', ') || 'no extensions' : 'no schematic'}). Add it to ` +
+          'prox-ops:talos.extensions.',
         node.vm.resource.urn,
       );
     });

@@ -8,6 +8,9 @@ export const talosSecretsProtected = resourcePolicy(
   [TALOS_SECRETS],
   ({ resource, report }) => {
     if (resource.opts.protect) return;
-    report('Expected protect: true on the Talos secrets, found false. Set it in components/talosSecrets.ts.');
+    report(
+      'A destroy would delete the Talos secrets, because they lack protect: true. ' +
+        'Set it in components/talosSecrets.ts.',
+    );
   },
 );

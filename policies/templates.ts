@@ -16,14 +16,15 @@ export const nodeTemplatePresent = stackPolicy(
       const template = templates.find((candidate) => candidate.props.vmId === wanted);
       if (!template)
         report(
-          `${name}: expected a template with VM id ${String(wanted)}, found none. Check releases and nodes.${name} in the ` +
-            `stack file.`,
+          `${name}: Its VM could not be created, because there is no template with the VM id ${String(wanted)}. ` +
+            `Check releases and nodes.${name} in the stack file.`,
           resource.urn,
         );
       else if (imageText(template.props.description) !== imageText(props.description) && !isAsFound(resource.name))
         report(
-          `${name}: expected a template of "${imageText(props.description)}", found "${template.props.description ?? ''}" in ` +
-            `${template.name}. Put the new release into the other slot with npx prox-ops release.`,
+          `${name}: Its VM would start with the wrong release, because the template ${template.name} has ` +
+            `"${template.props.description ?? ''}" instead of "${imageText(props.description)}". Put the new ` +
+            'release into the other slot: npx prox-ops release',
           resource.urn,
         );
     });
@@ -46,8 +47,9 @@ export const previousReleaseBootable = stackPolicy(
     unknowns.each(planCluster(config).templates, ({ key, vmId, host, variant, release }) => {
       if (present.some(({ props }) => props.vmId === vmId)) return;
       report(
-        `expected template ${key} (VM id ${vmId}, Talos ${release.talos}, ${variant}, on ${host}), found none. Create the ` +
-          `templates of both slots of prox-ops:releases in components/nodeTemplates.ts.`,
+        `No node could be created or rolled back from the template ${key} (VM id ${vmId}, Talos ` +
+          `${release.talos}, ${variant}, on ${host}), because it is missing. Create the templates of both ` +
+          'slots of prox-ops:releases in components/nodeTemplates.ts.',
       );
     });
   },

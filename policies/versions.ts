@@ -27,7 +27,8 @@ export const nodeVersionsAgree = resourcePolicy(
     const compare = (what: string, expected: string, found: string) => {
       if (expected !== found)
         report(
-          `${name}: ${what}: expected ${expected}, found ${found}. All three must be the same: see prox-ops:talos in the stack file.`,
+          `${name}: The node could come back with another release, because the ${what} is ${found} instead of ` +
+            `${expected}. Check prox-ops:talos in the stack file.`,
         );
     };
     if (resource.type === VM) nodeInputs.set(node, { vm: resource.props });
@@ -92,7 +93,8 @@ export const kubernetesSupported = resourcePolicy(
     if (verdict.ok) return;
     const { expected, found } = verdict;
     report(
-      `${nodeNameOf(resource)}: expected ${expected}, found ${found}. Change prox-ops:releases in the stack file.`,
+      `${nodeNameOf(resource)}: The node may not start, because it needs ${expected} and has ${found}. ` +
+        'Change prox-ops:releases in the stack file.',
     );
   },
 );

@@ -1,5 +1,7 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import semver from 'semver';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { excuse, type Exception } from '../../config/exceptions';
 import { isControlPlane, metalIn, talosOf, type Change } from '../engine/changes';
 import { IDENTITY_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
@@ -53,11 +55,10 @@ export const oneNodeAtATime: ChangePolicy = {
   check: ({ changes, oneByOne }) => {
     const replaced = changes.filter((change) => nodeVm(change) && isDeleted(change));
     if (oneByOne || replaced.length < 2) return [];
-    const names = replaced
-      .map(({ node }) => node)
-      .sort()
-      .join(', ');
-    const message = `expected one node VM at most to be replaced or deleted in one update, found ${replaced.length}: ${names}. Replace them one by one: npx prox-ops roll`;
+    const names = replaced.map(({ node = '' }) => node).sort();
+    const message =
+      `${named(names)} would be down at the same time, because one update replaces or deletes all ` +
+      `${replaced.length}. Replace them one by one: ${proxOps('roll')}`;
     return [{ message }];
   },
 };
@@ -75,13 +76,15 @@ export const noControlPlaneWhileOnePends: ChangePolicy = {
     // A rollout finishes or restores an open node before it starts with another one.
     if (oneByOne || !pending) return [];
     const [state, remedy] = halfReplaced
-      ? ['half replaced', `Finish it first: npx prox-ops roll --nodes ${pending.node}`]
-      : ['not joined yet', 'Change them one by one: npx prox-ops roll'];
+      ? ['is half replaced', `Finish it first: ${proxOps(`roll --nodes ${pending.node}`)}`]
+      : ['has not joined yet', `Change them one by one: ${proxOps('roll')}`];
     return controlPlanes
       .filter((change) => isDeleted(change) && !open.includes(change.node ?? ''))
       .map((change) => ({
         change,
-        message: `${change.node}: expected every other control plane to be a member of etcd, found ${pending.node} ${state}. ${remedy}`,
+        message:
+          `${change.node}: etcd could lose its quorum if this control plane is deleted now, because ` +
+          `${pending.node} ${state}. ${remedy}`,
       }));
   },
 };
@@ -93,18 +96,23 @@ export const clusterIdentityKept: ChangePolicy = {
     changes
       .filter(({ type }) => type === SECRETS || BUCKET.test(type))
       .flatMap((change): Violation[] => {
+        const what = change.type === SECRETS ? 'the Talos secrets' : 'the state bucket';
         if (isDeleted(change))
           return [
             {
               change,
-              message: `${change.name}: expected to be kept, found that it would be ${isReplaced(change) ? 'replaced' : 'deleted'}. Revert the change that causes this.`,
+              message:
+                `${change.name}: The cluster could no longer be managed, because ${what} would be ` +
+                `${isReplaced(change) ? 'replaced' : 'deleted'}. Revert the change that causes this.`,
             },
           ];
         if (change.after && change.retained !== true)
           return [
             {
               change,
-              message: `${change.name}: expected retainOnDelete: true, found false. Set it in the program, where the resource is created.`,
+              message:
+                `${change.name}: A later update could delete ${what}, because retainOnDelete is not set. ` +
+                'Set it in the program, where the resource is created.',
             },
           ];
         return [];
@@ -126,7 +134,9 @@ export const vmIdNotReused: ChangePolicy = {
       return [
         {
           change: vm,
-          message: `${name}: expected a new VM id, found ${String(vm.after?.vmId)}, which belongs to ${owner.node ?? owner.name}. Set nodes.${name}.vmId to an unused id.`,
+          message:
+            `${name}: This node could get the disks and backups of ${owner.node ?? owner.name}, because the VM ` +
+            `id ${String(vm.after?.vmId)} belongs to that node. Set nodes.${name}.vmId to an unused id.`,
         },
       ];
     });
@@ -147,7 +157,9 @@ export const noDowngrade: ChangePolicy = {
         return [
           {
             change,
-            message: `${node}: expected ${what} ${from} or newer, found ${to} (${verdict.hint}). Change prox-ops:releases, or add an exception to no-downgrade.exceptions in the policy configuration.`,
+            message:
+              `${node}: ${what} would be downgraded from ${from} to ${to}, and ${verdict.hint}. ` +
+              'Change prox-ops:releases, or add an exception to no-downgrade.exceptions in the policy configuration.',
           },
         ];
       }),
@@ -186,7 +198,9 @@ export const controlPlanesByOne: ChangePolicy = {
     if (before === 0 || after === 0 || Math.abs(after - before) <= 1) return [];
     return [
       {
-        message: `expected the number of control planes to change by one at most, found ${before} -> ${after}. Add or remove them one by one in prox-ops:nodes.`,
+        message:
+          `etcd could lose its quorum, because one update takes the control planes from ${before} to ${after}. ` +
+          'Add or remove them one by one in prox-ops:nodes.',
       },
     ];
   },

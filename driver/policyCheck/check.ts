@@ -86,7 +86,7 @@ export async function changeConfigs(files: string[]): Promise<Record<string, Cha
     try {
       Object.assign(merged, JSON.parse(await readFile(file, 'utf8')));
     } catch (error) {
-      throw new CommandError(`${file}: expected JSON, found: ${messageOf(error)}`);
+      throw new CommandError(`The policy configuration ${file} cannot be read as JSON: ${messageOf(error)}`);
     }
   }
   return merged;

@@ -79,9 +79,9 @@ describe('a rollout on the real engine', () => {
     const roll = await engine.proxOps('roll', '--yes');
     writeFileSync(settings, '{}');
     assert.equal(roll.code, 2, roll.output);
-    assert.match(roll.output, /expected the tag backup-daily/);
+    assert.match(roll.output, /the tag backup-daily would miss/);
     // This policy needs the hosts of the stack file.
-    assert.match(roll.output, /expected at most 144 MiB for VMs/);
+    assert.match(roll.output, /only 144 MiB are available/);
     assert.deepEqual(generations(engine), before);
   });
 

@@ -15,12 +15,12 @@ describe('policies/capacity', () => {
     fails(
       'a host that lacks one MiB',
       () => memory('k8s-ctrl-1', 262_144 - 8192 - 3 * 32_768 + 1),
-      /baldar: expected at most 253952 MiB for VMs \(262144 minus 8192 for the host\), found 253953 MiB in k8s-ctrl-1, k8s-work-2/,
+      /baldar: The host may run out of memory, because its VMs \(k8s-ctrl-1, k8s-work-2.*\) need 253953 MiB and only 253952 MiB are available \(262144 minus 8192 for the host\)/,
     );
     fails(
       'a host, whose VMs are named in the same order in every preview',
       () => memory('k8s-ctrl-1', 262_144).reverse(),
-      /in k8s-ctrl-1, k8s-work-2/,
+      /VMs \(k8s-ctrl-1, k8s-work-2/,
     );
     fails('a larger reserve', cluster, [/baldar: .* 70000 MiB/, /heimdall|odin/, /odin|heimdall/, /thor/], {
       reserve: 262_144 - 70_000,
@@ -29,7 +29,7 @@ describe('policies/capacity', () => {
       'one VM’s memory, when the others already use too much',
       () => memory('k8s-ctrl-1', UNKNOWN.number, memory('k8s-work-2', 250_000)),
       /dedicated/,
-      [/baldar: .* found 315536 MiB/],
+      [/baldar: .* need 315536 MiB/],
     );
     cannotRun('one VM’s host', () => withProps(cluster(), 'k8s-work-1-vm', { nodeName: UNKNOWN.text }), /nodeName/);
   });
@@ -40,13 +40,13 @@ describe('policies/capacity', () => {
     fails(
       'one core too many',
       () => cpu('k8s-ctrl-1', { cores: 145 }),
-      /baldar: expected at most 192 virtual cores \(2 per thread, 96 threads\), found 193 in k8s-ctrl-1/,
+      /baldar: The CPU would be overloaded, because its VMs \(k8s-ctrl-1.*\) have 193 virtual cores and the limit is 192 \(2 per thread, 96 threads\)/,
     );
-    fails('too many cores over two sockets', () => cpu('k8s-ctrl-1', { cores: 80, sockets: 2 }), /found 208/);
+    fails('too many cores over two sockets', () => cpu('k8s-ctrl-1', { cores: 80, sockets: 2 }), /have 208 virtual/);
     fails(
       'a smaller ratio',
       () => cpu('k8s-ctrl-1', { cores: 49 }),
-      /baldar: expected at most 96 virtual cores .* found 97/,
+      /baldar: .* have 97 virtual cores and the limit is 96 /,
       { ratio: 1 },
     );
     cannotRun('one VM’s cores', () => cpu('k8s-ctrl-1', { cores: UNKNOWN.number }), /cores/);
@@ -62,10 +62,10 @@ describe('policies/capacity', () => {
           cluster(),
         ),
       [
-        /baldar: expected 231920 MiB free on the other hosts, in case this one fails, found \d+ MiB/,
-        /heimdall: expected \d+ MiB free/,
-        /odin: expected \d+ MiB free/,
-        /thor: expected \d+ MiB free/,
+        /baldar: If this host fails, .* need 231920 MiB and the other hosts have \d+ MiB free/,
+        /heimdall: If this host fails, .* \d+ MiB free/,
+        /odin: If this host fails, .* \d+ MiB free/,
+        /thor: If this host fails, .* \d+ MiB free/,
       ],
     );
     cannotRun('one VM’s memory', () => memory('k8s-ctrl-1', UNKNOWN.number), /dedicated/);

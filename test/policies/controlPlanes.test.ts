@@ -13,10 +13,10 @@ describe('policies/controlPlanes', () => {
     fails(
       'two control planes',
       () => without('k8s-ctrl-3'),
-      /Expected an odd number of control planes, found 2\. Add or remove one/,
+      /would have 2 control planes, but etcd needs an odd number to keep a majority\. Add or remove one/,
     );
-    fails('four control planes', () => withProps(cluster(), 'k8s-work-1-vm', tags('controlplane')), /found 4/);
-    fails('no control plane', () => cluster().filter(({ name }) => !name.startsWith('k8s-ctrl')), /found 0/);
+    fails('four control planes', () => withProps(cluster(), 'k8s-work-1-vm', tags('controlplane')), /have 4 control/);
+    fails('no control plane', () => cluster().filter(({ name }) => !name.startsWith('k8s-ctrl')), /have 0 control/);
     cannotRun(
       'the tags of one node',
       () => withProps(without('k8s-ctrl-3'), 'k8s-ctrl-2-vm', { tags: UNKNOWN.list }),
@@ -33,7 +33,7 @@ describe('policies/controlPlanes', () => {
     fails(
       'two control planes on one host',
       () => moved('baldar'),
-      /k8s-ctrl-1, k8s-ctrl-2: expected at most 1 control plane\(s\) per host, with 4 hosts, found 2 on baldar/,
+      /k8s-ctrl-1, k8s-ctrl-2: These control planes would fail together, because 2 of them are on baldar\..* with 4 hosts, each may have 1\./,
     );
     cannotRun('the host of one control plane', () => moved(UNKNOWN.text), /nodeName/);
   });

@@ -19,37 +19,29 @@ describe('policies/gpu', () => {
     fails(
       'another machine type',
       () => gpu({ machine: 'pc' }),
-      /k8s-work-4: expected machine q35 for a PCI device, found pc/,
+      /k8s-work-4: Its PCI device needs the machine type q35, but the VM has pc/,
     );
-    fails('no machine type', () => gpu({ machine: undefined }), /found the default/);
+    fails('no machine type', () => gpu({ machine: undefined }), /has the default/);
     fails(
       'a raw id',
       () => device({ id: '0000:41:00.0', mapping: undefined }),
-      /k8s-work-4: hostpci0: expected the name of a PCI mapping, found the raw id 0000:41:00\.0/,
+      /k8s-work-4: hostpci0: The VM may get another device after a restart, because the raw id 0000:41:00\.0/,
     );
     passes('an adopted VM with the raw id that it was found with', () => {
       configureStack((raw) => Object.assign(raw, { adopted: { nodes: { 'k8s-work-4': { image: 'v1.11.3' } } } }));
       return device({ id: '0000:41:00.0', mapping: undefined, pcie: false });
     });
-    fails('both a raw id and a mapping', () => device({ id: '0000:41:00' }), /found the raw id/);
-    fails(
-      'neither a raw id nor a mapping',
-      () => device({ mapping: undefined }),
-      /expected the name of a PCI mapping, found none/,
-    );
-    fails('no PCIe', () => device({ pcie: false }), /hostpci0: expected pcie: true, found false/);
-    fails(
-      'a GPU node without a GPU',
-      () => gpu({ hostpcis: [] }),
-      /expected a PCI mapping, because the variant is gpu, found none/,
-    );
+    fails('both a raw id and a mapping', () => device({ id: '0000:41:00' }), /because the raw id/);
+    fails('neither a raw id nor a mapping', () => device({ mapping: undefined }), /it names no PCI mapping/);
+    fails('no PCIe', () => device({ pcie: false }), /hostpci0: .* pcie is false instead of true/);
+    fails('a GPU node without a GPU', () => gpu({ hostpcis: [] }), /its variant is gpu but it has no PCI mapping/);
     cannotRun(
       'the machine type, next to a raw id',
       () => withProps(device({ id: 'x' }), 'k8s-work-4-vm', { machine: UNKNOWN.text }),
       /machine/,
       [/raw id x/],
     );
-    cannotRun('the devices', () => gpu({ hostpcis: UNKNOWN.list }), /hostpcis/, [/expected a PCI mapping/]);
+    cannotRun('the devices', () => gpu({ hostpcis: UNKNOWN.list }), /hostpcis/, [/has no PCI mapping/]);
   });
 
   testPolicy(gpuSchematic, ({ passes, fails, cannotRun }) => {
@@ -59,18 +51,18 @@ describe('policies/gpu', () => {
     );
     passes('an Intel GPU', () => schematic('siderolabs/i915'));
     fails('no toolkit', () => schematic('siderolabs/nonfree-kmod-nvidia-production'), [
-      /k8s-work-4: expected siderolabs\/nvidia-container-toolkit-production in its schematic, found none/,
+      /k8s-work-4: .* lacks siderolabs\/nvidia-container-toolkit-production\./,
       /k8s-work-14/,
     ]);
     fails(
       'a toolkit of another branch than the driver',
       () => schematic('siderolabs/nonfree-kmod-nvidia-production', 'siderolabs/nvidia-container-toolkit-lts'),
-      [/k8s-work-4: .* found siderolabs\/nvidia-container-toolkit-lts/, /k8s-work-14/],
+      [/k8s-work-4: .*it has siderolabs\/nvidia-container-toolkit-lts/, /k8s-work-14/],
     );
     fails(
       'no schematic',
       () => changed(cluster(), 'k8s-work-4-vm', { propertyDependencies: {} }),
-      /k8s-work-4: expected drivers of a GPU .* in its schematic, found none/,
+      /k8s-work-4: .* lacks drivers of a GPU .*amdgpu\)\./,
     );
     fails('no extension of a configured pattern', cluster, [/k8s-work-4: .*\/fabricmanager\//, /k8s-work-14/], {
       extensions: ['fabricmanager'],

@@ -17,7 +17,7 @@ describe('policies/guards', () => {
     fails(
       'the LINSTOR guard is off',
       off,
-      /k8s-work-1: expected linstor\.guardEnabled: true, found false \(no exception for linstor\)\. Enable it/,
+      /k8s-work-1: .* linstor\.guardEnabled is false and there is no exception for linstor\. Change it/,
     );
     passes('the LINSTOR guard is off, on the last day of its exception', off, exception(today));
     fails(
@@ -28,7 +28,7 @@ describe('policies/guards', () => {
     );
     fails('the exception is for another guard', off, /no exception for linstor/, exception('2999-01-01', 'health'));
     passes('one pass of the health checks, when one is enough', passes1);
-    fails('too few passes of the health checks', passes1, /expected rollout\.healthPasses of at least 2, found 1/, {
+    fails('too few passes of the health checks', passes1, /rollout\.healthPasses is 1 instead of at least 2/, {
       minimumHealthPasses: 2,
     });
     passes('too few passes of the health checks, with an exception', passes1, {

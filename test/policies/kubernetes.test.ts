@@ -44,7 +44,7 @@ describe('policies/kubernetes', () => {
       fails(
         field,
         () => role(RULE, { ...RULE, [field]: ['get', '*'] }),
-        new RegExp(`driver: rules\\[1\\]\\.${field}: expected names, found \\*\\. List only those it needs`),
+        new RegExp(`driver: .* because rules\\[1\\]\\.${field} has \\*\\. List the names instead`),
       );
     fails(
       'cluster-admin',
@@ -53,7 +53,7 @@ describe('policies/kubernetes', () => {
           roleRef: { name: 'cluster-admin' },
         }),
       ],
-      /b: expected a role with few permissions, found cluster-admin/,
+      /b: This binding grants full control of the cluster, because its role is cluster-admin/,
     );
     cannotRun(
       'the verbs of one rule',
@@ -71,7 +71,7 @@ describe('policies/kubernetes', () => {
       fails(
         `root in ${made.name}`,
         () => made(context({ runAsUser: 0 })),
-        /app: container main: expected a user other than root, found runAsUser: 0/,
+        /app: The container main runs as root, because it sets runAsUser: 0/,
       );
     passes('a setting of the whole pod', () =>
       pod(context({ allowPrivilegeEscalation: false }), { securityContext: { runAsNonRoot: true } }),
@@ -79,20 +79,16 @@ describe('policies/kubernetes', () => {
     fails(
       'no runAsNonRoot',
       () => pod(context({ allowPrivilegeEscalation: false })),
-      /app: container main: expected runAsNonRoot: true, found it off/,
+      /app: The container main may run as root, because it lacks runAsNonRoot: true/,
     );
     fails('runAsNonRoot: false', () => pod(context({ runAsNonRoot: false })), /runAsNonRoot/);
-    fails('runAsUser: 0', () => pod(context({ runAsNonRoot: true, runAsUser: 0 })), /found runAsUser: 0/);
-    fails('privileged', () => pod(context({ ...SAFE.securityContext, privileged: true })), /found privileged: true/);
-    fails(
-      'privilege escalation',
-      () => pod(context({ runAsNonRoot: true })),
-      /expected allowPrivilegeEscalation: false/,
-    );
+    fails('runAsUser: 0', () => pod(context({ runAsNonRoot: true, runAsUser: 0 })), /sets runAsUser: 0/);
+    fails('privileged', () => pod(context({ ...SAFE.securityContext, privileged: true })), /sets privileged: true/);
+    fails('privilege escalation', () => pod(context({ runAsNonRoot: true })), /lacks allowPrivilegeEscalation: false/);
     fails(
       'an init container',
       () => pod({}, { initContainers: [{ name: 'init' }] }),
-      /container init: expected runAsNonRoot/,
+      /container init .* lacks runAsNonRoot/,
     );
     fails(
       'a cron job as root',
@@ -101,7 +97,7 @@ describe('policies/kubernetes', () => {
           spec: { jobTemplate: { spec: { template: { spec: { containers: [{ name: 'c' }] } } } } },
         }),
       ],
-      /job: container c/,
+      /job: The container c /,
     );
     passes('with an exception', () => pod(context({ privileged: true })), exceptions);
     cannotRun(
@@ -117,9 +113,9 @@ describe('policies/kubernetes', () => {
     fails(
       'no limits',
       () => pod({ resources: {} }),
-      /app: container main: expected resources\.limits for cpu and memory, found none/,
+      /app: The container main .* lacks resources\.limits for cpu and memory/,
     );
-    fails('no memory limit', () => pod({ resources: { limits: { cpu: '1' } } }), /limits for memory,/);
+    fails('no memory limit', () => pod({ resources: { limits: { cpu: '1' } } }), /limits for memory and there/);
     fails(
       'a deployment without limits',
       () => [
@@ -127,7 +123,7 @@ describe('policies/kubernetes', () => {
           spec: { template: { spec: { containers: [{ name: 'c' }] } } },
         }),
       ],
-      /d: container c: .* cpu and memory/,
+      /d: The container c .* cpu and memory/,
     );
     passes('with an exception', () => pod({ resources: {} }), exceptions);
     cannotRun('the limits', () => pod({ resources: { limits: UNKNOWN.object } }), /limits/);

@@ -13,20 +13,20 @@ describe('policies/lifecycleChain', () => {
       fails(
         `a control plane without its ${link}`,
         () => without(`k8s-ctrl-1-${link}`),
-        new RegExp(`k8s-ctrl-1: expected every lifecycle resource, found no ${link}\\.`),
+        new RegExp(`k8s-ctrl-1: .* skip a step, because the program creates no ${link} for`),
       );
-    fails('no identity', () => without('k8s-work-1-identity'), /found no NodeIdentity/);
-    fails('no configuration', () => without('k8s-work-1-config'), /found no ConfigurationApply/);
-    fails('no VM', () => without('k8s-work-1-vm'), /k8s-work-1: .* found no VmLegacy/);
+    fails('no identity', () => without('k8s-work-1-identity'), /creates no NodeIdentity/);
+    fails('no configuration', () => without('k8s-work-1-config'), /creates no ConfigurationApply/);
+    fails('no VM', () => without('k8s-work-1-vm'), /k8s-work-1: .* creates no VmLegacy/);
     fails('a VM that no node owns', () => changed(cluster(), 'k8s-work-1-vm', { parent: CLUSTER }), [
-      /k8s-work-1-vm: expected a TalosNode as the VM's parent, found none/,
-      /k8s-work-1: .* found no VmLegacy/,
+      /k8s-work-1-vm: This VM would be deleted without a drain, because its parent is no TalosNode/,
+      /k8s-work-1: .* creates no VmLegacy/,
     ]);
     cannotRun(
       'the role of one node, when another lacks a step',
       () => withProps(without('k8s-work-2-NodeDrain'), 'k8s-work-1-vm', { tags: UNKNOWN.list }),
       /tags/,
-      [/k8s-work-2: .* found no NodeDrain/],
+      [/k8s-work-2: .* creates no NodeDrain/],
     );
   });
 
@@ -46,7 +46,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${outer} does not depend on ${inner}`,
           () => changed(cluster(), `k8s-ctrl-1-${outer}`, { dependencies: [] }),
-          new RegExp(`k8s-ctrl-1: expected \\S+ to depend on ${inner}, found no such dependency`),
+          new RegExp(`k8s-ctrl-1: .* wrong order, because \\S+ does not depend on ${inner}\\.`),
         );
       for (const [step, property] of [
         ['config', 'node'],
@@ -56,7 +56,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${step} has no input from the VM`,
           () => changed(cluster(), `k8s-work-1-${step}`, { propertyDependencies: {} }),
-          new RegExp(`k8s-work-1: expected \\S+\\.${property} to come from the VM, so that both are replaced together`),
+          new RegExp(`k8s-work-1: .* because \\S+\\.${property} does not come from the VM`),
         );
       passes('unknown values', () => withProps(cluster(), 'k8s-work-1-NodeReady', { vm: UNKNOWN.text }));
     },
@@ -71,7 +71,7 @@ describe('policies/lifecycleChain', () => {
         fails(
           `${link} is created first`,
           () => changed(cluster(), `k8s-work-1-${link}`, { deleteBeforeReplace: false }),
-          /k8s-work-1: expected deleteBeforeReplace: true on \S+, found false/,
+          /k8s-work-1: .* the new \S+ while the old one exists, because deleteBeforeReplace is not set/,
         );
       fails(
         'an unset option',

@@ -13,13 +13,13 @@ describe('policies/naming', () => {
     fails(
       'another name',
       () => node({ name: 'k8s-work-2' }),
-      /k8s-work-1: expected the VM to be named k8s-work-1, found k8s-work-2/,
+      /k8s-work-1: .* its name is k8s-work-2 instead of k8s-work-1/,
     );
-    fails('no name', () => node({ name: undefined }), /found none/);
+    fails('no name', () => node({ name: undefined }), /its name is missing/);
     fails(
       'a template named like a node',
       () => template({ name: 'k8s-work-1' }),
-      /expected a template named talos-RELEASE/,
+      /This template .* instead of talos-RELEASE/,
     );
     cannotRun('the name', () => node({ name: UNKNOWN.text }), /name/);
   });
@@ -27,16 +27,20 @@ describe('policies/naming', () => {
   testPolicy(vmTags, ({ passes, fails, cannotRun }) => {
     passes('tags of the plan', cluster);
     passes('further tags', () => tags('prox-ops', 'worker', 'rack_1', 'room.2'));
-    fails('no tag prox-ops', () => tags('worker'), /k8s-work-1: expected the tag prox-ops, found worker/);
-    fails('no role', () => tags('prox-ops'), /expected one of the tags controlplane and worker/);
-    fails('two roles', () => tags('prox-ops', 'worker', 'controlplane'), /expected one of the tags/);
-    fails('upper case', () => tags('prox-ops', 'worker', 'Rack'), /expected tags of lower-case letters.* found Rack/);
-    fails('the same tag twice', () => tags('prox-ops', 'worker', 'a', 'a'), /expected each tag once/);
+    fails(
+      'no tag prox-ops',
+      () => tags('worker'),
+      /k8s-work-1: .* the tag prox-ops would miss this one, which has worker/,
+    );
+    fails('no role', () => tags('prox-ops'), /needs either the tag controlplane or worker/);
+    fails('two roles', () => tags('prox-ops', 'worker', 'controlplane'), /needs either the tag/);
+    fails('upper case', () => tags('prox-ops', 'worker', 'Rack'), /the tag Rack, because .* only lower-case letters/);
+    fails('the same tag twice', () => tags('prox-ops', 'worker', 'a', 'a'), /one of its tags .* occurs twice/);
     fails('no tags', () => node({ tags: undefined }), [
-      /expected the tag prox-ops, found none/,
-      /expected one of the tags/,
+      /the tag prox-ops would miss this one, which has no tags/,
+      /needs either the tag/,
     ]);
-    fails('a template without its tag', () => template({ tags: ['prox-ops'] }), /expected the tag template/);
+    fails('a template without its tag', () => template({ tags: ['prox-ops'] }), /the tag template would miss/);
     fails(
       'nodes without a required tag',
       () => tags('prox-ops', 'worker'),

@@ -30,39 +30,39 @@ describe('policies/nodeIdentity', () => {
   testPolicy(vmIdFixed, ({ passes, fails, cannotRun }) => {
     passes('ids of the stack file', cluster);
     passes('the first and the last of the range', () => cluster(), { first: 8001, last: 9007 });
-    fails('no id', () => node({ vmId: undefined }), /k8s-work-1: expected a fixed VM id, found undefined/);
-    fails('half an id', () => node({ vmId: 8004.5 }), /expected a fixed VM id, found 8004.5/);
-    fails('below the range', () => node({ vmId: 8000 }), /expected a VM id from 8001 to 9999, found 8000/, {
+    fails('no id', () => node({ vmId: undefined }), /k8s-work-1: .* vmId is not set/);
+    fails('half an id', () => node({ vmId: 8004.5 }), /vmId is 8004.5 instead of a whole number/);
+    fails('below the range', () => node({ vmId: 8000 }), /VM id 8000 is outside the range 8001 to 9999/, {
       first: 8001,
       last: 9999,
     });
-    fails('above the range', () => node({ vmId: 10_000 }), /expected a VM id from 100 to 9999, found 10000/, {
+    fails('above the range', () => node({ vmId: 10_000 }), /VM id 10000 is outside the range 100 to 9999/, {
       last: 9999,
     });
     fails(
       'the first of a template slot',
       () => node({ vmId: 9000 }),
-      /outside the template slots 9000-9007 and 9010-9017/,
+      /is in the template slots 9000-9007 and 9010-9017/,
     );
-    fails('the last of a template slot', () => node({ vmId: 9017 }), /outside the template slots/);
+    fails('the last of a template slot', () => node({ vmId: 9017 }), /is in the template slots/);
     passes('the id after a slot', () => node({ vmId: 9008 }));
     fails(
       'a template outside its slot',
       () => withProps(cluster(), 'template-a-odin-standard', { vmId: 9009 }),
-      /template-a-odin-standard: expected an id in the template slots 9000-9007 and 9010-9017, found 9009/,
+      /template-a-odin-standard: .* id 9009 is outside the template slots 9000-9007 and 9010-9017/,
     );
     cannotRun('the id', () => node({ vmId: UNKNOWN.number }), /vmId/);
   });
 
   testPolicy(vmIdsUnique, ({ passes, fails, cannotRun }) => {
     passes('unique ids', cluster);
-    fails('two nodes', () => node({ vmId: 8005 }), /k8s-work-1, k8s-work-2: expected unique VM ids, found 8005 2/);
-    fails('a node and a template', () => node({ vmId: 9000 }), /found 9000 2 times/);
+    fails('two nodes', () => node({ vmId: 8005 }), /k8s-work-1, k8s-work-2: These VMs .* share the id 8005/);
+    fails('a node and a template', () => node({ vmId: 9000 }), /share the id 9000/);
     cannotRun(
       'one id, next to two that are the same',
       () => withProps(node({ vmId: UNKNOWN.number }), 'k8s-work-3-vm', { vmId: 8001 }),
       /vmId/,
-      [/k8s-ctrl-1, k8s-work-3: .* found 8001/],
+      [/k8s-ctrl-1, k8s-work-3: .* share the id 8001/],
     );
   });
 
@@ -70,23 +70,20 @@ describe('policies/nodeIdentity', () => {
     const nics = (...macs: (string | undefined)[]) =>
       node({ networkDevices: macs.map((macAddress) => ({ macAddress })) });
     passes('MACs of the plan', cluster);
-    fails('none', () => nics(undefined), /k8s-work-1: NIC 0: expected a unicast MAC address in upper case, found none/);
-    fails('lower case', () => nics('bc:24:11:00:00:01'), /found bc:24:11:00:00:01/);
+    fails('none', () => nics(undefined), /k8s-work-1: NIC 0: .* \(none\) is no fixed unicast address in upper case/);
+    fails('lower case', () => nics('bc:24:11:00:00:01'), /\(bc:24:11:00:00:01\) is no/);
     fails(
       'multicast, on the second',
       () => nics('BC:24:11:00:00:01', '01:24:11:00:00:02'),
-      /NIC 1: expected a unicast MAC/,
+      /NIC 1: .* no fixed unicast address/,
     );
     passes('with the prefix that is set', cluster, { prefix: 'BC:24:11' });
-    fails(
-      'another prefix',
-      () => nics('BC:24:12:00:00:02'),
-      /NIC 0: expected a MAC address that begins with BC:24:11/,
-      {
-        prefix: 'BC:24:11',
-      },
-    );
-    cannotRun('one of two', () => nics(UNKNOWN.text, 'none at all'), /macAddress/, [/NIC 1: expected a unicast MAC/]);
+    fails('another prefix', () => nics('BC:24:12:00:00:02'), /NIC 0: .* does not begin with BC:24:11/, {
+      prefix: 'BC:24:11',
+    });
+    cannotRun('one of two', () => nics(UNKNOWN.text, 'none at all'), /macAddress/, [
+      /NIC 1: .* no fixed unicast address/,
+    ]);
   });
 
   testPolicy(macsUnique, ({ passes, fails, cannotRun }) => {
@@ -96,12 +93,12 @@ describe('policies/nodeIdentity', () => {
     fails(
       'two nodes',
       () => both('BC:24:11:00:00:01', 'BC:24:11:00:00:01'),
-      /k8s-work-1, k8s-work-2: .* found BC:24:11:00:00:01 2/,
+      /k8s-work-1, k8s-work-2: .* share the MAC address BC:24:11:00:00:01/,
     );
     fails(
       'two nodes, one in lower case',
       () => both('BC:24:11:00:00:01', 'bc:24:11:00:00:01'),
-      /expected unique MAC addresses/,
+      /share the MAC address/,
     );
     cannotRun('one MAC', () => both('BC:24:11:00:00:01', UNKNOWN.text), /macAddress/);
     cannotRun('all NICs of a node', () => node({ networkDevices: UNKNOWN.list }), /networkDevices/);
@@ -110,16 +107,20 @@ describe('policies/nodeIdentity', () => {
   testPolicy(addressFixed, ({ passes, fails, cannotRun }) => {
     passes('addresses of the stack file', cluster);
     passes('from DHCP, if the stack file says so', withDhcp);
-    fails('none', () => node(address(undefined)), /k8s-work-1: expected a fixed address in CIDR notation, found none/);
-    fails('from DHCP', () => node(address('dhcp')), /found dhcp/);
+    fails('none', () => node(address(undefined)), /k8s-work-1: .* \(none\) is no fixed address in CIDR notation/);
+    fails('from DHCP', () => node(address('dhcp')), /\(dhcp\) is no fixed address/);
     fails(
       'of another network',
       () => node(address('10.20.68.1/23')),
-      /expected an address in 10\.20\.66\.0\/23, found 10\.20\.68\.1/,
+      /no host in 10\.20\.66\.0\/23 can have 10\.20\.68\.1/,
     );
-    fails('the gateway’s', () => node(address('10.20.66.1/23')), /found 10\.20\.66\.1, already used by the gateway/);
+    fails('the gateway’s', () => node(address('10.20.66.1/23')), /10\.20\.66\.1 is already used by the gateway/);
     fails('the VIP', () => node(address('10.20.67.20/23')), /already used by the cluster's VIP/);
-    fails('the network itself', () => node(address('10.20.66.0/23')), /found 10\.20\.66\.0, the network's own address/);
+    fails(
+      'the network itself',
+      () => node(address('10.20.66.0/23')),
+      /can have 10\.20\.66\.0, the network's own address/,
+    );
     fails('the broadcast address', () => node(address('10.20.67.255/23')), /the broadcast address/);
     cannotRun('the address', () => node(address(UNKNOWN.text)), /address/);
   });
@@ -143,7 +144,7 @@ describe('policies/nodeIdentity', () => {
     fails(
       'one of two addresses outside the networks',
       () => interfaces('10.20.67.4/23', '10.20.64.4/23'),
-      /k8s-work-1: expected addresses in 10\.20\.66\.0\/23, 10\.20\.62\.0\/23, .* found 10\.20\.64\.4\. Set/,
+      /k8s-work-1: The address 10\.20\.64\.4 .* none of the networks 10\.20\.66\.0\/23, 10\.20\.62\.0\/23.*\. Set/,
     );
     cannotRun(
       'the configuration',
@@ -162,12 +163,12 @@ describe('policies/nodeIdentity', () => {
     fails(
       'two nodes',
       () => withProps(node(address('10.20.67.5/23')), 'k8s-work-1-config', further('x', '10.20.67.5/23')),
-      /k8s-work-1, k8s-work-2: expected unique addresses, found 10\.20\.67\.5 2 times/,
+      /k8s-work-1, k8s-work-2: These nodes .* share the address 10\.20\.67\.5\./,
     );
     fails(
       'on a further network',
       () => withProps(cluster(), 'k8s-work-1-config', further('x', '10.20.67.4/23', '10.20.62.5/23')),
-      /found 10\.20\.62\.5 2 times/,
+      /share the address 10\.20\.62\.5\./,
     );
     cannotRun(
       'one configuration, next to two nodes with one address',
@@ -176,7 +177,7 @@ describe('policies/nodeIdentity', () => {
           machineConfigurationInput: secret(UNKNOWN.text),
         }),
       /machineConfigurationInput/,
-      [/found 10\.20\.67\.5/],
+      [/share the address 10\.20\.67\.5/],
     );
   });
 });

@@ -22,12 +22,12 @@ describe('policies/pinning', () => {
     fails(
       'latest',
       () => pod('nginx:latest'),
-      /pod: spec\.containers\[0\]\.image: .* found nginx:latest \(the tag moves\)/,
+      /pod: spec\.containers\[0\]\.image: .* nginx:latest, because the tag moves/,
     );
     fails(
       'no tag',
       () => pod('nginx:1', 'r.example/nginx'),
-      /containers\[1\]\.image: .* r\.example\/nginx \(without a tag it is latest\)/,
+      /containers\[1\]\.image: .* r\.example\/nginx, because without a tag it is latest/,
     );
     fails('a port but no tag', () => pod('r.example:5000/nginx'), /without a tag it is latest/);
     for (const tag of ['stable', 'main', 'edge', 'Nightly']) fails(tag, () => pod(`nginx:${tag}`), /the tag moves/);
@@ -37,7 +37,7 @@ describe('policies/pinning', () => {
       () => config('r.example/a:v1', 'r.example/b:latest'),
       /machineConfigurationInput: .* r\.example\/b:latest/,
     );
-    cannotRun('one of two images', () => pod(UNKNOWN.text, 'nginx'), /image/, [/found nginx/]);
+    cannotRun('one of two images', () => pod(UNKNOWN.text, 'nginx'), /image/, [/build of nginx,/]);
   });
 
   testPolicy(noUnpinnedVersions, ({ passes, fails, cannotRun }) => {
@@ -52,10 +52,10 @@ describe('policies/pinning', () => {
     fails(
       'a Flux from elsewhere',
       () => flux({ version: '2.x', artifact: 'oci://registry.example/manifests:v0.58.1' }),
-      /flux: spec\.distribution\.version: expected a pinned version, found 2\.x/,
+      /flux: spec\.distribution\.version: .* because 2\.x is not fixed/,
     );
     for (const version of ['latest', 'stable', '^1.2.0', '>=1.2', '~1.2', '1.x', '*', '1.2 || 1.3'])
-      fails(version, () => one({ talosVersion: version }), /image: talosVersion: expected a pinned version, found/);
+      fails(version, () => one({ talosVersion: version }), /image: talosVersion: .* is not fixed/);
     fails(
       'a URL',
       () => one({ url: 'https://factory.example/image/abc/latest/nocloud.raw' }),
@@ -72,9 +72,9 @@ describe('policies/pinning', () => {
     ];
     passes('a pinned version', () => chart('1.16.1'));
     passes('no chart', cluster);
-    fails('no version', () => chart(), /cilium: expected a pinned chart version like 1\.2\.3, found none/);
-    fails('a range', () => chart('^1.16.0'), /found \^1\.16\.0/);
-    fails('a v4 chart', () => chart('latest', 'v4:Chart'), /found latest/);
+    fails('no version', () => chart(), /cilium: .* version is not set\. Set a fixed version like 1\.2\.3/);
+    fails('a range', () => chart('^1.16.0'), /version is \^1\.16\.0/);
+    fails('a v4 chart', () => chart('latest', 'v4:Chart'), /version is latest/);
     cannotRun('the version', () => chart(UNKNOWN.text), /version/);
   });
 });

@@ -47,7 +47,7 @@ describe('policies/plaintext', () => {
   testPolicy(noPlaintextSecrets, ({ passes, fails, cannotRun }) => {
     passes('the production cluster, whose secrets are marked', cluster);
     for (const [title, props, kind] of SECRETS) {
-      fails(title, () => one(props), new RegExp(`thing: \\S+: expected no secret in plain text, found ${kind}\\.`));
+      fails(title, () => one(props), new RegExp(`thing: \\S+: .* would show ${kind} in plain text\\.`));
       passes(`${title}, marked`, () => one({ a: secret(props) }));
     }
     for (const text of HARMLESS) passes(text.slice(0, 40), () => one({ text }));
@@ -83,7 +83,7 @@ describe('policies/plaintext', () => {
 
   it('reports a violation when secret-marks is disabled', async () => {
     const { violations } = await runPolicies([noPlaintextSecrets], [described('a:b:C', 'unseen', { a: 'b' })]);
-    assert.match(violations[0]?.message ?? '', /expected a record of secret inputs, found none/);
+    assert.match(violations[0]?.message ?? '', /cannot be checked, because the policy secret-marks did not run/);
   });
 
   it('changes nothing in secret-marks', async () => {

@@ -12,16 +12,16 @@ describe('policies/proxmoxAccess', () => {
     fails(
       'an unset option',
       () => provider({ insecure: undefined }),
-      /found none, so PROXMOX_VE_INSECURE applies\. Change/,
+      /insecure is not set to false, so PROXMOX_VE_INSECURE applies\. Change/,
     );
     fails(
       'insecure, as the engine writes it',
       () => provider({ insecure: 'true' }),
-      /proxmox: expected insecure: false, found insecure: true\. Change the provider/,
+      /proxmox: .* insecure is true\. Change the provider/,
     );
-    fails('insecure', () => provider({ insecure: true }), /found insecure: true/);
-    fails('http', () => provider({ endpoint: 'http://10.20.66.10:8006' }), /expected an https endpoint, found http:/);
-    fails('no endpoint', () => provider({ endpoint: undefined }), /found none/);
+    fails('insecure', () => provider({ insecure: true }), /insecure is true/);
+    fails('http', () => provider({ endpoint: 'http://10.20.66.10:8006' }), /endpoint \(http:.*\) does not use https/);
+    fails('no endpoint', () => provider({ endpoint: undefined }), /endpoint \(none\)/);
     cannotRun('insecure, over http', () => provider({ insecure: UNKNOWN.boolean, endpoint: 'http://x' }), /insecure/, [
       /https/,
     ]);
@@ -33,10 +33,10 @@ describe('policies/proxmoxAccess', () => {
     fails(
       'a password',
       () => provider({ username: 'root@pam', password: secret('x'), apiToken: undefined }),
-      /proxmox: expected an API token, found a password of root@pam/,
+      /proxmox: .* API token, because it uses a password of root@pam/,
     );
     fails('a password without a user', () => provider({ password: secret('x') }), /a password of an unnamed user/);
-    fails('root without a password', () => provider({ username: 'root@pam' }), /found the user root@pam/);
+    fails('root without a password', () => provider({ username: 'root@pam' }), /logs in as root@pam/);
     cannotRun('the password', () => provider({ password: UNKNOWN.text, username: 'root@pam' }), /password/, [
       /root@pam/,
     ]);
@@ -46,11 +46,7 @@ describe('policies/proxmoxAccess', () => {
     passes('the cluster', cluster);
     passes('options that are false', () => one({ insecure: false, insecureSkipVerify: 'false', insecureNote: true }));
     for (const option of ['insecure', 'insecureSkipVerify', 'insecure-skip-tls-verify', 'skipTlsVerify'])
-      fails(
-        option,
-        () => one({ a: { [option]: true } }),
-        /thing: a\.\S+: expected a verified TLS connection, found verification disabled/,
-      );
+      fails(option, () => one({ a: { [option]: true } }), /thing: a\.\S+: .* TLS verification is off/);
     fails('as a text', () => one({ insecure: 'true' }), /thing: insecure/);
     fails(
       'in a kubeconfig',

@@ -33,7 +33,7 @@ const without = (name: string) => backend().filter((resource) => resource.name !
 describe('policies/stateBucket', () => {
   testPolicy(stateBucketProtected, ({ passes, fails, cannotRun }) => {
     passes('a protected bucket', backend);
-    fails('an unprotected one', () => changed(backend(), 'state', { protect: false }), /state: expected protect: true/);
+    fails('an unprotected one', () => changed(backend(), 'state', { protect: false }), /state: .* lacks protect: true/);
     fails(
       'one that a destroy empties',
       () => withProps(backend(), 'state', { forceDestroy: true }),
@@ -54,27 +54,31 @@ describe('policies/stateBucket', () => {
     passes('AES256', backend);
     passes('a key of KMS', () => withProps(backend(), name, rules('aws:kms')));
     passes('a stack without a bucket', () => []);
-    fails('no configuration', () => without(name), /state: expected server-side encryption .* found none/);
+    fails('no configuration', () => without(name), /state: .* the bucket lacks server-side encryption/);
     fails(
       'another algorithm',
       () => withProps(backend(), name, rules('none')),
-      /found another value in BucketServerSide/,
+      /because BucketServerSide\w+ does not set/,
     );
     fails(
       'the configuration of another bucket',
       () => changed(backend(), name, { propertyDependencies: { bucket: ['urn:other'] } }),
-      /found none/,
+      /the bucket lacks/,
     );
     cannotRun('the algorithm', () => withProps(backend(), name, rules(UNKNOWN.text)), /sseAlgorithm/);
   });
 
   testPolicy(stateBucketVersioned, ({ passes, fails, cannotRun }) => {
     passes('versioning', backend);
-    fails('no versioning', () => without('BucketVersioning'), /state: expected versioning Enabled, found none/);
+    fails(
+      'no versioning',
+      () => without('BucketVersioning'),
+      /state: .* the bucket lacks versioning with the status Enabled/,
+    );
     fails(
       'suspended',
       () => withProps(backend(), 'BucketVersioning', { versioningConfiguration: { status: 'Suspended' } }),
-      /state: expected versioning Enabled, found another value/,
+      /state: .* does not set versioning with the status Enabled/,
     );
     cannotRun(
       'the status',
@@ -85,12 +89,12 @@ describe('policies/stateBucket', () => {
 
   testPolicy(stateBucketPrivate, ({ passes, fails, cannotRun }) => {
     passes('all four blocks', backend);
-    fails('no block', () => without('BucketPublicAccessBlock'), /expected all of blockPublicAcls.*found none/);
+    fails('no block', () => without('BucketPublicAccessBlock'), /the bucket lacks all of blockPublicAcls/);
     for (const block of Object.keys(OPEN))
       fails(
         `${block} off`,
         () => withProps(backend(), 'BucketPublicAccessBlock', { [block]: false }),
-        /found another value in BucketPublicAccessBlock/,
+        /because BucketPublicAccessBlock does not set/,
       );
     cannotRun(
       'one block',

@@ -11,15 +11,11 @@ const satellite = (node: string, value: unknown, stack = cluster()) =>
 describe('policies/storage', () => {
   testPolicy(linstorNodeDataDisk, ({ passes, fails, cannotRun }) => {
     passes('workers with a data disk, control planes without', cluster);
-    fails(
-      'a satellite without a data disk',
-      () => disks('scsi0'),
-      /k8s-work-1: expected a data disk on a LINSTOR node, found none/,
-    );
+    fails('a satellite without a data disk', () => disks('scsi0'), /k8s-work-1: LINSTOR .* it has no data disk/);
     fails(
       'a data disk on a node that is not evacuated',
       () => satellite('k8s-work-1', false),
-      /k8s-work-1: expected satellite: true on its NodeReady resource, because the node has a data disk, found false/,
+      /k8s-work-1: .* its data disk, because the program does not mark it with satellite: true/,
     );
     passes('a scratch disk on a node without a satellite', () =>
       withProps(cluster(), 'k8s-ctrl-1-vm', {
@@ -41,7 +37,7 @@ describe('policies/storage', () => {
       'the disks of one node, when another has no data disk',
       () => withProps(satellite('k8s-ctrl-1', true), 'k8s-work-1-vm', { disks: UNKNOWN.list }),
       /disks/,
-      [/k8s-ctrl-1: expected a data disk/],
+      [/k8s-ctrl-1: .* it has no data disk/],
     );
   });
 
@@ -51,13 +47,16 @@ describe('policies/storage', () => {
     fails(
       'only another extension',
       () => schematic('{customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}}'),
-      [/k8s-work-4: expected siderolabs\/drbd in its schematic, found siderolabs\/zfs/, /k8s-work-14/],
+      [/k8s-work-4: .* lacks siderolabs\/drbd \(it has siderolabs\/zfs/, /k8s-work-14/],
     );
-    fails('no extension', () => schematic('{customization: {}}'), [/k8s-work-4: .* found \./, /k8s-work-14/]);
+    fails('no extension', () => schematic('{customization: {}}'), [
+      /k8s-work-4: .*it has no extensions/,
+      /k8s-work-14/,
+    ]);
     fails(
       'no schematic',
       () => changed(cluster(), 'k8s-work-1-vm', { propertyDependencies: {} }),
-      /k8s-work-1: .* found no schematic/,
+      /k8s-work-1: .*it has no schematic/,
     );
     passes('no DRBD on a node that is no satellite', () =>
       satellite('k8s-work-1', false, changed(cluster(), 'k8s-work-1-vm', { propertyDependencies: {} })),

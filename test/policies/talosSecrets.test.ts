@@ -14,12 +14,12 @@ describe('policies/talosSecrets', () => {
       fails(
         'unprotected secrets',
         () => changed(cluster(), 'prox-ops-secrets', { protect: false }),
-        /Expected protect: true on the Talos secrets, found false\. Set it in components\/talosSecrets\.ts/,
+        /delete the Talos secrets, because they lack protect: true\. Set it in components\/talosSecrets\.ts/,
       );
       fails(
         'unprotected secrets of an unknown version',
         () => [described('talos:machine/secrets:Secrets', 's', { talosVersion: UNKNOWN.text })],
-        /Expected protect: true/,
+        /lack protect: true/,
       );
     },
     'options',

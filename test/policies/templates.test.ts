@@ -20,7 +20,7 @@ describe('policies/templates', () => {
     fails(
       'a missing template',
       () => without('template-a-thor-gpu'),
-      /k8s-work-4: expected a template with VM id 9007, found none/,
+      /k8s-work-4: .* there is no template with the VM id 9007/,
     );
     fails(
       'a VM that is no clone',
@@ -30,13 +30,13 @@ describe('policies/templates', () => {
     fails(
       'a template of another release',
       () => withProps(cluster(), 'template-a-heimdall-gpu', { description: 'Talos v1.10.0, schematic x' }),
-      /k8s-work-13|k8s-work-14: expected a template of "Talos v1\.11\.3, schematic b+", found "Talos v1\.10\.0, schematic x"/,
+      /k8s-work-13|k8s-work-14: .* has "Talos v1\.10\.0, schematic x" instead of "Talos v1\.11\.3, schematic b+"/,
     );
     cannotRun(
       'the description of one template, when another is missing',
       () => withProps(without('template-a-thor-gpu'), 'template-a-heimdall-gpu', { description: UNKNOWN.text }),
       /description/,
-      [/k8s-work-4: expected a template/],
+      [/k8s-work-4: .* there is no template/],
     );
   });
 
@@ -47,12 +47,12 @@ describe('policies/templates', () => {
     fails(
       'a missing template of the active slot',
       () => without(TEMPLATE),
-      /expected template a-thor-standard \(VM id 9006, Talos v1\.11\.3, standard, on thor\)/,
+      /from the template a-thor-standard \(VM id 9006, Talos v1\.11\.3, standard, on thor\)/,
     );
     fails(
       'a missing template of the other slot',
       () => twoReleases().filter(({ name }) => name !== 'template-b-thor-standard'),
-      /expected template b-thor-standard \(VM id 9016, Talos v1\.12\.4/,
+      /from the template b-thor-standard \(VM id 9016, Talos v1\.12\.4/,
     );
     cannotRun('the VM id of a template', () => withProps(cluster(), TEMPLATE, { vmId: UNKNOWN.number }), /vmId/);
   });

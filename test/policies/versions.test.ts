@@ -20,12 +20,12 @@ describe('policies/versions', () => {
     fails(
       'an installer of another release',
       () => config(INSTALLER.replace('v1.11.3', 'v1.12.4')),
-      /k8s-work-1: installer’s release: expected v1\.11\.3, found v1\.12\.4/,
+      /k8s-work-1: .* installer’s release is v1\.12\.4 instead of v1\.11\.3/,
     );
     fails(
       'an installer of another schematic',
       () => config(INSTALLER.replace(SCHEMATIC, 'c'.repeat(64))),
-      /k8s-work-1: installer’s schematic: expected a+, found c+/,
+      /k8s-work-1: .* installer’s schematic is c+ instead of a+/,
     );
     const OWN = 'registry.example.org/talos:v1.11.3';
     const withOwn = (installer: string) => {
@@ -33,30 +33,27 @@ describe('policies/versions', () => {
       return config(installer, undefined, release({ schematic: OWN }, described));
     };
     passes('an own installer', () => withOwn(OWN));
-    fails('another installer than its own', () => withOwn(INSTALLER), /k8s-work-1: installer: expected registry/);
+    fails(
+      'another installer than its own',
+      () => withOwn(INSTALLER),
+      /k8s-work-1: .* the installer is \S+ instead of registry/,
+    );
     passes('an adopted machine that keeps its configuration after an upgrade', () => {
       const adopted = { nodes: { 'k8s-work-1': { image: 'v1.11.3', keepConfiguration: true } } };
       configureStack((raw) => Object.assign(raw, { adopted }));
       return withOwn(INSTALLER);
     });
-    fails('no installer', () => config('none'), [
-      /installer’s release: .* found none/,
-      /installer’s schematic: .* found none/,
-    ]);
+    fails('no installer', () => config('none'), [/installer’s release is none/, /installer’s schematic is none/]);
     fails(
       'a node that joins with another release',
       () => release({ talos: 'v1.12.4' }),
-      /node’s release: expected v1\.11\.3, found v1\.12\.4/,
+      /node’s release is v1\.12\.4 instead of v1\.11\.3/,
     );
-    fails(
-      'a node that joins with another schematic',
-      () => release({ schematic: 'd' }),
-      /node’s schematic: .* found d/,
-    );
+    fails('a node that joins with another schematic', () => release({ schematic: 'd' }), /node’s schematic is d/);
     fails(
       'a kubelet of another version',
       () => config(INSTALLER, 'kubelet:v1.33.0'),
-      /kubelet’s version: expected v1\.34\.1, found v1\.33\.0/,
+      /kubelet’s version is v1\.33\.0 instead of v1\.34\.1/,
     );
     cannotRun(
       'the schematic of the VM',
@@ -84,10 +81,10 @@ describe('policies/versions', () => {
     fails(
       'too old',
       () => release({ kubernetes: 'v1.28.9' }),
-      /k8s-work-1: expected Kubernetes v1\.29 to v1\.34 with Talos v1\.11\.3, found v1\.28\.9/,
+      /k8s-work-1: .* needs Kubernetes v1\.29 to v1\.34 with Talos v1\.11\.3 and has v1\.28\.9/,
     );
-    fails('too new', () => release({ kubernetes: 'v1.35.0' }), /found v1\.35\.0\. Change prox-ops:releases/);
-    fails('an unknown Talos release', () => release({ talos: 'v1.99.0' }), /expected a Talos release from/);
+    fails('too new', () => release({ kubernetes: 'v1.35.0' }), /has v1\.35\.0\. Change prox-ops:releases/);
+    fails('an unknown Talos release', () => release({ talos: 'v1.99.0' }), /needs a Talos release from/);
     cannotRun('the release', () => release({ kubernetes: UNKNOWN.text }), /kubernetes/);
   });
 });

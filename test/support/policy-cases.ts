@@ -3,8 +3,8 @@ import { type AnyPolicy, POLICIES } from '../../policies/pack';
 import { runPolicies, type Described } from './policies';
 import { configureStack } from './policy-cluster';
 
-/** A message says what was expected, what was found, and what to do. */
-const INSTRUCTIVE = /[Ee]xpected .*found .*[.)] [A-Z][a-z]+ .*\.$/s;
+/** After its subject, a message has a sentence with the consequence and one with what to do. */
+const INSTRUCTIVE = /^(?!.*[Ee]xpected )(.+: )?[A-Z].{30,}\. [A-Z][a-z]+ .*(\.|: npx prox-ops \w+)$/s;
 
 type Config = Record<string, unknown>;
 type Stack = () => Described[];

@@ -76,14 +76,14 @@ describe('driver/policyCheck/changePolicies', () => {
     assert.deepEqual(violationsOf([one, vm('w2', 'worker')]), []);
     assertOne(
       violationsOf(two),
-      /^mandatory one-node-at-a-time: expected one node VM .* found 2: w1, w2\. Replace them one by one: npx prox-ops roll/,
+      /^mandatory one-node-at-a-time: w1 and w2 would be down at the same time, .* all 2\. Replace them one by one: npx prox-ops roll/,
     );
     assert.deepEqual(violationsOf(two, { oneByOne: true }), []);
   });
 
   it('one-node-at-a-time: counts deleted nodes, but not templates and new nodes', () => {
     const gone = vm('w2', 'worker', { ops: ['delete'], after: undefined });
-    assertOne(violationsOf([vm('w1', 'worker', { ops: replace }), gone]), /found 2: w1, w2/);
+    assertOne(violationsOf([vm('w1', 'worker', { ops: replace }), gone]), /w1 and w2 would be down/);
     const template = change(VM, 'template-a', undefined, { ops: replace, before: { vmId: 1 }, after: { vmId: 1 } });
     assert.deepEqual(violationsOf([gone, template, vm('w3', 'worker', { ops: ['create'], before: undefined })]), []);
   });
@@ -92,7 +92,7 @@ describe('driver/policyCheck/changePolicies', () => {
     const changes = [vm('c1', 'controlplane', { ops: ['create'] }), vm('c2', 'controlplane', { ops: replace })];
     assertOne(
       violationsOf(changes, { open: ['c1'] }),
-      /no-control-plane-while-one-pends: c2: expected every other control plane to be a member of etcd, found c1 half replaced\. Finish it first: npx prox-ops roll --nodes c1/,
+      /no-control-plane-while-one-pends: c2: etcd could lose its quorum .* because c1 is half replaced\. Finish it first: npx prox-ops roll --nodes c1/,
     );
     assert.deepEqual(violationsOf(changes), []);
     assert.deepEqual(violationsOf(changes, { open: ['c1'], oneByOne: true }), []);
@@ -103,12 +103,15 @@ describe('driver/policyCheck/changePolicies', () => {
   it('cluster-identity-kept: refuses to replace or delete the secrets and the state bucket', () => {
     assertOne(
       violationsOf([secrets({ ops: replace, after: {}, retained: true })]),
-      /cluster-identity-kept: prox-ops-secrets: .* it would be replaced/,
+      /cluster-identity-kept: prox-ops-secrets: .* the Talos secrets would be replaced/,
     );
     assertOne(violationsOf([secrets({ ops: ['delete'] })]), /it would be deleted/);
-    assertOne(violationsOf([secrets({ after: {}, retained: false })]), /expected retainOnDelete: true, found false/);
+    assertOne(
+      violationsOf([secrets({ after: {}, retained: false })]),
+      /delete the Talos secrets, because retainOnDelete is not set/,
+    );
     const bucket = change('aws:s3/bucket:Bucket', 'state', undefined, { ops: ['delete'] });
-    assertOne(violationsOf([bucket]), /state: expected to be kept/);
+    assertOne(violationsOf([bucket]), /state: .* the state bucket would be/);
   });
 
   it('vm-id-not-reused: refuses the old id of a node that is deleted or gets another id', () => {
@@ -116,12 +119,12 @@ describe('driver/policyCheck/changePolicies', () => {
     const created = change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 42 } });
     assertOne(
       violationsOf([gone, created]),
-      /vm-id-not-reused: w2: expected a new VM id, found 42, which belongs to w1\./,
+      /vm-id-not-reused: w2: .* backups of w1, because the VM id 42 belongs to that node/,
     );
     const swapped = change(VM, 'w3-vm', 'w3', { before: { vmId: 43 }, after: { vmId: 44 } });
     assertOne(
       violationsOf([gone, swapped, change(VM, 'w4-vm', 'w4', { ops: ['create'], after: { vmId: 43 } })]),
-      /w4: .* found 43, which belongs to w3\./,
+      /w4: .* backups of w3, because the VM id 43 /,
     );
     assert.deepEqual(violationsOf([gone, change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 45 } })]), []);
   });
@@ -133,7 +136,7 @@ describe('driver/policyCheck/changePolicies', () => {
     });
     assertOne(
       violationsOf([down]),
-      /no-downgrade: w1: expected Talos v1\.12\.4 or newer, found v1\.11\.3 \(no exception for w1\)/,
+      /no-downgrade: w1: Talos would be downgraded from v1\.12\.4 to v1\.11\.3, and there is no exception for w1/,
     );
     assertOne(
       violationsOf([down], { config: exceptions('2026-01-01') }),
@@ -148,7 +151,7 @@ describe('driver/policyCheck/changePolicies', () => {
       });
     assertOne(
       violationsOf([gate('v1.34.1', 'v1.33.9')]),
-      /w1: expected Kubernetes v1\.34\.1 or newer, found v1\.33\.9/,
+      /w1: Kubernetes would be downgraded from v1\.34\.1 to v1\.33\.9/,
     );
     assert.deepEqual(violationsOf([gate('v1.34.1', 'v1.34.1')]), []);
   });
@@ -157,7 +160,7 @@ describe('driver/policyCheck/changePolicies', () => {
     const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
     assertOne(
       violationsOf([fresh('c4'), vm('c2', 'controlplane', { ops: replace })]),
-      /c2: expected every other control plane to be a member of etcd, found c4 not joined yet\. .*: npx prox-ops roll$/,
+      /c2: etcd could lose its quorum .* because c4 has not joined yet\. .*: npx prox-ops roll$/,
     );
     assert.deepEqual(violationsOf([fresh('c4'), vm('w1', 'worker', { ops: replace })]), []);
     assert.deepEqual(violationsOf([fresh('c1'), fresh('c2'), fresh('c3')]), []);
@@ -173,7 +176,7 @@ describe('driver/policyCheck/changePolicies', () => {
       change('pulumi-nodejs:dynamic/prox-ops:NodeReady', 'w1-gate', 'w1', { ops: ['create'], after: { release } });
     assertOne(
       violationsOf([withoutRelease, gate({ talos: 'v1.11.3', schematic: unknown })]),
-      /no-downgrade: w1: expected Talos v1\.12\.4 or newer, found v1\.11\.3/,
+      /no-downgrade: w1: Talos would be downgraded from v1\.12\.4 to v1\.11\.3/,
     );
     assert.deepEqual(violationsOf([withoutRelease, gate({ talos: 'v1.12.5', schematic: unknown })]), []);
     const note = 'advisory no-downgrade: w1: the Talos release is not known yet';
@@ -193,13 +196,13 @@ describe('driver/policyCheck/changePolicies', () => {
     const fresh = (name: string) => vm(name, 'controlplane', { ops: ['create'], before: undefined });
     assertOne(
       violationsOf([...rest, fresh('c4'), fresh('c5')]),
-      /control-planes-by-one: expected .* to change by one at most, found 3 -> 5/,
+      /control-planes-by-one: etcd could lose its quorum, .* from 3 to 5/,
     );
     assert.deepEqual(violationsOf([...rest, fresh('c4')]), []);
     assert.deepEqual(violationsOf([fresh('c1'), fresh('c2'), fresh('c3')]), []);
     const gone = (name: string) => vm(name, 'controlplane', { ops: ['delete'], after: undefined });
     assert.ok(
-      violationsOf([vm('c1', 'controlplane'), gone('c2'), gone('c3')]).some((text) => /found 3 -> 1/.test(text)),
+      violationsOf([vm('c1', 'controlplane'), gone('c2'), gone('c3')]).some((text) => /from 3 to 1/.test(text)),
     );
     assert.ok(!violationsOf([gone('c1'), gone('c2')]).some((text) => text.includes('control-planes-by-one')));
   });
@@ -211,7 +214,7 @@ describe('driver/policyCheck/changePolicies', () => {
     };
     const rest = [vm('c1', 'controlplane'), vm('c2', 'controlplane'), vm('c3', 'controlplane')];
     assert.deepEqual(violationsOf([...rest, promoted('w1')]), []);
-    assertOne(violationsOf([...rest, promoted('w1'), promoted('w2')]), /found 3 -> 5/);
+    assertOne(violationsOf([...rest, promoted('w1'), promoted('w2')]), /from 3 to 5/);
   });
 
   it('use the enforcement levels of the policy configuration, for one policy or all', () => {

@@ -64,7 +64,7 @@ describe('the change policies in a command that changes the cluster', () => {
   it('warn of a downgrade, and refuse it if the stack configures that policy', async () => {
     assert.deepEqual(await enforce(DOWNGRADE), ['policy no-downgrade']);
     configure({ 'no-downgrade': 'mandatory' });
-    await assert.rejects(enforce(DOWNGRADE), /no-downgrade: w1: expected Kubernetes v1\.34\.2 or newer/);
+    await assert.rejects(enforce(DOWNGRADE), /no-downgrade: w1: Kubernetes would be downgraded from v1\.34\.2 /);
   });
 
   it('allow a rollback, and ignore nodes that the command does not change', async () => {

@@ -5,6 +5,7 @@ import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { nodeImage, templateImage } from '../../../config/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
@@ -20,6 +21,7 @@ import { checkForm } from './newForm';
 import { readLinstor } from './liveLinstor';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
+import { policyWarnings } from './policyWarnings';
 import { Scratch } from './scratch';
 import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
@@ -55,6 +57,7 @@ export interface Adoption {
   deployment: Deployment;
   findings: Findings;
   nodes: string[];
+  hasVms: boolean;
   templates: string[];
   /** Resources that the first update will create. */
   creates: string[];
@@ -79,7 +82,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
   const entries = entriesOf(live);
   const stackFile = (known: Entry[], kept: string[]): string =>
     stackDocument({ ...live.raw, adopted: adopted(live, known, kept) });
-  options.report('test run: the Pulumi providers read the existing machines');
+  options.report('checking that the first update would change no machine');
   const environment = { ...process.env, PROXMOX_VE_API_TOKEN: options.proxmoxToken };
   const scratch = await Scratch.open(options.project, stackFile(entries, []), live.plaintexts, environment);
   try {
@@ -88,6 +91,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
       tryOut({ scratch, findings, entries, nodes, kubeconfig, secrets, stackFile }),
     );
     refuse(findings);
+    findings.differences.push(...policyWarnings(live.config, options.project.stackName));
     const names = nodes.map(({ name }) => name);
     return {
       ...trial,
@@ -95,6 +99,7 @@ export async function adopt(options: AdoptOptions): Promise<Adoption> {
       differences,
       findings,
       nodes: names,
+      hasVms: live.pairs.some(({ metal }) => !metal),
       templates: [...live.composed.templates.keys()],
     };
   } finally {
@@ -121,8 +126,7 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const others = nodes.filter((node) => !metal.some((pair) => pair.node === node));
   const pairs = [...pairNodes(others, proxmox, findings), ...metal];
   await findPciMappings(client, pairs, findings);
-  for (const { name, ready } of nodes)
-    if (!ready) findings.problem(`node ${name}: expected it to be Ready, found it not Ready; fix it first`);
+  for (const { name, ready } of nodes) if (!ready) findings.problem(`The node ${name} is not Ready. Repair it first.`);
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);
   const composed = compose(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);
   const check = (raw: Mapping): void => {
@@ -145,7 +149,10 @@ function refuse(findings: Findings): void {
 
 function refusal({ problems }: Findings): CommandError {
   const lines = problems.map((problem) => `  ${problem}`).join('\n');
-  return new Blocked(`${problems.length} problem(s) prevent the adoption. Nothing was changed.\n${lines}`);
+  return new Blocked(
+    `${counted(problems.length, 'problem prevents', 'problems prevent')} the adoption. ` +
+      `Nothing was changed.\n${lines}`,
+  );
 }
 
 /** The description is always kept. prox-ops stores the name of the image in it, which these VMs do not have. */

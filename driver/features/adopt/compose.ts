@@ -2,6 +2,7 @@ import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
 import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/contract';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
@@ -92,7 +93,10 @@ function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): {
   const main = mostCommon(pairs.map(({ node }) => node.talos)) ?? '';
   const others = counts.filter((version) => version !== main);
   if (others.length > 1)
-    findings.problem(`releases: expected at most two Talos releases at a time, found ${counts.join(', ')}`);
+    findings.problem(
+      `The nodes run Talos ${named(counts)}, but a stack has at most two releases. ` +
+        'Upgrade the oldest nodes first.',
+    );
   const release = (talos: string): RawRelease => ({
     talos,
     kubernetes: kubernetesOf(pairs, talos, findings),
@@ -110,7 +114,10 @@ function kubernetesOf(pairs: Pair[], talos: string, findings: Findings): string 
   const own = pairs.filter(({ node }) => node.talos === talos);
   const main = mostCommon(own.map(({ node }) => node.kubernetes)) ?? '';
   for (const { node } of own.filter(({ node: { kubernetes } }) => kubernetes !== main))
-    findings.problem(`nodes.${node.name}: expected kubelet ${main} like the other nodes, found ${node.kubernetes}`);
+    findings.problem(
+      `${node.name} runs the kubelet ${node.kubernetes}, but the other nodes with its Talos release run ` +
+        `${main}. Finish the upgrade of Kubernetes first.`,
+    );
   return main;
 }
 
@@ -165,8 +172,8 @@ function composeProxmox(pairs: Pair[], live: Details, findings: Findings): Mappi
     const able = imageStorages(host);
     if (own.length > 0 && able.length === 0)
       findings.problem(
-        `proxmox.imageStorage: expected a storage on ${host.name} with the content type \`import\`, found none; add it to a ` +
-          'directory storage in Proxmox (Datacenter, Storage)',
+        `${host.name} cannot download Talos images, because none of its storages has the content type ` +
+          '`import`. Add it to a directory storage in Proxmox: Datacenter > Storage.',
       );
     const used = (kind: string): string[] =>
       own.flatMap(({ options }) => numbered(options, kind)).flatMap(({ value }) => value['mapping'] ?? []);
@@ -213,9 +220,12 @@ function composeLinstor({ namespace, url, clientSecret, pools }: LiveLinstor, fi
     const count = (name: string): number => pools.filter((pool) => pool === name).length;
     findings.differs(
       'linstor.storagePool',
-      names.map((name) => `${name} on ${count(name)} node(s)`).join(', '),
+      names.map((name) => `${name} on ${counted(count(name), 'node')}`).join(', '),
       `before a node is deleted, moves all replicas in ${storagePool} and last copies in every pool`,
       'set it to the pool whose volumes must always keep all replicas',
+      `LINSTOR has the storage pools ${named(names)}, and only ${storagePool} keeps all its replicas when ` +
+        'a node is deleted. The others keep their last copy. If another pool matters more, set it as ' +
+        'linstor.storagePool.',
     );
   }
   const secret = clientSecret !== undefined && { clientSecret };

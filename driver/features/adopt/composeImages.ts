@@ -39,7 +39,14 @@ export function composeImages(
     const { name, extensions, customization: live = {} } = pair.node;
     const [installer, variant] = [ownInstaller(pair), variants[name] ?? 'standard'];
     for (const key of Object.keys(live).filter((one) => !(one in customizationOf(pair))))
-      findings.differs(`${name}: customization.${key} of its schematic`, 'set', 'none', 'build an own image with it');
+      findings.differs(
+        `${name}: customization.${key} of its schematic`,
+        'set',
+        'none',
+        'build an own image with it',
+        `The next image of ${name} will lack customization.${key} of its schematic, which the stack file has ` +
+          'no key for. To keep it, build your own image.',
+      );
     if (installer === undefined) {
       const unknown = extensions.filter(isPrivateExtension);
       if (unknown.length > 0)
@@ -52,7 +59,14 @@ export function composeImages(
     const kept = (images[variant] ??= { installer }).installer;
     const configured = configuredInstaller(pair) ?? '';
     if (kept !== configured)
-      findings.differs(`${name}: machine.install.image`, configured, kept, 'check that it runs this installer');
+      findings.differs(
+        `${name}: machine.install.image`,
+        configured,
+        kept,
+        'check that it runs this installer',
+        `${name} will be upgraded with the installer ${kept}, although its configuration names ` +
+          `${configured || 'none'}. Check that this is the installer that it runs.`,
+      );
   }
   return Object.keys(images).length > 0 ? images : undefined;
 }

@@ -54,7 +54,10 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
   const [vlan, ...otherVlans] = new Set(firsts.map((nic) => nic.vlan));
   if (otherVlans.length > 0) {
     const found = [vlan, ...otherVlans].map((one) => one ?? 'none').join(', ');
-    findings.problem(`cluster.vlan: expected the same tag on the first NIC of every VM, found ${found}`);
+    findings.problem(
+      `The first NICs of the VMs have different VLAN tags (${found}), but cluster.vlan is one tag for all. ` +
+        'Give them the same tag.',
+    );
   }
   const ofFamily = (values: string[], family = familyOf(subnet)): string | undefined =>
     mostCommon(values.filter((one) => familyOf(one) === family));
@@ -121,8 +124,8 @@ function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[]
   const isElsewhere = JSON.stringify(links).includes(`"${own}"`);
   if (nic && own !== undefined && (nic.addresses.includes(own) || !isElsewhere)) return [{ ...nic, own }];
   findings.problem(
-    `nodes.${name}.address: expected ${address} on the first NIC of the VM, found it on another NIC, a bond, a bridge or ` +
-      'a VLAN of Talos; move it there, and set the VLAN tag in Proxmox',
+    `${name} would lose its address ${address}, because it is on another NIC than the first, or on a ` +
+      'bond, a bridge or a VLAN of Talos. Move it to the first NIC, and set the VLAN tag in Proxmox.',
   );
   return [];
 }

@@ -6,6 +6,8 @@ export interface Deviation {
   /** What prox-ops would create. */
   program: string;
   settle: string;
+  /** What a person reads instead of the other fields. */
+  message: string;
 }
 
 /** Collects all problems and differences. */
@@ -18,7 +20,7 @@ export class Findings {
     this.problems.push(text);
   }
 
-  differs(what: string, live: string, program: string, settle: string): void {
-    this.differences.push({ what, live, program, settle });
+  differs(what: string, live: string, program: string, settle: string, message: string): void {
+    this.differences.push({ what, live, program, settle, message });
   }
 }

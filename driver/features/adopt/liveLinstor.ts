@@ -38,7 +38,7 @@ export async function readLinstor(
     return { namespace: where, pools: named, nodes, ...(url !== undefined && { url }), ...secret };
   } catch (error) {
     const message = messageOf(error);
-    findings.problem(`linstor: expected an answer from the controller in namespace ${where}, found: ${message}`);
+    findings.problem(`The LINSTOR controller in the namespace ${where} does not answer: ${message}`);
     return undefined;
   }
 }

@@ -46,7 +46,7 @@ async function readMachine(
   ]);
   if (extensions.some((one) => at(documentsOf(text(at(one, 'metadata', 'extraInfo')) ?? '')[0], 'overlay')))
     findings.problem(
-      `node ${name}: it cannot be adopted, because its image has the overlay of a board, which an upgrade would remove`,
+      `${name} cannot be adopted, because its image has the overlay of a board, which an upgrade would remove.`,
     );
   // The name in the configuration may belong to another disk by now, unless it is a link.
   const configured = text(at(mainDocument(documents), 'machine', 'install', 'disk'));

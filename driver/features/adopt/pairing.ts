@@ -1,5 +1,6 @@
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Details, LiveVm } from '@prox-ops/operations/clients/proxmox/details';
+import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -25,12 +26,12 @@ export function pairNodes(nodes: LiveNode[], { vms, offline }: Details, findings
     const fitting = vms.filter((vm) => !vm.template && vm.uuid !== '' && vm.uuid === node.uuid);
     const [vm] = fitting;
     if (vm && fitting.length === 1) return [pairOf(node, vm)];
-    const ids = fitting.map(({ vmId }) => vmId).join(', ');
-    const found = fitting.length > 1 ? `VMs ${ids}` : 'none';
-    const metal = fitting.length === 0 ? `. If it has no VM, pass --metal ${node.name}` : '';
-    const hint = offline.length > 0 ? `; offline hosts: ${offline.join(', ')}` : '';
+    const ids = named(fitting.map(({ vmId }) => String(vmId)));
+    const hint = offline.length > 0 ? ` (offline hosts: ${offline.join(', ')})` : '';
     findings.problem(
-      `node ${node.name}: expected one VM with the SMBIOS UUID ${node.uuid}, found ${found}${hint}${metal}`,
+      vm
+        ? `The VM of ${node.name} is unclear, because the VMs ${ids} all have its SMBIOS UUID ${node.uuid}. Give the others a new UUID.`
+        : `No VM has the SMBIOS UUID of ${node.name}, ${node.uuid}${hint}. If the node has no VM, pass --metal ${node.name}`,
     );
     return [];
   });

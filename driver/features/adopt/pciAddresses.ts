@@ -33,17 +33,19 @@ export async function findPciMappings(api: Reader, pairs: Pair[], findings: Find
       }
       const command = await commandFor(api, `${key}-of-${node.name.replaceAll('.', '-')}`, vm.host, path);
       const next = `create a mapping, which does not disturb the VM, and run adopt again: ${command}`;
+      const message =
+        `The next VM of ${node.name} could not get the device ${path}, because Proxmox lets an API token ` +
+        'attach only a device that has a mapping. Create one, which does not disturb the VM, and run adopt ' +
+        `again: ${command}`;
       // No stack file is valid for a GPU node without a mapping.
-      if (hasGpuDrivers(node.extensions))
-        findings.problem(
-          `node ${node.name}: Proxmox lets no API token attach its device ${path} by that address; ${next}`,
-        );
+      if (hasGpuDrivers(node.extensions)) findings.problem(message);
       else
         findings.differs(
           `${node.name} ${key}`,
           `the PCI address ${path}`,
           'like every user of an API token, can attach only a device that has a mapping',
           next,
+          message,
         );
     }
 }

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { parse } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { named } from '@prox-ops/operations/runtime/words';
 import { mainDocument } from '../../plan/machines/documents';
 import { decryptedFile } from '../../stack/encryptedFiles';
 import type { Findings } from './findings';
@@ -31,7 +32,7 @@ export async function readSecrets(
   if (!controlPlane) return '';
   if (file === undefined) return talos.secretsOf(controlPlane.configuration);
   const stored = await readFile(file, 'utf8').catch((error: Error) => {
-    findings.problem(`--secrets: expected a readable file, found: ${error.message}`);
+    findings.problem(`The file of --secrets cannot be read: ${error.message}`);
     return '';
   });
   const text = decryptedFile(stored, file);
@@ -46,6 +47,7 @@ function checkSecrets(content: string, controlPlane: LiveNode, findings: Finding
   const wrong = differing.map(([mine]) => mine);
   if (wrong.length > 0)
     findings.problem(
-      `--secrets: expected the secrets.yaml of this cluster, found other values than on ${controlPlane.name} for ${wrong.join(', ')}`,
+      `The file of --secrets does not belong to this cluster, because ${controlPlane.name} has other ` +
+        `values for ${named(wrong, Infinity)}.`,
     );
 }

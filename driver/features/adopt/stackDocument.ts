@@ -6,8 +6,8 @@ import { yamlDocument } from '../../plan/machines/shown';
 export const UNFINISHED = ' prox-ops adopt was interrupted here: run it again.';
 
 const HEADER = [
-  ' Created by `prox-ops adopt`. Every value was read from Proxmox, Talos or Kubernetes.',
-  ' It describes the nodes after their replacement. Until then, `prox-ops:adopted` keeps them as they are.',
+  ' Created by `prox-ops adopt`. Every value was read from the running cluster.',
+  ' It describes the nodes after their first rollout. Until then, `prox-ops:adopted` keeps them as they are.',
   ` yaml-language-server: $schema=${packagePath('config/schemas/stack.schema.json')}`,
 ].join('\n');
 
@@ -19,7 +19,7 @@ const COMMENTS: Record<string, string> = {
   roles: ' The hardware of most nodes. `hardware` of a single node has the differences.',
   'prox-ops:linstor': ' Found by the label of the controller. The timeouts are the defaults.',
   addons: ` Objects that \`npx prox-ops up\` can create in Kubernetes: ${packagePath('docs/gitops.md#add-ons')}.`,
-  'prox-ops:adopted': ` The machines as they were found. An entry is removed when its node is replaced: ${packagePath('docs/adopt.md')}.`,
+  'prox-ops:adopted': ` The machines as they were found. prox-ops removes an entry when it no longer needs it: ${packagePath('docs/adopt.md')}.`,
 };
 
 /** Maps and lists up to this length are written on one line. */

@@ -1,5 +1,6 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { named } from '@prox-ops/operations/runtime/words';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import {
   editedOutputs,
@@ -180,6 +181,6 @@ function refuseChanges(findings: Findings, plan: PlannedResource[]): void {
     const changes = steps.filter((step) => !HARMLESS.has(step));
     if (changes.length === 0 || type.startsWith('pulumi:providers:')) continue;
     const why = Object.keys(differences).join(', ') || 'no reason given';
-    findings.problem(`${name}: expected a preview without changes, found ${changes.join(', ')} (${why})`);
+    findings.problem(`The first update would ${named(changes)} ${name} (${why}), but an adoption must change nothing.`);
   }
 }

@@ -1,8 +1,11 @@
-import { counted } from '../../../config/problem';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../../engine/project';
 import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
 import type { Deviation } from './findings';
+
+type Shown = Pick<Adoption, 'findings' | 'nodes' | 'differences' | 'hasVms' | 'stackFile'>;
 
 function asFinding({
   node,
@@ -13,32 +16,37 @@ function asFinding({
   vanishes,
   toKeep,
 }: Adoption['differences'][number]): Deviation {
-  const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
   const what = `${node} ${of === 'configuration' ? 'machine configuration ' : ''}${setting}`;
-  return { what, live, program: next, settle: vanishes ? keep : 'nothing to do: it changes when the node is replaced' };
+  if (!vanishes) {
+    const message = `The first rollout changes ${setting} of ${node} from ${live} to ${next}.`;
+    return { what, live, program: next, settle: 'nothing to do: it changes when the node is replaced', message };
+  }
+  const settle = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
+  const remedy = toKeep === undefined ? 'The stack file has no key for it.' : `To keep it, ${toKeep}`;
+  return { what, live, program: next, settle, message: `${node} would lose ${setting} (${live}). ${remedy}` };
 }
 
-export function allDifferences({ findings, differences }: Adoption): Deviation[] {
+export function allDifferences({ findings, differences }: Shown): Deviation[] {
   return [...findings.differences, ...differences.map(asFinding)];
 }
 
 /** @param written empty after a dry run. */
-export function adoptionText({ stackFile }: Project, adoption: Adoption, written: string[]): string {
-  const { findings, nodes, differences } = adoption;
+export function adoptionText({ stackFile }: Pick<Project, 'stackFile'>, adoption: Shown, written: string[]): string {
+  const { findings, nodes, differences, hasVms } = adoption;
   const changed = differenceLines(differences.filter(({ vanishes }) => !vanishes));
   const lost = differences.filter(({ vanishes }) => vanishes).map(asFinding);
-  const lines = [`${counted(nodes.length, 'node')}: the first preview shows no replacement, restart or change.`];
-  if (changed.length > 0) lines.push('The first replacement of a node changes these settings.', ...changed);
-  if (lost.length > 0) lines.push('', 'The stack file lacks these. Each blocks the replacement of its node:');
-  for (const { what, live, settle } of lost) lines.push(`  ✗ ${what}: ${live}`, `      -> ${settle}`);
-  for (const { what, live, program, settle } of findings.differences)
-    lines.push('', `  ! ${what}: ${live}`, `      prox-ops, ${program}`, `      -> ${settle}`);
+  const lines = [`${counted(nodes.length, 'node')} can be adopted without a restart or any other change.`];
+  if (changed.length > 0) lines.push('The first rollout of a node changes these settings.', ...changed);
+  if (lost.length > 0) lines.push('', 'The stack file lacks these settings. Each blocks the rollout of its node:');
+  for (const { message } of lost) lines.push(`  ✗ ${message}`);
+  for (const { message } of findings.differences) lines.push('', `  ! ${message}`);
+  const effect = hasVms ? 'creates the VM templates' : 'completes the state';
   if (written.length === 0) lines.push('', `Nothing was written. ${stackFile} would be:`, '', adoption.stackFile);
   else
     lines.push(
       '',
       `Written: ${written.join(', ')}.`,
-      'Next: npx prox-ops up, which creates the templates and changes no machine',
+      `The next command ${effect} and changes no machine: ${proxOps('up')}`,
     );
   return `${lines.join('\n')}\n`;
 }

@@ -38,7 +38,7 @@ export async function refuseExistingStack(project: Project): Promise<boolean> {
   const { stackFile } = project;
   if (isUnfinished(stackFile)) return true;
   if (describesCluster(stackFile))
-    throw new CommandError(`${stackFile}: already exists. Use --overwrite to replace it and the stack's state.`);
+    throw new CommandError(`${stackFile} already exists. Use --overwrite to replace it and the stack's state.`);
   refuseResources(project, await stateWithoutCli(readableStack(project)));
   return false;
 }

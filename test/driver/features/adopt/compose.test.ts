@@ -245,7 +245,7 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.equal(rawNode(result, 'node-5')['release'], 'b');
     assert.deepEqual(findings.problems, []);
     Object.assign(cluster.nodes[3] ?? {}, { talos: 'v1.10.0' });
-    assert.match(composed(cluster).findings.problems.join('\n'), /expected at most two Talos releases/);
+    assert.match(composed(cluster).findings.problems.join('\n'), /a stack has at most two releases/);
   });
 
   it('reports all problems at once', () => {
@@ -258,10 +258,10 @@ describe('adopt: the stack file for an existing cluster', () => {
     if (second) second.uuid = 'another';
     const { problems } = composed(cluster).findings;
     for (const expected of [
-      /node node-2: expected one VM with the SMBIOS UUID .*, found none/,
-      /cluster\.vlan: expected the same tag on the first NIC of every VM, found none, 7/,
-      /nodes\.node-4\.address: expected 10.0.0.4 on the first NIC/,
-      /proxmox\.imageStorage: expected a storage on odin with the content type `import`/,
+      /No VM has the SMBIOS UUID of node-2, /,
+      /different VLAN tags \(none, 7\), but cluster\.vlan is one tag/,
+      /node-4 would lose its address 10.0.0.4, .* Move it to the first NIC/,
+      /odin cannot download Talos images, because none of its storages has the content type `import`/,
     ])
       assert.match(problems.join('\n'), expected);
   });
@@ -280,6 +280,6 @@ describe('adopt: the stack file for an existing cluster', () => {
     const { raw } = compose(pairNodes(nodes, proxmox, findings), proxmox, { ...OPTIONS, linstor }, findings);
     assert.equal((raw['linstor'] as { storagePool?: string }).storagePool, 'lvm-thick');
     const found = findings.differences.find(({ what }) => what === 'linstor.storagePool');
-    assert.equal(found?.live, 'lvm-thick on 2 node(s), ssd on 1 node(s)');
+    assert.equal(found?.live, 'lvm-thick on 2 nodes, ssd on 1 node');
   });
 });

@@ -46,7 +46,8 @@ export function validateBackend(given: Record<string, string | undefined>): Back
     const key = path.map(String).join('.');
     return `  prox-ops-backend:${key}: ${message}, found ${given[key] === undefined ? 'nothing' : `'${given[key]}'`}`;
   });
-  throw new Error(`${lines.length} problem(s) in the backend's configuration:\n${lines.join('\n')}`);
+  const problems = lines.length === 1 ? '1 problem' : `${lines.length} problems`;
+  throw new Error(`${problems} in the backend's configuration:\n${lines.join('\n')}`);
 }
 
 function wholeNumber(from: number, to: number) {

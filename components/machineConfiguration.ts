@@ -85,7 +85,7 @@ function invalid(node: string, error: unknown): pulumi.RunError {
     .replace(/\n\s*\n/g, '\n')
     .trim();
   return new pulumi.RunError(
-    `${node}: expected a valid machine configuration, found: ${withoutDecrypted(reason)}\n` +
-      `Next: correct the patches of the stack file (prox-ops:talos: patches, or prox-ops:nodes: ${node}: patches).`,
+    `Talos refuses the machine configuration of ${node}: ${withoutDecrypted(reason)}\nCorrect the ` +
+      `patches in the stack file: talos.patches, or nodes.${node}.patches.`,
   );
 }

@@ -1,5 +1,6 @@
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
+import { named } from '@prox-ops/operations/runtime/words';
 import { load } from '../config/load';
 import { markNodes } from '../config/marks';
 import { narrowToTargets } from '../config/narrowing';
@@ -110,11 +111,12 @@ function checkArguments(
   };
   if (name !== undefined && name !== wanted)
     refuse(
-      `expected the name "${wanted}" (prox-ops:cluster.name), found ${JSON.stringify(name)}. Use that name, or none.`,
+      `The name ${JSON.stringify(name)} differs from "${wanted}" in prox-ops:cluster.name. ` +
+        'Use that name, or none.',
     );
   const keys = Object.keys(args);
-  if (keys.length > 0) refuse(`expected no settings, found ${keys.join(', ')}. Put them into the stack file.`);
-  if (opts.parent) refuse('expected no parent, found one. Create the cluster at the top of the program.');
+  if (keys.length > 0) refuse(`It takes no settings from the program. Put ${named(keys)} into the stack file.`);
+  if (opts.parent) refuse('It cannot have a parent. Create the cluster at the top of the program.');
 }
 
 function factsOf({ cluster, releases }: StackConfig, { endpoint, nodes }: ClusterPlan): ClusterFacts {

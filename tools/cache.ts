@@ -61,8 +61,8 @@ export class CacheSlot {
     if (found === undefined || !fits(found, this.spec.accepts)) {
       rmSync(partial, { force: true });
       throw new ToolsError(
-        `${this.spec.name}: expected version ${this.spec.version}, ` +
-          (found === undefined ? 'but the program does not run on this machine' : `found ${found}`),
+        `${this.spec.name} ${this.spec.version} was not installed, because the new program ` +
+          (found === undefined ? 'does not run on this machine' : `has the version ${found}`),
       );
     }
     const { size } = statSync(partial);

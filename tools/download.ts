@@ -32,7 +32,7 @@ export class Downloader {
       const expected = checksumFor(basename(source.url), await this.text(source.checksumUrl, options));
       if (expected === undefined) throw new Error(`${source.checksumUrl} has no checksum for ${basename(source.url)}`);
       const found = await this.save(source.url, archive, options);
-      if (found !== expected) throw new Error(`${source.url}: expected SHA-256 ${expected}, found ${found}`);
+      if (found !== expected) throw new Error(`${source.url} is damaged: its SHA-256 is ${found}, not ${expected}`);
       await unpack(archive, source.archiveMember, target);
     } catch (error) {
       rmSync(target, { force: true });
@@ -101,7 +101,7 @@ export class Downloader {
     limit.restart(STALL_TIMEOUT_MS, `${url} sent no data for ${STALL_TIMEOUT_MS / 1000} s`);
     if (response.status !== 200) {
       await response.body?.cancel();
-      throw new Error(`${url}: expected HTTP status 200, found ${response.status}`);
+      throw new Error(`${url} answered with HTTP status ${response.status}`);
     }
     return response;
   }

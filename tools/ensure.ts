@@ -142,7 +142,7 @@ class ToolRun {
     const byHand = 'Or download these on another machine, and put the programs into a folder on PATH:';
     return (
       `${tools}: no compatible version on PATH or in the cache, and no download. Building them needs Go >= ${wanted}, ` +
-      `found ${found}. Install Go (https://go.dev/dl) or these programs, then try again.` +
+      `and this machine has ${found}. Install Go (https://go.dev/dl) or these programs, then try again.` +
       (downloads.length === 0 ? '' : `\n${byHand}${downloads.join('')}`)
     );
   }

@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path';
 /** The folder of versions.yaml. Searched upwards, because these files run as source and compiled, in several folders. */
 export function root(from = __dirname): string {
   if (existsSync(join(from, 'versions.yaml'))) return from;
-  if (dirname(from) === from) throw new Error(`expected versions.yaml above ${__dirname}, found none`);
+  if (dirname(from) === from)
+    throw new Error(`prox-ops is not completely installed: there is no versions.yaml above ${__dirname}`);
   return root(dirname(from));
 }
 

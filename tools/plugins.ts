@@ -22,7 +22,7 @@ export const KUBERNETES_PROVIDER = '@pulumi/kubernetes';
 export function pluginOf(project: string, sdk: string): Plugin {
   const modules = modulesWith(sdk, project);
   if (modules === undefined)
-    throw new ToolsError(`${project}: expected ${sdk} in node_modules, found none. Next: npm install`);
+    throw new ToolsError(`The package ${sdk} is not installed in ${project}. Next: npm install`);
   const { pulumi } = JSON.parse(readFileSync(join(modules, sdk, 'package.json'), 'utf8')) as {
     pulumi: Plugin;
   };

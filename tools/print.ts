@@ -9,7 +9,7 @@ export interface Output {
 
 /** The programs whose commands our messages propose. */
 const PROGRAM =
-  /^\(?(npx|npm|kubectl|talosctl|pulumi|pve(um|sh|sm|sr)|qm|ha-manager|ceph|linstor|flux|helm|sops|age-keygen|openssl|security|git|gh|sudo|export|eval|[A-Z][A-Z0-9_]+=\S*)$/;
+  /^\(?(npx|npm|kubectl|talosctl|pulumi|pve(um|sh|sm|sr)|qm|ha-manager|ceph|linstor|flux|helm|sops|(age|ssh)-key\w+|openssl|security|git|gh|sudo|export|eval|[A-Z][A-Z0-9_]+=\S*)$/;
 
 /** A sentence continues after a command with one of these words. */
 const PROSE =

@@ -44,7 +44,7 @@ export function printProgress(stream: Output = process.stderr): ToolReporter {
         line.finish(`${label(event)}: failed`);
         break;
       case 'finished':
-        line.finish(`${event.total} tools ready in ${duration(event.ms)}`);
+        line.finish(`${event.total} ${event.total === 1 ? 'tool' : 'tools'} ready in ${duration(event.ms)}`);
         break;
     }
   };

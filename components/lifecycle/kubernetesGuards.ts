@@ -3,6 +3,7 @@ import { adminRequests, applyManifest, type ManifestObject } from '@prox-ops/ope
 import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import * as pulumi from '@pulumi/pulumi';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {
@@ -105,7 +106,7 @@ function refuseUpdate(release: FirstRelease, { oldOutputs }: pulumi.ResourceHook
     throw new Error(operations().alreadyInstalled(release, 'changed since the first build'));
   if (release.retries === true) return;
   throw new Error(
-    `The installation of ${release.product} failed before. Correct its chart or values in the stack file, then: npx prox-ops up`,
+    `The installation of ${release.product} failed before. Correct its chart or values in the stack file, then: ${proxOps('up')}`,
   );
 }
 

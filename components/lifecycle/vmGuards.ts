@@ -147,8 +147,8 @@ function assertDisksGrow({ name, disks }: GuardedVm, wanted: GuardedVm): void {
     const next = wanted.disks.find((disk) => disk.interface === slot);
     if (next === undefined || next.size >= size) continue;
     throw new Error(
-      `${name}: expected disk ${slot} of at least ${size} GiB, because disks cannot shrink, found ${next.size}. The VM was not ` +
-        `changed. To get a smaller disk, change the size together with a release that replaces the node.`,
+      `The disk ${slot} of ${name} cannot shrink from ${size} to ${next.size} GiB, so the VM was not changed. ` +
+        'To get a smaller disk, change the size together with a release that replaces the node.',
     );
   }
 }

@@ -6,9 +6,10 @@ import { LabClient } from './client.js';
 
 /** Where commands write; tests capture it. */
 export interface Output {
-  /** Prints one or more lines. */
+  /** Prints one or more lines for a person. */
   out: (text: string) => void;
-  /** Prints the text as it is, without adding a line break. */
+  /** Prints JSON or shell code as it is. */
+  data: (text: string) => void;
   err: (text: string) => void;
 }
 
@@ -37,7 +38,7 @@ export function clientWith(machines: 'emulated' | 'real', target: Target): LabCl
   const found = client.record.machines ?? 'emulated';
   if (found === machines) return client;
   throw new LabError(
-    `lab '${target.name}': expected ${machines} machines for this command, found ${found} ones. ` +
+    `This command needs ${machines} machines, but the lab '${target.name}' has ${found} ones. ` +
       `Stop the lab, and start it with --machines ${machines}`,
     EXIT.usage,
   );

@@ -5,10 +5,10 @@ import { faultText } from './status-view.js';
 import { table } from './table.js';
 
 /** Lists all faults, and those that are active in the lab. */
-export async function listFaults(target: Target, json: boolean, { out }: Output): Promise<number> {
+export async function listFaults(target: Target, json: boolean, { out, data }: Output): Promise<number> {
   const active = await clientWith('emulated', target).ask<ActiveFault[]>('GET', '/faults');
   if (json) {
-    out(JSON.stringify({ known: FAULTS, active }, undefined, 2));
+    data(JSON.stringify({ known: FAULTS, active }, undefined, 2));
     return EXIT.done;
   }
   const subjects = { node: 'NODE', host: 'HOST', privilege: 'PRIVILEGE', none: '-' };

@@ -1,4 +1,4 @@
-import { warn } from '../../tools/print.js';
+import { say, warn } from '../../tools/print.js';
 import { runCli } from './run.js';
 
 // Writing to a closed terminal fails. Ignore that, so that the lab is still stopped.
@@ -8,7 +8,8 @@ for (const stream of [process.stdout, process.stderr])
   });
 
 void runCli(process.argv.slice(2), {
-  out: (text) => void process.stdout.write(text.endsWith('\n') ? text : `${text}\n`),
+  out: say,
+  data: (text) => void process.stdout.write(`${text}\n`),
   err: warn,
 }).then((exitCode) => {
   process.exitCode = exitCode;

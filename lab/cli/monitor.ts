@@ -17,7 +17,7 @@ export interface MonitorCommandOptions {
 }
 
 /** Prints the safety monitor's verdict, or announces an expected change to the monitor. */
-export async function monitor(target: Target, options: MonitorCommandOptions, { out }: Output): Promise<number> {
+export async function monitor(target: Target, options: MonitorCommandOptions, { out, data }: Output): Promise<number> {
   const aboutInvariants = options.scan ?? options.announce ?? options.workersOut;
   const client = aboutInvariants === undefined ? clientOf(target) : clientWith('emulated', target);
   for (const path of options.scan ?? []) await client.ask('POST', '/monitor/scan', { path: resolve(path) });
@@ -28,7 +28,9 @@ export async function monitor(target: Target, options: MonitorCommandOptions, { 
   }
   if (options.workersOut !== undefined) {
     await client.ask('POST', '/monitor/workers-out', { count: options.workersOut });
-    out(`the monitor now allows up to ${options.workersOut} worker(s) out of service at the same time`);
+    out(
+      `the monitor now allows up to ${options.workersOut} ${options.workersOut === 1 ? 'worker' : 'workers'} out of service at the same time`,
+    );
     return EXIT.done;
   }
   if (options.wait) await client.ask('POST', '/monitor/wait');
@@ -37,7 +39,8 @@ export async function monitor(target: Target, options: MonitorCommandOptions, { 
     return EXIT.done;
   }
   const { value, text, exitCode } = await verdictOf(client);
-  out(options.json ? JSON.stringify(value, undefined, 2) : text);
+  if (options.json) data(JSON.stringify(value, undefined, 2));
+  else out(text);
   return exitCode;
 }
 

@@ -144,14 +144,14 @@ function realCommands(program: Command, output: Output, run: (work: Promise<numb
   );
 }
 
-async function status(target: Target, json: boolean, { out }: Output): Promise<number> {
+async function status(target: Target, json: boolean, { out, data }: Output): Promise<number> {
   const found = await clientOf(target).ask<LabStatus | RealStatus>('GET', '/status');
-  if (json) out(JSON.stringify(found, undefined, 2));
+  if (json) data(JSON.stringify(found, undefined, 2));
   else out('etcd' in found ? statusText(found) : realStatusText(found));
   return EXIT.done;
 }
 
-async function env(target: Target, { out }: Output): Promise<number> {
+async function env(target: Target, { data }: Output): Promise<number> {
   const client = clientOf(target);
   // Outside of the lab's network, its addresses could be those of other machines.
   if (client.record.machines)
@@ -160,7 +160,7 @@ async function env(target: Target, { out }: Output): Promise<number> {
       EXIT.usage,
     );
   const environment = await client.ask<LabEnvironment>('GET', '/environment');
-  out(exportLines(environment).join('\n'));
+  data(exportLines(environment).join('\n'));
   return EXIT.done;
 }
 

@@ -15,7 +15,7 @@ export function stackFileOf(projectDirectory: string, file?: string): string {
   const path =
     file ?? CANDIDATES.map((name) => join(projectDirectory, name)).find((candidate) => existsSync(candidate));
   if (path !== undefined) return path;
-  throw new LabError(`expected one of ${CANDIDATES.join(', ')} in ${projectDirectory}, found none. Pass --stack-file`);
+  throw new LabError(`${projectDirectory} has no stack file (${CANDIDATES.join(', ')}). Pass one with --stack-file`);
 }
 
 /** BASE when the stack file's Proxmox API is on a lab network 127.BASE.0.0/16, else undefined. */

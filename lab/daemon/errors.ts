@@ -8,7 +8,7 @@ export const EXIT = {
   unproven: 5,
 } as const;
 
-/** An error that the user can fix. The message says what was expected, what was found and what to do. */
+/** An error that the user can fix. The message says what happened, why, and what to do. */
 export class LabError extends Error {
   constructor(
     message: string,

@@ -53,7 +53,7 @@ export class RealFleet {
     const found = this.running().find(({ address, hardware }) => address === node || hardware.name === node);
     if (found) return found;
     const known = this.running().map(({ hardware, address }) => `${hardware.name} (${address})`);
-    throw new LabError(`expected a running machine, found '${node}'. Running: ${known.join(', ') || 'none'}`);
+    throw new LabError(`No machine named '${node}' is running. Running: ${known.join(', ') || 'none'}`);
   }
 
   /** @throws Error when the image does not exist, or the lab has not built its release. */

@@ -57,7 +57,7 @@ export function realRoutes(lab: RealComposition): Record<string, Route> {
     'GET /requests': () => traffic.requests,
     'POST /monitor/wait': async () => {
       const admin = await adminOf(fleet.running().flatMap((one) => one.configuration() ?? []));
-      if (!admin) throw new LabError('expected a running control plane, found none. Build the cluster first');
+      if (!admin) throw new LabError('No control plane is running. Build the cluster first.');
       await traffic.start(admin);
     },
     'POST /images': ({ name, image }) => void lab.addedImages.set(String(name), image as Image),

@@ -28,7 +28,10 @@ export function controlSocket(pid: number): string {
 export async function openSandbox(directory: LabDirectory, { hosts }: Inventory, closers: Closers): Promise<string> {
   for (const kind of ['net', 'mnt'])
     if (readlinkSync(`/proc/self/ns/${kind}`) === readlinkSync(`/proc/${process.ppid}/ns/${kind}`))
-      throw new LabError(`expected a separate ${kind} namespace. Start the lab with: prox-ops lab up --machines real`);
+      throw new LabError(
+        `Real machines would disturb this computer, because the lab has no separate ${kind} namespace. ` +
+          'Start it with: npx prox-ops lab up --machines real',
+      );
   await command('mount', ['--no-mtab', '-t', 'tmpfs', '-o', 'mode=711,size=75%', 'prox-ops-lab', MEMORY]);
   await createBridge([GATEWAY, ...hosts.map((host) => host.address)]);
   return createCgroup(directory, closers);

@@ -31,7 +31,7 @@ describe("the backend stack's configuration", () => {
     assert.throws(
       () => validateBackend({ keepVersions: '1e2', keepDays: '0', kmsKeyArn: 'alias/states' }),
       (error: Error) => {
-        assert.match(error.message, /^4 problem\(s\)/);
+        assert.match(error.message, /^4 problems/);
         assert.match(error.message, /prox-ops-backend:bucket: expected the name of the bucket, found nothing/);
         assert.match(error.message, /prox-ops-backend:keepVersions: .*found '1e2'/);
         assert.match(error.message, /prox-ops-backend:keepDays: .*found '0'/);

@@ -56,10 +56,13 @@ describe('the library', () => {
   });
 
   it('refuses arguments that would rename the machines, or be ignored', () => {
-    assert.throws(() => new Cluster('other'), /expected the name "home" .*found "other"/);
-    assert.throws(() => new Cluster('home', { workers: 3 } as never), /expected no settings, found workers/);
+    assert.throws(() => new Cluster('other'), /The name "other" differs from "home"/);
+    assert.throws(
+      () => new Cluster('home', { workers: 3 } as never),
+      /takes no settings .* Put workers into the stack file/,
+    );
     const parent = new pulumi.ComponentResource('my:index:Site', 'site');
-    assert.throws(() => new Cluster('home', {}, { parent } as never), /expected no parent/);
+    assert.throws(() => new Cluster('home', {}, { parent } as never), /cannot have a parent/);
   });
 
   it('does not fall back to the cluster in ~/.kube/config before etcd is restored', async () => {

@@ -141,7 +141,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     await undisturbed(async () => {
       const up = await engine.proxOps('up');
       assert.notEqual(up.code, 0);
-      assert.match(up.output, /k8s-work-1: expected disk scsi0 of at least 100 GiB.*found 80/);
+      assert.match(up.output, /disk scsi0 of k8s-work-1 cannot shrink from 100 to 80 GiB/);
     });
     change();
   });

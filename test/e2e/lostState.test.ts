@@ -28,7 +28,7 @@ describe('importing the Talos secrets after the state was lost', () => {
     writeFileSync(cut, bundleText(bundle).slice(0, 200));
     const { code, output } = await engine.proxOps('secrets', 'import', cut);
     assert.equal(code, 2, output);
-    assert.match(output, /expected a complete secrets\.yaml/);
+    assert.match(output, /is not a complete secrets\.yaml/);
   });
 
   it('imports only the secrets into an empty state, and protects them', async () => {
@@ -50,6 +50,6 @@ describe('importing the Talos secrets after the state was lost', () => {
     writeFileSync(copy, bundleText(await someSecrets()));
     const other = await engine.proxOps('secrets', 'import', copy);
     assert.equal(other.code, 2, other.output);
-    assert.match(other.output, /found those of another cluster/);
+    assert.match(other.output, /has the secrets of another cluster/);
   });
 });

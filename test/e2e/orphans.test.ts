@@ -193,7 +193,7 @@ describe('orphans are found, and deleted only after confirmation', () => {
     engine.lab.faults.clear();
     assert.equal(silent.code, 2, silent.output);
     assert.match(silent.output, /Nothing was deleted/);
-    assert.match(unknown.join('; '), /thor: expected it to be online, found offline/);
+    assert.match(unknown.join('; '), /the host thor is offline/);
     assert.deepEqual(named({ leftovers, unknown }, 'orphan'), []);
     assert.deepEqual(await everything(), before);
   });

@@ -230,7 +230,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const roll = await engine.proxOps('roll', '--yes');
     // Exit code of an invalid stack file.
     assert.equal(roll.code, 1, roll.output);
-    assert.match(roll.output, /k8s-work-1: expected a valid machine configuration[^]*10\.20\.300\.0\/24/);
+    assert.match(roll.output, /Talos refuses the machine configuration of k8s-work-1[^]*10\.20\.300\.0\/24/);
     assert.deepEqual(generations(engine), before);
     assert.equal(writes().length, writesBefore);
     editStack(engine, (document) => document.deleteIn(patches));

@@ -71,12 +71,12 @@ describe('a cluster of six nodes', () => {
       assertNoSecretIn(exported.output, copy);
       const whole = readFileSync(copy, 'utf8');
       const bad: [string, RegExp][] = [
-        [whole.slice(0, whole.length - 100), /copy\.yaml: expected a complete copy.*truncated/],
+        [whole.slice(0, whole.length - 100), /copy\.yaml has a wrong checksum.*truncated/],
         [
           bundleText(await someSecrets()),
-          /copy\.yaml: expected the secrets of this cluster \(OS authority \w+\), found those of another cluster/,
+          /copy\.yaml has the secrets of another cluster \(OS authority \w+, not \w+\)/,
         ],
-        ['nonsense', /copy\.yaml: expected a complete secrets\.yaml/],
+        ['nonsense', /copy\.yaml is not a complete secrets\.yaml/],
       ];
       for (const [text, message] of bad) {
         writeFileSync(copy, text);
@@ -101,7 +101,7 @@ describe('a cluster of six nodes', () => {
       faults.set('vm-id-reused', 'k8s-work-3');
       const { code, output } = await engine.proxOps('destroy', '--yes');
       assert.equal(code, 2, output);
-      assert.match(output, /VM 8006: expected k8s-work-3/);
+      assert.match(output, /VM 8006: it is .*, not k8s-work-3/);
       assert.equal(machines().includes('k8s-ctrl-1'), true);
     });
 
@@ -174,7 +174,7 @@ describe('a cluster of six nodes', () => {
       assert.match(output, /old kubeconfig: works: 6 nodes/);
       assert.match(output, /old talosconfig: works: v1\.11\.3/);
       assert.match(output, /Flux: (\d+) of \1 ready/);
-      assert.match(output, /LINSTOR: \d+ volume\(s\) have all their replicas/);
+      assert.match(output, /LINSTOR: all replicas are present for \d+ volume/);
       await assertCredentialsWork(engine, old, NODES);
       assert.equal(existsSync(record), false);
       await assertInvariants(engine);

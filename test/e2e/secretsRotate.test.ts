@@ -116,7 +116,7 @@ describe('rotating client credentials and the Proxmox token', () => {
     await assertRefused(
       engine.proxOps('secrets', 'rotate', '--yes'),
       2,
-      /without pending changes, found update k8s-work-1/,
+      /other changes are pending \(update k8s-work-1/,
     );
     writeFileSync(engine.stackFile, text);
   });
@@ -127,7 +127,7 @@ describe('rotating client credentials and the Proxmox token', () => {
     await assertRefused(
       engine.proxOps('secrets', 'rotate', '--yes'),
       2,
-      /a control plane that accepts the new talosconfig/,
+      /No control plane accepts the new talosconfig/,
     );
     faults.clear();
   });
@@ -163,12 +163,12 @@ describe('rotating client credentials and the Proxmox token', () => {
   it('resumes after a kill', async () => {
     const before = await exportCredentials();
     const driver = engine.begin('secrets', 'rotate', '--yes');
-    await waitForOutput(driver, /they are in the state/);
+    await waitForOutput(driver, /saved them in the state/);
     powerCut(driver);
     assert.deepEqual(await exportCredentials(), before);
     const { code, output } = await engine.proxOps('secrets', 'rotate', '--yes');
     assert.equal(code, 0, output);
-    assert.match(output, /an earlier rotation was interrupted: finishing it/);
+    assert.match(output, /finishing an earlier rotation that was interrupted/);
     const now = await exportCredentials();
     assert.notDeepEqual(now, before);
     await assertWorking(now);
@@ -186,7 +186,7 @@ describe('rotating client credentials and the Proxmox token', () => {
       const unknown = 'root@pam!nobody=12345678-1234-1234-1234-123456789abc';
       writeFileSync(file, `${unknown}\n`, { mode: 0o600 });
       const refused = engine.proxOps('secrets', 'rotate', '--yes', '--proxmox-token', file);
-      await assertRefused(refused, 2, /Expected Proxmox to accept the token root@pam!nobody, found: .*401/);
+      await assertRefused(refused, 2, /Proxmox does not accept the token root@pam!nobody: .*401/);
       assert.equal((await refused).output.includes('123456789abc'), false);
       writeFileSync(file, 'nonsense', { mode: 0o600 });
       await assertRefused(

@@ -117,13 +117,13 @@ describe('downloads', () => {
   it('are rejected and deleted when the checksum does not match', async () => {
     const source = publish('tool', Buffer.from('program'));
     files.set('/tool', Buffer.from('something else'));
-    await assert.rejects(new Downloader().fetch(source, target()), /expected SHA-256 \w{64}, found \w{64}/);
+    await assert.rejects(new Downloader().fetch(source, target()), /its SHA-256 is \w{64}, not \w{64}/);
     assert.deepEqual(readdirSync(folder.path), []);
   });
 
   it('fail when the file does not exist', async () => {
     const source = { url: `${site}/nothing`, checksumUrl: `${site}/nothing.sha256` };
-    await assert.rejects(new Downloader().fetch(source, target()), /expected HTTP status 200, found 404/);
+    await assert.rejects(new Downloader().fetch(source, target()), /answered with HTTP status 404/);
   });
 
   it('do not retry an unreachable host', async () => {

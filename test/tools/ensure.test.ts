@@ -65,7 +65,7 @@ describe('ensureTools', () => {
 
     it('rejects a program that reports another version', async () => {
       const spec = fakeTool(folder.path, 'a', { reports: 'v0.9.0' });
-      await assert.rejects(ensure([spec]), /expected version v1\.2\.3, found v0\.9\.0/);
+      await assert.rejects(ensure([spec]), /v1\.2\.3 was not installed, .* has the version v0\.9\.0/);
     });
 
     it('stops when its signal is aborted', async () => {
@@ -199,14 +199,14 @@ describe('ensureTools', () => {
       process.env['PATH'] = folder.path;
       await assert.rejects(ensure(specs), {
         name: 'ToolsError',
-        message: /a v1\.2\.3, b v1\.2\.3: .*needs Go >= 1\.26\.1, found none\. Install Go/,
+        message: /a v1\.2\.3, b v1\.2\.3: .*needs Go >= 1\.26\.1, and this machine has none\. Install Go/,
       });
     });
 
     it('is reported with its version when it is too old', async () => {
       script(join(folder.path, 'bin'), 'go', 'echo go1.20.1; echo linux; echo amd64');
       process.env['PATH'] = join(folder.path, 'bin');
-      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /needs Go >= 1\.21, found go1\.20\.1/);
+      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /needs Go >= 1\.21, and this machine has go1\.20\.1/);
     });
 
     it('is checked for all tools before the first is built', async () => {
@@ -264,7 +264,7 @@ describe('ensureTools', () => {
       await site(wrongSum, async (download) => {
         await ensure([{ ...fakeTool(folder.path, 'a'), download }]);
         const reported = summarize(events).filter((text) => !text.startsWith('downloading'));
-        assert.match(reported.shift() ?? '', /note a: no download: .*expected SHA-256/);
+        assert.match(reported.shift() ?? '', /note a: no download: .*is damaged: its SHA-256/);
         assert.deepEqual(reported, ['building a', 'build a', 'finished']);
       });
     });

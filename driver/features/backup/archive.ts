@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Extract, pack } from 'tar-stream';
 import { z } from 'zod';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Deployment } from '../../engine/deployment';
 import { Blocked } from '../../run/exit';
 
@@ -114,15 +115,20 @@ export async function* packArchive({ manifest, access, state, secrets, etcd, flu
  * @param where for messages. @throws Blocked for other contents, and for a later format.
  */
 export async function unpackArchive(packed: () => Bytes, where: string): Promise<Archive> {
-  const refused = (found: string): Blocked =>
-    new Blocked(`${where}: expected an archive of prox-ops backup, found ${found}. Nothing was written.`);
+  const refused = (why: string): Blocked =>
+    new Blocked(
+      `${where} cannot be restored, because ${why}. Nothing was written. Use another copy, or an older archive.`,
+    );
   const { entries, etcd } = await contentsOf(packed()).catch((error: unknown) => {
     if (error instanceof Blocked) throw error;
-    throw refused('another encrypted file. For a copy of the Talos secrets: npx prox-ops secrets import');
+    throw new Blocked(
+      `${where} is encrypted, but it is not a backup archive. ` +
+        `Nothing was written. If it is a copy of the Talos secrets: ${proxOps('secrets import FILE')}`,
+    );
   });
   const part = (path: string): Buffer => {
     const found = entries.find((entry) => entry.path === path);
-    if (!found) throw refused(`one without ${path}`);
+    if (!found) throw refused(`it lacks ${path}`);
     return found.content;
   };
   const json = <T>(path: string, shape: z.ZodType<T>): T => {
@@ -131,17 +137,18 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
       return shape.parse(JSON.parse(text));
     } catch {
       // The parser's message would quote secrets.
-      throw refused(`one with an invalid ${path}`);
+      throw refused(`its ${path} is invalid`);
     }
   };
   const { format } = json('manifest.json', z.object({ format: z.number() }));
   if (format !== ARCHIVE_FORMAT)
     throw new Blocked(
-      `${where}: expected an archive of format ${ARCHIVE_FORMAT}, found format ${format}. Nothing was written. Next: update prox-ops`,
+      `${where} has the archive format ${format}, but this prox-ops reads only format ${ARCHIVE_FORMAT}. ` +
+        'Nothing was written. Update prox-ops first.',
     );
   const escaping = entries.find(({ path }) => path.split('/').some((step) => step === '..' || step === ''));
-  if (escaping) throw refused(`one with the path ${JSON.stringify(escaping.path)}`);
-  if (!etcd) throw refused(`one without ${ETCD}`);
+  if (escaping) throw refused(`it has the unsafe path ${JSON.stringify(escaping.path)}`);
+  if (!etcd) throw refused(`it lacks ${ETCD}`);
   return {
     manifest: json('manifest.json', manifestShape),
     access: json('access.json', accessShape),

@@ -1,4 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { requireBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
 import type { Project } from '../../engine/project';
@@ -8,6 +10,8 @@ import type { RunLog } from '../../run/runLog';
 import { stackConfig } from '../../stack/stackFile';
 import { configuredKey, saveBackup, savedText, unfinishedWork } from './save';
 import { folderAt, folderInStateBucket } from './store';
+
+const NO_KEY = 'there is no key to encrypt it. Set backup.recipients, or the secret backupPassphrase';
 
 /** Archives that stay next to the state. */
 const KEPT_WITH_STATE = 10;
@@ -28,7 +32,7 @@ export class RunBackups {
   async ifConfirmed(answer: Promise<boolean>): Promise<boolean> {
     if (!(await answer) || this.begun) return answer;
     await this.save().catch((error: unknown) => {
-      throw new Blocked(`${messageOf(error)}\nNo node was changed. Next: fix this, or pass --skip-backup`);
+      throw new Blocked(`${messageOf(error)}\nNo node was changed. Fix this, or pass --skip-backup`);
     });
     await this.saveWithState().catch((error: unknown) => this.notice(`none saved: ${messageOf(error)}`));
     this.begun = true;
@@ -42,7 +46,9 @@ export class RunBackups {
 
   /** Call after the last change, so that the newest archive has the new machines. Never throws. */
   async after(): Promise<void> {
-    await this.save().catch((error: unknown) => this.notice(`${messageOf(error)}. Next: npx prox-ops backup`));
+    await this.save().catch((error: unknown) =>
+      this.notice(`${ended(messageOf(error))} To try again: ${proxOps('backup')}`),
+    );
   }
 
   private async save(): Promise<void> {
@@ -53,7 +59,7 @@ export class RunBackups {
     const unfinished = unfinishedWork(await readState(stack));
     if (unfinished !== undefined) return this.notice(`none saved, because ${unfinished}`);
     const key = await configuredKey(stack);
-    if (!key) throw new Blocked('No backup: expected backup.recipients or the secret backupPassphrase, found neither');
+    if (!key) throw new Blocked(`No backup was saved, because ${NO_KEY}.`);
     const place = { store: folderAt(destination, project.directory) };
     log.progress(savedText(await saveBackup(project, stack, { place, key, keep })));
   }
@@ -67,7 +73,7 @@ export class RunBackups {
     // With this passphrase, the state already opens the whole cluster.
     const passphrase = await passphraseIn(process.env, project.directory);
     const key = (await configuredKey(stack)) ?? (passphrase ? { passphrase } : undefined);
-    if (!key) throw new Error('expected backup.recipients or the secret backupPassphrase, found neither');
+    if (!key) throw new Error(NO_KEY);
     log.progress(savedText(await saveBackup(project, stack, { place: { store }, key, keep: KEPT_WITH_STATE })));
   }
 

@@ -57,8 +57,8 @@ async function* through(input: Bytes, change: (stream: Chunks) => Promise<Chunks
 export function needsPassphrase(start: Buffer, where: string): boolean {
   const head = start.subarray(0, 64).toString('latin1');
   if (head.startsWith(HEADER)) return head.startsWith(`${HEADER}-> scrypt `);
-  const found = start.length === 0 ? 'an empty file' : 'another file';
-  throw new Blocked(`${where}: expected an archive of prox-ops backup, found ${found}. Nothing was written.`);
+  const what = start.length === 0 ? 'an empty file' : 'another kind of file';
+  throw new Blocked(`${where} is not a backup archive, but ${what}. Nothing was written.`);
 }
 
 /** age authenticates every byte, and the end of the file. @throws Blocked for a wrong key or a damaged file. */
@@ -68,7 +68,9 @@ export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string)
     if ('passphrase' in key) decrypter.addPassphrase(key.passphrase);
     else for (const identity of key.identities) decrypter.addIdentity(identity);
   } catch {
-    throw new Blocked('--identity: expected a key of age-keygen, found a damaged one. Nothing was written.');
+    throw new Blocked(
+      'The key in the file of --identity is damaged. Nothing was written. Use the file as age-keygen wrote it.',
+    );
   }
   try {
     yield* through(sealed, (stream) => decrypter.decrypt(stream));
@@ -77,8 +79,8 @@ export async function* decrypt(sealed: Bytes, key: DecryptionKey, where: string)
     const kind = 'passphrase' in key ? 'passphrase' : 'identity';
     throw new Blocked(
       messageOf(error).includes('no identity matched')
-        ? `${where}: expected the ${kind} that it was encrypted for, found another one. Nothing was written.`
-        : `${where}: expected a complete archive, found a damaged one. Nothing was written. Next: use another copy, or an older archive`,
+        ? `${where} cannot be decrypted, because it was encrypted for another ${kind}. Nothing was written.`
+        : `${where} is damaged or incomplete. Nothing was written. Use another copy, or an older archive.`,
     );
   }
 }

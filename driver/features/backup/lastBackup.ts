@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { duration } from '../../run/format';
@@ -20,5 +21,5 @@ export function ageText(created: string, now = Date.now()): string {
 export function lastBackupText(last: LastBackup | undefined, now = Date.now()): string {
   return last
     ? `Backup: ${ageText(last.created, now)}, ${last.address}`
-    : 'Backup: none. Next: npx prox-ops backup FILE';
+    : `Backup: none. Next: ${proxOps('backup FILE')}`;
 }

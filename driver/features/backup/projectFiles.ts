@@ -19,7 +19,8 @@ export function projectFiles({ directory, stackName, stackFile }: Project, confi
   const exists = (path: string): boolean => existsSync(resolve(directory, path));
   const { cilium, talos, backup: { include = [] } = {} } = config;
   const missing = include.find((path) => !exists(path));
-  if (missing !== undefined) throw new Blocked(`backup.include: expected a file or a folder, found no ${missing}`);
+  if (missing !== undefined)
+    throw new Blocked(`No backup was saved, because backup.include names ${missing}, which does not exist.`);
   const optional = [
     `Pulumi.${stackName}.policies.json`,
     ...(cilium ? [cilium.values, cilium.chart] : []),

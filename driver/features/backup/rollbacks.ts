@@ -75,7 +75,11 @@ export async function withRollbacks<T>(
   try {
     return await act(remember);
   } finally {
-    await remember().catch((error: unknown) => report(`rollbacks not saved: ${messageOf(error)}`));
+    await remember().catch((error: unknown) =>
+      report(
+        `A later run may repeat this failed release, because the rollback could not be recorded: ${messageOf(error)}`,
+      ),
+    );
   }
 }
 

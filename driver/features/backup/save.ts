@@ -7,6 +7,7 @@ import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { connectKubernetes, proxmoxToken, settingsOfSteps, talosAccess } from '../../engine/access';
 import { requireBackend, shownBackend } from '../../engine/backend';
 import { passphraseIn } from '../../engine/passphrase';
@@ -94,7 +95,7 @@ async function saveCollected(
 }
 
 export function savedText({ address, bytes, pruned, warnings }: SavedBackup): string {
-  const removed = pruned.length > 0 ? [`Removed ${pruned.length} old archive(s).`] : [];
+  const removed = pruned.length > 0 ? [`Removed ${counted(pruned.length, 'old archive')}.`] : [];
   return [`Backup saved and verified: ${address} (${bytesText(bytes)}).`, ...removed, ...warnings].join(' ');
 }
 
@@ -107,11 +108,13 @@ export async function writeArchive(
   const address = store.address(name);
   const { encrypter, opens } = await encrypterFor(key);
   const names = await store.list().catch((error: unknown) => {
-    throw new Blocked(`${store.address('')}: expected an existing folder for the archive, found: ${messageOf(error)}`);
+    throw new Blocked(
+      `No backup was saved, because the folder ${store.address('')} cannot be read: ${messageOf(error)}`,
+    );
   });
   if (names.includes(name))
     throw new Blocked(
-      `${address}: expected a new file, found an existing one. Pass a folder to get a new name each time`,
+      `No backup was saved, because ${address} already exists. Pass a folder to get a new name each time.`,
     );
   let size = 0;
   async function* sealed(): Bytes {
@@ -131,7 +134,7 @@ export async function writeArchive(
     return size;
   } catch (error) {
     await store.remove(name).catch(() => undefined);
-    throw new Blocked(`${address}: could not save the archive: ${messageOf(error)}`);
+    throw new Blocked(`The archive could not be saved as ${address}: ${messageOf(error)}`);
   }
 }
 
@@ -143,7 +146,8 @@ async function collect(project: Project, stack: Stack, folder: string): Promise<
   const unfinished = unfinishedWork(state);
   if (unfinished !== undefined || !held)
     throw new Blocked(
-      `No backup: ${unfinished ?? 'the state has no Talos secrets'}. Next: let prox-ops up or roll finish, then run this again`,
+      `No backup was saved, because ${unfinished ?? 'the state has no Talos secrets'}. ` +
+        'Let `up` or `roll` finish first.',
     );
   const cluster = config.cluster.name;
   return {
@@ -180,7 +184,7 @@ async function etcdSnapshot(stack: Stack, cluster: string, addresses: string[], 
       return snapshotFrom(() => createReadStream(file));
     });
   } catch (error) {
-    throw new Blocked(`No backup: expected an etcd snapshot from a control plane, found: ${messageOf(error)}`);
+    throw new Blocked(`No backup was saved, because no control plane gave an etcd snapshot: ${messageOf(error)}`);
   }
 }
 

@@ -2,6 +2,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { S3Files } from '../../engine/locks/s3Files';
 import { stateLocation } from '../../engine/locks/location';
 import type { Project } from '../../engine/project';
@@ -32,7 +33,7 @@ const NAME = /^(.+-[0-9a-f]{8})-\d{8}T\d{9}Z\.tar\.gz\.age$/;
 /** @param address a path from `from`, or an S3 address as for the state. */
 export function folderAt(address: string, from: string): Store {
   if (/^(?!s3:)\w+:\/\//.test(address) || (address.startsWith('s3://') && !URL.canParse(address)))
-    throw new CommandError(`Expected a path or s3://BUCKET/FOLDER, found ${address}`);
+    throw new CommandError(`A backup cannot be stored at ${address}. Use a path, or s3://BUCKET/FOLDER`);
   const location = stateLocation(address, from);
   if (location?.kind !== 's3') return localStore(resolve(from, address.replace(/^~(?=\/|$)/, homedir())));
   const files = new S3Files(location);
@@ -127,7 +128,7 @@ export class ReadFailure extends Blocked {
     address: string,
     override readonly cause: unknown,
   ) {
-    super(`${address}: expected an archive, found: ${messageOf(cause)}. Nothing was written.`);
+    super(`${address} cannot be read: ${ended(messageOf(cause))} Nothing was written.`);
   }
 }
 
@@ -159,7 +160,9 @@ export async function findArchive({
 function newest(names: string[]): string {
   const archives = names.filter((name) => NAME.test(name)).sort();
   const [only, ...others] = new Map(archives.map((name) => [clusterOf(name), name])).values();
-  if (only === undefined) throw new Error('no file that prox-ops backup has named. Pass the file itself');
-  if (others.length > 0) throw new Error(`several clusters. Pass one of ${[only, ...others].join(', ')}`);
+  if (only === undefined)
+    throw new Error('no file in this folder has the name of a backup archive. Pass the file itself');
+  if (others.length > 0)
+    throw new Error(`it has archives of several clusters. Pass one of ${[only, ...others].join(', ')}`);
   return only;
 }

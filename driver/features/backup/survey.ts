@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { optionParts, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { type GuestConfig, readConfig, readVolumes } from '@prox-ops/operations/clients/proxmox/reads';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { readDescription } from '../../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';
@@ -111,14 +112,14 @@ async function missingImages(proxmox: Api, resources: StateEntry[], hosts: strin
 
 /** What the user must decide before the next rollout. */
 export function openPoints({ nodes, added }: Survey): string[] {
-  const newer = 'Restore a newer archive in an empty folder, or read the cluster again: npx prox-ops adopt --overwrite';
+  const newer = `Restore a newer archive in an empty folder, or read the cluster again: ${proxOps('adopt --overwrite')}`;
   const ofNodes = nodes.flatMap(({ node, vmId, found, evidence }) => {
     if (found === 'ours') return [];
     if (found === 'unknown')
-      return [`${node}: not compared, because ${evidence}. When it answers, run this command again`];
+      return [`${node} could not be compared, because ${evidence}. When it answers, run this command again.`];
     if (found !== 'gone') return [`${node}: VM ${vmId}: ${evidence}. ${newer}`];
     return [
-      `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. If not: npx prox-ops roll --replace ${node}`,
+      `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. If not: ${proxOps(`roll --replace ${node}`)}`,
     ];
   });
   return added.length === 0 ? ofNodes : [...ofNodes, `${added.join(', ')}: added after this state was saved. ${newer}`];

@@ -74,9 +74,9 @@ async function machineOf(
     const halfMade = Array.isArray(resource.initErrors) && resource.initErrors.length > 0;
     const ours = template ? guest.template : uuid === undefined || halfMade || vm?.uuid === uuid;
     const same = vm?.name === name && ours;
-    const expected = uuid === undefined ? name : `${name} with SMBIOS UUID ${uuid}`;
-    if (!same) return { ...machine, found: 'foreign', evidence: `expected ${expected}, found ${found}` };
-    if (vm.host !== host) return { ...machine, found: 'moved', evidence: `expected on ${host}, found on ${vm.host}` };
+    const own = uuid === undefined ? name : `${name} with SMBIOS UUID ${uuid}`;
+    if (!same) return { ...machine, found: 'foreign', evidence: `it is ${found}, not ${own}` };
+    if (vm.host !== host) return { ...machine, found: 'moved', evidence: `it has moved from ${host} to ${vm.host}` };
     return { ...machine, found: 'ours', evidence: 'id, name and SMBIOS UUID match' };
   } catch (error) {
     return { ...machine, found: 'unknown', evidence: messageOf(error) };

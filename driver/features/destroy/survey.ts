@@ -2,6 +2,7 @@ import { connect, type Session } from '@prox-ops/operations/clients/session';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { NodePlan } from '../../../config/plan';
 import { messageOf } from '../../run/exit';
 import { answerWithin } from '../../run/answerWithin';
@@ -61,11 +62,11 @@ async function podsText({ kubernetes }: Session): Promise<string> {
     kubernetes.list('/api/v1/persistentvolumeclaims'),
     kubernetes.list('/api/v1/pods'),
   ]);
-  return `${pods?.length ?? 0} pods and ${claims?.length ?? 0} PersistentVolumeClaims will be deleted`;
+  return `${counted(pods?.length ?? 0, 'pod')} and ${counted(claims?.length ?? 0, 'PersistentVolumeClaim')} will be deleted`;
 }
 
 async function volumesText({ linstor }: Session): Promise<string> {
   const resources = (await linstor?.resources()) ?? [];
   const names = new Set(resources.map(({ name }) => name));
-  return `${names.size} volumes with ${resources.length} replicas, of which only those on data disks are kept`;
+  return `${counted(names.size, 'volume')} with ${counted(resources.length, 'replica')}, of which only those on data disks are kept`;
 }

@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { counted } from '../../../config/problem';
 import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { Machine } from './machines';
@@ -41,8 +42,8 @@ export function planText(plan: DestroyPlan): string {
     'Deleted: the VMs above with the disks that belong to them; templates and images.',
     ...(withData.length > 0
       ? [
-          `ALSO DELETED: the data disks of ${withData.join(', ')}, which still belong to these VMs. The next release that ` +
-            'replaces the nodes changes that.',
+          `ALSO DELETED: the data disks of ${named(withData, Infinity)}, which still belong to these VMs. ` +
+            'They would be kept only after the nodes were replaced with another release.',
         ]
       : []),
     ...sources,

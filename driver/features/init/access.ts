@@ -7,7 +7,7 @@ import { pastedToken, PROXMOX_TOKEN } from '../../../config/secretKeys';
 import { secrets } from '../../run/secretFilter';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';
-import { refused, untilRight, type Dialog } from './dialog';
+import { refused, untilRight, type Dialog, Refused } from './dialog';
 
 /** From options or variables. */
 export interface AccessAnswers {
@@ -63,7 +63,7 @@ async function required(
 ): Promise<string> {
   const answer = given ?? (await ask(question, { hidden }));
   if (answer !== undefined && answer !== '') return answer;
-  throw refused(`${question}: expected an answer or ${option}, found neither`);
+  throw refused(`The question "${question}" has no answer. Type one at a terminal, or use ${option}`);
 }
 
 /** `192.168.1.10` becomes `https://192.168.1.10:8006`. */
@@ -82,8 +82,9 @@ async function confirmCertificate(
   if (fingerprint !== undefined) {
     if (sameFingerprint(fingerprint, found)) return;
     throw refused(
-      `--fingerprint: expected that of the certificate of ${endpoint}, ${found}, found ${fingerprint}. Check the ` +
-        'address, and compare the certificate that Proxmox shows: the host > System > Certificates',
+      `${endpoint} may be another server, because its certificate has the fingerprint ${found}, not ` +
+        `${fingerprint}. Check the address, and compare the certificate that Proxmox shows: the host > ` +
+        'System > Certificates',
     );
   }
   dialog.report(
@@ -92,11 +93,14 @@ async function confirmCertificate(
   );
   const answer = await untilRight(dialog, undefined, async () => {
     const typed = (await dialog.ask('Is it the same? (yes/no)')) ?? '';
-    if (dialog.interactive === true && !/^(y(es)?|no?)$/i.test(typed)) throw refused('Expected yes or no');
+    if (dialog.interactive === true && !/^(y(es)?|no?)$/i.test(typed)) throw refused('Type yes or no');
     return typed;
   });
   if (/^y(es)?$/i.test(answer)) return;
-  throw refused(`The certificate of ${endpoint} is not confirmed. Compare it, then pass --fingerprint ${found}`);
+  throw new Refused(
+    `The certificate of ${endpoint} is not confirmed. Compare it, then pass --fingerprint ${found}`,
+    '\n',
+  );
 }
 
 async function readToken(given: string | undefined, dialog: Dialog): Promise<string> {

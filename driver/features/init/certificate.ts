@@ -16,7 +16,7 @@ export function readCertificate(endpoint: string): Promise<{ certificate: X509Ce
   return new Promise((resolve, reject) => {
     const hint = 'it is the one of the web interface, like https://192.168.1.10:8006.';
     const fail = (found: string): void =>
-      reject(new Refused(`Expected Proxmox at ${endpoint}, found: ${found}. Check the address: ${hint}`));
+      reject(new Refused(`Proxmox does not answer at ${endpoint} (${found}). Check the address: ${hint}`));
     const name = isIP(host) === 0 ? { servername: host } : {};
     // Not a connection to use: it only shows the certificate, which is then compared with what the user expects.
     const socket = connect({ host, port: Number(port || 443), ...name, rejectUnauthorized: false, timeout: TIMEOUT });

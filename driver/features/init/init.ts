@@ -3,6 +3,7 @@ import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import { idProblem } from '@prox-ops/operations/clients/proxmox/ids';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { nodeOfHolder } from '@prox-ops/operations/dataDisk/holder';
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import { withoutPrefix, withV } from '../../../config/reading/typed';
 import { counted } from '../../../config/problem';
 import type { Release, StackConfig } from '../../../config/schema';
@@ -52,8 +53,9 @@ export async function propose(project: Project, answers: Answers, dialog: Dialog
   const { network } = facts;
   if (!network)
     throw refused(
-      `Expected a bridge with an address and a gateway on ${facts.hosts[0]?.name}, found none. Add them in Proxmox, or ` +
-        `run npx prox-ops init --project-only, copy ${packagePath('Pulumi.prod.yaml')} and describe the cluster there`,
+      `No network can be proposed, because no bridge of ${facts.hosts[0]?.name} has an address and a ` +
+        'gateway. Add them in Proxmox, or run npx prox-ops init --project-only and describe the cluster in a ' +
+        `copy of ${packagePath('Pulumi.prod.yaml')} yourself`,
     );
   const connected = facts.hosts.filter(({ bridges }) => bridges.includes(network.bridge));
   const storages = chooseStorages(connected, answers.storage);
@@ -86,13 +88,19 @@ function refuseKnownName({ vms }: InitFacts, name: string): void {
   });
   if (!node) return;
   throw refused(
-    `Expected no cluster with the name ${name}, found VM ${node.vmId} (${node.name}). Choose another name: --stack NAME`,
+    `Proxmox already has a cluster named ${name}: VM ${node.vmId} (${node.name}) belongs to it. ` +
+      'Choose another name with --stack NAME for the new one',
   );
 }
 
 function refuseUniqueIds({ idRules }: InitFacts): void {
   const problem = idRules && idProblem(idRules, idRules.lower);
-  if (problem) throw new Refused(`Expected ${problem.expected}, found ${problem.found}. Next, ${problem.remedy}`, '\n');
+  if (problem)
+    throw new Refused(
+      'No node could be replaced, because the datacenter option next-id forbids using a VM id again. ' +
+        `Turn that off ${problem.remedy}`,
+      '\n',
+    );
 }
 
 /** Why hosts get no node. */
@@ -135,9 +143,11 @@ function configOf(text: string, { directory }: Project): StackConfig {
   const { config, problems } = checkStackText(text, folderOfCiliumValues(directory));
   const [problem] = problems;
   if (config && !problem) return config;
-  const { path = '', expected = 'a valid stack file', found = 'another one' } = problem ?? {};
+  const path = problem?.path ?? '';
   const option = OPTIONS.find(([start]) => path.startsWith(start))?.[1] ?? path;
-  throw refused(`${option}: expected ${expected}, found ${found}`);
+  throw refused(
+    `${option}: ${problem ? mismatchText(problem).replace(/\.$/, '') : 'The stack file would not be valid'}`,
+  );
 }
 
 function gitopsOf(repository: string, { gitops: tool, repositoryPath }: Answers, { stackName }: Project) {
@@ -164,7 +174,7 @@ async function chooseSize(storages: Storages, answers: Answers, dialog: Dialog):
     if (first === undefined) throw refused(`Control planes + workers: expected numbers like 3 + 2, found '${answer}'`);
     const size = { controlPlanes: Number(first), workers: Number(second) };
     if (size.controlPlanes % 2 === 0)
-      throw refused(`Expected an odd number of control planes for etcd, found ${first}`);
+      throw refused(`etcd needs an odd number of control planes, so ${first} does not work. Choose 1 or 3`);
     // Refuses a size that does not fit.
     place(storages, size);
     return size;
@@ -180,7 +190,7 @@ async function chooseAddress(
   { ask, report, interactive }: Dialog,
 ): Promise<string> {
   const isTyped = interactive === true && address === undefined;
-  const expected = (option: string): string => (isTyped ? 'Expected' : `${option}: expected`);
+  const option = isTyped ? '' : '--address: ';
   if (address === undefined) {
     const found = await findUsed(subnet, addresses, undefined);
     const proposed = freeBlock(found, count);
@@ -194,10 +204,16 @@ async function chooseAddress(
   }
   address = withoutPrefix(address?.trim() ?? 'none', subnet);
   if (!hasRoom(subnet, address, count))
-    throw refused(`${expected('--address')} the first of ${count} free addresses in ${subnet}, found ${address}`);
+    throw refused(
+      `${option}${address} cannot be the first of ${count} addresses in ${subnet}. ` +
+        'Choose one in that network, with room after it',
+    );
   const { used } = await findUsed(subnet, addresses, address);
   const taken = range(address, count).filter((one) => used.has(one));
   if (taken.length === 0) return address;
-  const found = `found that others use ${taken.join(', ')}`;
-  throw refused(`${expected(`--address ${address}`)} ${count} free addresses in a row, ${found}`);
+
+  throw refused(
+    `${option}The cluster needs ${count} free addresses in a row, but others use ${taken.join(', ')}. ` +
+      'Choose another first address',
+  );
 }

@@ -159,7 +159,7 @@ function noRoom(site: Hosts, { controlPlanes, workers }: Size, remedy: string): 
   );
   const nodes = `${counted(controlPlanes, 'control plane')} and ${counted(workers, 'worker')}`;
   return new Refused(
-    `Expected ${needed} for ${nodes}, with the control planes spread evenly, found:\n${found.join('')}` +
-      `To fix it, ${remedy}.`,
+    `The hosts have no room for ${nodes}, which need ${needed}, with the control planes spread evenly. ` +
+      `They have:\n${found.join('')}To fix it, ${remedy}.`,
   );
 }

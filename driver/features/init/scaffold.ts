@@ -39,13 +39,16 @@ export function projectDirectory(start: string): string {
   if (!existsSync(directory) || modulesWith('prox-ops', directory) === undefined)
     throw refused(
       directory,
-      `a folder with prox-ops in node_modules, found none. Run npm install there, with the Git URL or the tarball of prox-ops`,
+      'has no prox-ops in node_modules. Run npm install there, with the Git URL or the tarball of prox-ops',
     );
   const program = join(directory, 'index.ts');
   if (existsSync(program) && !/['"]prox-ops['"]/.test(readFileSync(program, 'utf8')))
-    throw refused(program, 'a program that imports prox-ops, found another one. Use an empty folder');
+    throw refused(program, 'is another program, which does not import prox-ops. Use an empty folder');
   if (manifestIn(directory).type === 'module')
-    throw refused(join(directory, 'package.json'), 'CommonJS, found "type": "module". Remove that line');
+    throw refused(
+      join(directory, 'package.json'),
+      'has "type": "module", but the program must be CommonJS. Remove that line',
+    );
   return directory;
 }
 
@@ -89,10 +92,11 @@ function manifestIn(directory: string): { type?: unknown } {
   try {
     return existsSync(file) ? { ...(JSON.parse(readFileSync(file, 'utf8').trim()) as object) } : {};
   } catch (error) {
-    throw refused(file, `JSON, found an error: ${messageOf(error)}. Fix the file`);
+    throw refused(file, `is not valid JSON: ${messageOf(error)}. Fix the file`);
   }
 }
 
-function refused(path: string, expected: string): Blocked {
-  return new Blocked(`${path}: expected ${expected}. Nothing was written.`);
+/** @param what continues a sentence that begins with the path. */
+function refused(path: string, what: string): Blocked {
+  return new Blocked(`${path} ${what}. Nothing was written.`);
 }

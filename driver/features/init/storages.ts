@@ -62,9 +62,6 @@ function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: 
     name === undefined
       ? 'Add one in Proxmox: Datacenter > Storage.'
       : `Run on a Proxmox host: pvesm set ${name} --content ${[...(kinds ?? []), content].join(',')}`;
-  const expected = wanted === undefined ? 'a storage' : `the storage ${wanted}`;
-  return new Refused(
-    `Expected ${expected} for ${purpose} (content type '${content}'), found ${found}. ${remedy}`,
-    '\n',
-  );
+  const lack = wanted === undefined ? 'Proxmox has no storage' : `Proxmox has no storage ${wanted}`;
+  return new Refused(`${lack} for ${purpose} (content type '${content}'). It has ${found}. ${remedy}`, '\n');
 }

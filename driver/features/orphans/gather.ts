@@ -34,12 +34,12 @@ async function assertSeesAllGuests(proxmox: ProxmoxClient): Promise<void> {
   const privileges = (await proxmox.get<Record<string, Record<string, number> | undefined>>(path))['/vms'];
   // 1 means that the permission also applies to everything below the path.
   if (privileges?.['VM.Audit'] === 1) return;
-  throw new Error('expected the permission VM.Audit on /vms with propagation, so that it sees all guests, found none');
+  throw new Error('the API token may not see all guests. Give it the permission VM.Audit on /vms, with propagation');
 }
 
 async function gatherHost(found: Evidence, proxmox: ProxmoxClient, { node, status }: ResourceRow): Promise<void> {
   if (status !== 'online') {
-    found.unknown.push(`${node}: expected it to be online, found ${status ?? 'no status'}`);
+    found.unknown.push(`the host ${node} is ${status ?? 'not online'}`);
     return;
   }
   for (const kind of ['qemu', 'lxc'] as const) {

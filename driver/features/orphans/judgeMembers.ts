@@ -2,6 +2,8 @@ import { holds, talosAddress, type Node as KubernetesNode } from '@prox-ops/oper
 import type { EtcdMember } from '@prox-ops/operations/clients/talosOutput';
 import { assertQuorumWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/storage/linstor/rules';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { ClusterEvidence } from './clusterEvidence';
 import type { Evidence } from './evidence';
 import type { Leftover, Machine, Target, Verdict } from './leftover';
@@ -65,7 +67,7 @@ function judgeSatellites(evidence: MemberEvidence): Leftover[] {
       const last = lastCopies(satellites, resources, satellite.name);
       const alive = satellite.connection_status === 'OFFLINE' ? undefined : `it is ${satellite.connection_status}`;
       const barrier = last.length === 0 ? undefined : `it holds the last UpToDate copy of ${last.join(', ')}`;
-      const copies = `${held.length} replica(s), each with another UpToDate copy`;
+      const copies = `${counted(held.length, 'replica')}, each with another UpToDate copy`;
       return leftover('LINSTOR node', machine, judgeOne(evidence, machine, node, alive, barrier), {
         remedy:
           barrier === undefined
@@ -141,7 +143,7 @@ function judgeOne(
     return {
       verdict: 'stale',
       evidence: `${missing}; the state still has it`,
-      remedy: 'npx prox-ops up, which removes it',
+      remedy: `remove it with ${proxOps('up')}`,
     };
   if (proxmox.unknown.length > 0) return { verdict: 'unknown', evidence: proxmox.unknown.join('; ') };
   const gone = `${missing}, no guest with this name${uuid === '' ? '' : ` or UUID ${uuid}`} on any host`;

@@ -1,3 +1,4 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Evidence, Image, StoredFile, Volume } from './evidence';
 import type { Kind, Leftover } from './leftover';
 import type { Own } from './own';
@@ -114,7 +115,7 @@ function judged(
       ...common,
       verdict: 'stale',
       evidence: `${proof}; but ${storage} is shared storage, and another Proxmox cluster may use it`,
-      remedy: `make sure that no other Proxmox cluster uses ${storage}, then: npx prox-ops orphans --delete --exclusive ${storage}`,
+      remedy: `make sure that no other Proxmox cluster uses ${storage}, then: ${proxOps(`orphans --delete --exclusive ${storage}`)}`,
     };
   return { ...common, verdict: 'orphan', evidence: proof, target: { kind: 'file', host, storage, volid } };
 }

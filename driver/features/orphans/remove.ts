@@ -4,6 +4,7 @@ import { releaseOrphanLease, forgetOrphan } from '@prox-ops/operations/lifecycle
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { StepError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { tryReadLease } from '../../rollout/lease';
@@ -37,7 +38,8 @@ async function confirmOrphan(surveyed: Surveyed, leftover: Leftover): Promise<Le
   if (now?.target !== undefined) return { ...now, target: now.target };
   const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
   throw new CommandError(
-    `${leftover.kind} ${leftover.name}: not deleted: ${why}. To list them again: npx prox-ops orphans`,
+    `The ${leftover.kind} ${leftover.name} was not deleted: ${why}. ` +
+      `To list the leftovers again: ${proxOps('orphans')}`,
     ExitCode.outOfService,
   );
 }

@@ -1,3 +1,4 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import { bytesText } from '../../run/format';
 import type { Leftover, Survey } from './leftover';
 import { textTable } from '../../show/table';
@@ -8,9 +9,9 @@ export function surveyText({ leftovers, unknown }: Survey, now: Date): string {
   if (leftovers.length > 0) lines.push(tableText(leftovers, now));
   const orphans = leftovers.filter(({ verdict }) => verdict === 'orphan');
   const size = orphans.reduce((sum, leftover) => sum + (leftover.size ?? 0), 0);
-  lines.push(orphans.length === 0 ? 'No orphans.' : `${orphans.length} orphan(s), ${bytesText(size)}.`);
+  lines.push(orphans.length === 0 ? 'No orphans.' : `${counted(orphans.length, 'orphan')}, ${bytesText(size)}.`);
   for (const { kind, name, remedy } of leftovers)
-    if (remedy !== undefined) lines.push(`${kind} ${name}: not deleted. Next: ${remedy}`);
+    if (remedy !== undefined) lines.push(`${kind} ${name} is not deleted. Next: ${remedy}`);
   for (const source of unknown) lines.push(`Could not be read: ${source}`);
   return lines.join('\n');
 }

@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import { readSnapshot, type SnapshotContents } from '@prox-ops/operations/etcd/contents';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { etcdOf } from '../../../config/etcd';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -24,7 +26,7 @@ export async function chooseSnapshot(
   cluster: { name: string; bundle: SecretsBundle; config: StackConfig },
 ): Promise<ChosenSnapshot> {
   const file = resolve(name);
-  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${why}. Nothing was changed.`);
+  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)} Nothing was changed.`);
   const contents = await readSnapshot(file).catch(refuse);
   keepOutOfGit(file);
   const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];
@@ -38,11 +40,14 @@ function otherCluster(
   { name, bundle }: { name: string; bundle: SecretsBundle },
 ): string[] {
   const own = fingerprintOf(Buffer.from(bundle.certs.k8s.crt, 'base64').toString());
-  const expected = `expected a snapshot of cluster ${name} (Kubernetes CA ${own})`;
+  const cluster = `cluster ${name} (Kubernetes CA ${own})`;
   const contents = `members ${members.map((member) => member.name).join(', ')}; nodes ${nodes.join(', ') || 'none'}`;
-  if (authority === undefined) return [`${expected}, found one without a Kubernetes CA (${contents})`];
+  if (authority === undefined)
+    return [`This snapshot may not belong to ${cluster}, because it has no Kubernetes CA (${contents})`];
   const other = fingerprintOf(authority);
-  return other === own ? [] : [`${expected}, found one of another cluster (Kubernetes CA ${other}; ${contents})`];
+  return other === own
+    ? []
+    : [`This snapshot is not of ${cluster}, but of another cluster (Kubernetes CA ${other}; ${contents})`];
 }
 
 /** First half of the certificate's SHA-256. */
@@ -68,13 +73,14 @@ function wrongVersions({ etcd, kubelets }: SnapshotContents, config: StackConfig
     ...(difference === 0 || difference === 1
       ? []
       : [
-          `expected a snapshot of Kubernetes v${minorOf(planned)} or the minor version before, ` +
-            `found ${written ?? 'no node with a version'}; ` +
-            'set a matching release first: npx prox-ops release',
+          `Kubernetes v${minorOf(planned)} can start only from a snapshot of that or the previous minor ` +
+            `version, and this one has ${written ?? 'no node with a version'}. Set a matching release with ` +
+            `${proxOps('release')} first`,
         ]),
     ...(etcd === '' || semver.gt(`${etcd}.0`, `${newestEtcd}.0`)
       ? [
-          `expected data of etcd ${newestEtcd} or older, because ${first.name} runs that version with Talos ${first.release.talos}, found ${etcd || 'no version'}`,
+          `${first.name} could not read this snapshot, because Talos ${first.release.talos} has etcd ` +
+            `${newestEtcd} and the snapshot has ${etcd || 'no version'}. Choose a newer Talos release`,
         ]
       : []),
   ];

@@ -9,6 +9,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Session } from '../../run/session';
@@ -58,10 +59,10 @@ export async function reportStorage(
   const report = await newDisks(talos, config, rebuilt)
     .then((disks) => storageReport(kubernetes, linstor, disks))
     .catch((error: unknown) => messageOf(error));
-  const lines = typeof report === 'string' ? [`state of the volumes unknown: ${report}`] : storageLines(report);
+  const lines = typeof report === 'string' ? [`The volumes could not be checked: ${report}`] : storageLines(report);
   for (const message of lines) log.emit({ type: 'notice', subject: 'LINSTOR', message });
   if (typeof report === 'string') return false;
-  log.progress(`LINSTOR: ${report.adopted.length} volume(s) have all their replicas`);
+  log.progress(`LINSTOR: all replicas are present for ${counted(report.adopted.length, 'volume')}`);
   return lines.length === 0;
 }
 

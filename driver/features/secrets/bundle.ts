@@ -67,15 +67,15 @@ export function readBundle(text: string): { bundle: SecretsBundle } | { problems
   try {
     document = parse(text);
   } catch {
-    return { problems: ['expected YAML, found other text'] };
+    return { problems: ['it is not YAML'] };
   }
   if (typeof document === 'object' && document !== null && 'sops' in document)
-    return { problems: ['expected a decrypted secrets.yaml, found one encrypted by sops'] };
+    return { problems: ['it is encrypted with sops'] };
   const { data, error } = schema.safeParse(document);
   if (error)
     return { problems: error.issues.map(({ path, message }) => `${path.join('.') || 'document'}: ${message}`) };
   const problems = AUTHORITIES.filter((name) => !keyMatches(data.certs[name])).map(
-    (name) => `certs.${name}: expected a certificate and its key, found a key that does not match the certificate`,
+    (name) => `certs.${name}: the key does not belong to the certificate`,
   );
   return problems.length > 0 ? { problems } : { bundle: data };
 }

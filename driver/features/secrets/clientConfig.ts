@@ -89,7 +89,9 @@ export function merged(kind: ClientConfig, text: string, own: Document, options:
   // Keeps each value as it is written: a password may look like a number.
   const file = parseDocument(text, { schema: 'failsafe' });
   if (file.errors.length > 0 || !isMap(file.contents))
-    throw new CommandError(`${options.file}: expected a ${kind.output}, found something else. It was not changed.`);
+    throw new CommandError(
+      `${options.file} is not a ${kind.output}, so nothing can be merged into it. It was not changed.`,
+    );
   try {
     kind.merge(file, own, options.overwrite);
   } catch (error) {
@@ -111,7 +113,7 @@ function putInList(file: Document, list: string, entry: YAMLMap): void {
 
 function otherCluster(name: string, address = 'unknown address'): CommandError {
   return new Blocked(
-    `'${name}' is another cluster there (${address}). Nothing was changed. To add this one under another name: ` +
-      '--name NAME. To replace that entry: --overwrite',
+    `The file already has another cluster named '${name}' (${address}). Nothing was changed. ` +
+      'Add this cluster under another name with --name NAME, or replace that entry with --overwrite',
   );
 }

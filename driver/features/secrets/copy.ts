@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { listed } from '@prox-ops/operations/runtime/errors';
+
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { named } from '@prox-ops/operations/runtime/words';
 import { isSopsFile, isSopsText } from '../../../config/reading/sops';
 import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
@@ -32,12 +33,16 @@ export async function writeCopy(bundle: SecretsBundle, cluster: string, target: 
   const text = copyText(bundle, cluster);
   try {
     if (existsSync(target.file))
-      throw new CommandError(`${target.file}: expected a new file, found an existing one. It was not changed.`);
+      throw new CommandError(`${target.file} already exists, and was not changed. Choose another name.`);
     keepOutOfGit(target.file);
     await write(partial, own === undefined ? text : await encrypted(text, [...target.recipients, own]));
     const written = await bundleIn(partial, own === undefined ? [] : [own]);
     const wrong = differences(bundle, written);
-    if (wrong.length > 0) throw refused(target.file, `a correct copy, found differences in ${listed(wrong)}`);
+    if (wrong.length > 0)
+      throw refused(
+        target.file,
+        `was not saved, because it had other values for ${named(wrong)} when it was read back`,
+      );
     await rename(partial, target.file);
   } catch (error) {
     await rm(partial, { force: true });
@@ -70,18 +75,18 @@ export async function readCopy(file: string, identities: string[], directory?: s
 
 async function bundleIn(file: string, identities: string[], directory?: string): Promise<SecretsBundle> {
   const raw = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new CommandError(`${file}: expected a copy of the Talos secrets, found: ${messageOf(error)}`);
+    throw new CommandError(`The copy of the Talos secrets in ${file} cannot be read: ${messageOf(error)}`);
   });
   const text = raw.startsWith(ARMOR) ? await decrypted(file, raw, identities) : decryptedFile(raw, file, directory);
   // sops changes the layout, and has its own checksum.
   const head = isSopsText(raw) ? null : SUM.exec(text);
   if (head && sum(text.slice(head.index + head[0].length)) !== head[1])
-    throw refused(file, 'a complete copy, found a wrong checksum: it was truncated or changed');
+    throw refused(file, 'has a wrong checksum, so it was truncated or changed');
   const read = readBundle(text);
   if ('problems' in read)
     throw refused(
       file,
-      ['a complete secrets.yaml, found:', ...read.problems.map((problem) => `  ${problem}`)].join('\n'),
+      ['is not a complete secrets.yaml:', ...read.problems.map((problem) => `  ${problem}`)].join('\n'),
     );
   secrets.addDocument(bundleText(read.bundle));
   return read.bundle;
@@ -92,12 +97,8 @@ export function mustBeSame(file: string, found: SecretsBundle, expected: Secrets
   const wrong = differences(expected, found);
   if (wrong.length === 0) return;
   const [theirs, ours] = [fingerprint(found), fingerprint(expected)];
-  if (theirs !== ours)
-    throw refused(
-      file,
-      `the secrets of this cluster (OS authority ${ours}), found those of another cluster (${theirs})`,
-    );
-  throw refused(file, `the secrets in the stack's state, found other values for ${listed(wrong)}`);
+  if (theirs !== ours) throw refused(file, `has the secrets of another cluster (OS authority ${theirs}, not ${ours})`);
+  throw refused(file, `has other values than this stack for ${named(wrong)}`);
 }
 
 async function encrypted(text: string, recipients: string[]): Promise<string> {
@@ -119,21 +120,20 @@ async function addRecipient(encrypter: Encrypter, recipient: string): Promise<vo
 }
 
 async function decrypted(file: string, armored: string, identities: string[]): Promise<string> {
-  if (identities.length === 0)
-    throw refused(file, '--identity FILE with the age identity for this encrypted copy, found none');
+  if (identities.length === 0) throw refused(file, 'is encrypted. Pass its age identity with --identity FILE');
   const decrypter = new Decrypter();
   for (const identity of identities) decrypter.addIdentity(identity);
   try {
     return await decrypter.decrypt(armor.decode(armored.trim()), 'text');
   } catch (error) {
-    throw refused(file, `a complete copy that is encrypted for this identity, found: ${messageOf(error)}`);
+    throw refused(file, `is damaged, or was encrypted for another identity: ${messageOf(error)}`);
   }
 }
 
 /** The identities in a file of age-keygen. @throws CommandError if it has none. */
 export async function readIdentities(file: string): Promise<string[]> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new CommandError(`--identity: expected a file with age identities, found: ${messageOf(error)}`);
+    throw new CommandError(`The file of --identity cannot be read: ${messageOf(error)}`);
   });
   const identities = text.split('\n').flatMap((line) => (line.startsWith('AGE-SECRET-KEY-') ? [line.trim()] : []));
   for (const identity of identities) secrets.add(identity);
@@ -156,8 +156,9 @@ async function write(file: string, text: string): Promise<void> {
   }
 }
 
-function refused(file: string, expected: string): CommandError {
-  return new Blocked(`${file}: expected ${expected}. Nothing was changed.`);
+/** @param what continues a sentence that begins with the file. */
+function refused(file: string, what: string): CommandError {
+  return new Blocked(`${file} ${what}. Nothing was changed.`);
 }
 
 function sum(text: string): string {

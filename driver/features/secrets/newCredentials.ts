@@ -3,6 +3,7 @@ import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubern
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { Blocked, type CommandError, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';
@@ -21,7 +22,7 @@ export async function newCredentials(bundle: SecretsBundle, controlPlanes: strin
   const talos = new TalosCli(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
     (error: unknown) => {
-      throw refused('a control plane that accepts the new talosconfig', messageOf(error));
+      throw refused(`No control plane accepts the new talosconfig: ${messageOf(error)}`);
     },
   );
   secrets.addDocument(kubeconfig);
@@ -34,16 +35,16 @@ async function assertWorks(kubeconfig: string): Promise<void> {
   try {
     await new KubernetesClient(kubeconfig, realClock, 0).list<KubernetesNode>('/api/v1/nodes');
   } catch (error) {
-    throw refused('the Kubernetes API to accept the new kubeconfig', messageOf(error));
+    throw refused(`The Kubernetes API does not accept the new kubeconfig: ${messageOf(error)}`);
   }
 }
 
 /** A certificate from another authority would belong to another cluster. */
 function assertSignedBy(authority: string, certificate: string, what: string): void {
   if (certificateOf(certificate).verify(certificateOf(authority).publicKey)) return;
-  throw refused(`a ${what} from this cluster's authority`, 'one from another authority');
+  throw refused(`The new ${what} was signed by the authority of another cluster`);
 }
 
-function refused(expected: string, found: string): CommandError {
-  return new Blocked(`Expected ${expected}, found: ${found}. Nothing was changed.`);
+function refused(reason: string): CommandError {
+  return new Blocked(`${ended(reason)} Nothing was changed.`);
 }

@@ -1,5 +1,6 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { PROXMOX_TOKEN } from '../../../config/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';
 import { decryptedConfig } from '../../engine/stackSecrets';
@@ -26,8 +27,9 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   const from = (await decryptedConfig(stack))[TOKEN_KEY]?.value;
   if (from === undefined)
     throw refused(
-      `--proxmox-token: expected the current token in the stack's secrets (${TOKEN_KEY}), found it only in ` +
-        'PROXMOX_VE_API_TOKEN, or where npx prox-ops init saved it (.prox-ops/stacks). Set the new one there, then: npx prox-ops up',
+      `This command cannot replace the token, because it is not among the stack's secrets (${TOKEN_KEY}). ` +
+        `Put the new one into PROXMOX_VE_API_TOKEN or .prox-ops/stacks/${stack.name}/proxmox-token, wherever ` +
+        `the old one is, and run ${proxOps('up')} to use it`,
     );
   secrets.addToken(from);
   // The command runs again after an interrupt.
@@ -35,9 +37,7 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   const [before, after] = await Promise.all([permissionsOf(endpoint, from), permissionsOf(endpoint, to)]);
   const missing = lacking(before, after);
   if (missing.length > 0)
-    throw refused(
-      `--proxmox-token: expected a token with all permissions of the current one, but these are missing: ${missing.join(', ')}`,
-    );
+    throw refused(`The new token lacks permissions that the current one has: ${missing.join(', ')}`);
   return { from, to };
 }
 
@@ -50,7 +50,7 @@ async function permissionsOf(endpoint: string, token: string): Promise<Permissio
   try {
     return await new ProxmoxClient(endpoint, token).get<Permissions>('/access/permissions');
   } catch (error) {
-    throw refused(`Expected Proxmox to accept the token ${tokenName(token)}, found: ${(error as Error).message}`);
+    throw refused(`Proxmox does not accept the token ${tokenName(token)}: ${(error as Error).message}`);
   }
 }
 

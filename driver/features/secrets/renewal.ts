@@ -1,4 +1,5 @@
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
 import { nearExpiry } from '../../engine/expiry';
 import { decryptedOutputs, forgetOutputs } from '../../engine/stackSecrets';
@@ -26,7 +27,7 @@ export async function renewIfDue(stack: Stack, { log, signal }: Session): Promis
     const old = { talosconfig: String(outputs.talosconfig), kubeconfig: String(outputs.kubeconfig) };
     await renewCertificates(stack, old, renewed, { report: log.progress, signal });
     forgetOutputs(stack);
-    notice('renewed. Update your copies: npx prox-ops kubeconfig --merge, npx prox-ops talosconfig --merge');
+    notice(`renewed. Update your copies: ${proxOps('kubeconfig --merge')} && ${proxOps('talosconfig --merge')}`);
   } catch (error) {
     notice(`not renewed: ${messageOf(error)}`);
   }

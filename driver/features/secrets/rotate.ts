@@ -1,4 +1,5 @@
 import { listed } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { talosClient } from '../../engine/stateEntries';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
@@ -48,8 +49,8 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
     : [...notInPlace(plan), ...[...plan.prepare, ...plan.inPlace].map(named)];
   if (pending.length === 0) return;
   throw new Blocked(
-    `Expected a stack without pending changes, found ${listed(pending)}. Nothing was changed. ` +
-      'First: npx prox-ops plan, then npx prox-ops roll or npx prox-ops up',
+    `The credentials cannot be rotated while other changes are pending (${listed(pending)}). ` +
+      `Nothing was changed. Apply them first with \`roll\` or \`up\`. To see them: ${proxOps('plan')}`,
   );
 }
 
@@ -61,14 +62,14 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
 export async function rotate(rotation: Rotation, interrupted: boolean, session: Session): Promise<void> {
   const { stack, config, held, token } = rotation;
   const { progress: report } = session.log;
-  if (interrupted) report('an earlier rotation was interrupted: finishing it');
+  if (interrupted) report('finishing an earlier rotation that was interrupted');
   const before = interrupted ? undefined : await putIntoState(rotation, report);
   if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.to);
   try {
     // New credentials must only cause updates in place: nothing is created, replaced or deleted.
     const more = notInPlace(await planRoll(stack));
     if (more.length > 0)
-      throw new Blocked(`Expected only updates in place, found ${listed(more)}. Nothing was changed.`);
+      throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}). Nothing was changed.`);
   } catch (error) {
     if (token && token.from !== token.to) await setSecret(stack, TOKEN_KEY, token.from);
     if (before) await restoreCredentials(stack, before, { report });
@@ -79,11 +80,16 @@ export async function rotate(rotation: Rotation, interrupted: boolean, session: 
   await updateUsers(stack, session);
   forgetOutputs(stack);
   const after = await heldSecrets(stack);
-  if (!after) throw new CommandError('Expected the Talos secrets in the state after the rotation, found none.');
+  if (!after)
+    throw new CommandError(
+      'The state has no Talos secrets after the rotation. ' +
+        `Import a copy of them: ${proxOps('secrets import FILE')}`,
+    );
   mustBeSame("the stack's state", after.bundle, held.bundle);
   if (await wasInterrupted(stack))
     throw new CommandError(
-      'Expected the new credentials in the stack outputs, found the old ones. Run again: npx prox-ops secrets rotate',
+      'The rotation is not finished, because the stack still gives out the old credentials. ' +
+        `Run it again: ${proxOps('secrets rotate')}`,
     );
   report(`rotated for cluster ${config.cluster.name}: the outputs kubeconfig and talosconfig have the new credentials`);
 }
@@ -95,7 +101,7 @@ async function updateUsers(stack: Stack, session: Session): Promise<void> {
     await update(stack, options, session.log.reconciled);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const next = 'The old credentials are still valid. To continue: npx prox-ops secrets rotate';
+    const next = `The old credentials are still valid. To continue: ${proxOps('secrets rotate')}`;
     throw new CommandError(`${error.message}\n${next}`, error.exitCode);
   }
 }
@@ -109,7 +115,7 @@ async function putIntoState(
   const credentials = await newCredentials(held.bundle, addresses);
   report('created new client certificates: a control plane and the Kubernetes API accept them');
   const before = await rotateCredentials(stack, credentials, assertOnlyCredentials, { report });
-  report('they are in the state: updating everything that uses the old ones');
+  report('saved them in the state; updating everything that uses the old ones');
   return before;
 }
 
@@ -119,7 +125,9 @@ function assertOnlyCredentials(before: Deployment, after: Deployment): void {
     (path) => !/\.outputs\.(clientConfiguration|kubeconfigRaw|kubernetesClientConfiguration)\b/.test(path),
   );
   if (wrong.length > 0)
-    throw new CommandError(`Expected to change only client credentials, found changes of ${listed(wrong)}.`);
+    throw new CommandError(
+      `The rotation stopped, because it would change more than the client credentials: ${listed(wrong)}.`,
+    );
 }
 
 function notInPlace({ nodes, prepare, inPlace }: RollPlan): string[] {

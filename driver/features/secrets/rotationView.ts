@@ -1,3 +1,4 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { SecretAge } from './ages';
 import { textTable } from '../../show/table';
 
@@ -37,7 +38,7 @@ function others(formerToken: string | undefined): string[] {
   return [
     ...token,
     'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
-    'To get the new ones: npx prox-ops talosconfig and npx prox-ops kubeconfig.',
+    `To get the new ones: ${proxOps('talosconfig --merge')} && ${proxOps('kubeconfig --merge')}`,
   ];
 }
 

@@ -44,7 +44,7 @@ export async function goPrograms(
   const { recipe } = builds[0]!;
   if (!go || !canBuild(go, recipe))
     throw new LabError(
-      `${name}: expected Go ${requiredGo(recipe)} or later, found ${go?.version ?? 'none'}. Install it: https://go.dev/dl`,
+      `Building ${name} needs Go ${requiredGo(recipe)} or later, and this machine has ${go?.version ?? 'none'}. Install it: https://go.dev/dl`,
     );
   const sources = readdirSync(moduleDir, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.go'));
   return {

@@ -105,7 +105,7 @@ describe('driver/policyCheck/changePolicies', () => {
       violationsOf([secrets({ ops: replace, after: {}, retained: true })]),
       /cluster-identity-kept: prox-ops-secrets: .* the Talos secrets would be replaced/,
     );
-    assertOne(violationsOf([secrets({ ops: ['delete'] })]), /it would be deleted/);
+    assertOne(violationsOf([secrets({ ops: ['delete'] })]), /the Talos secrets would be deleted/);
     assertOne(
       violationsOf([secrets({ after: {}, retained: false })]),
       /delete the Talos secrets, because retainOnDelete is not set/,

@@ -31,7 +31,8 @@ describe('prox-ops lab', () => {
   const run = async (...args: string[]) => {
     let out = '';
     let err = '';
-    const exitCode = await runCli(args, { out: (text) => (out += `${text}\n`), err: (text) => (err += text) });
+    const print = (text: string) => (out += `${text}\n`);
+    const exitCode = await runCli(args, { out: print, data: print, err: (text) => (err += text) });
     return { exitCode, out, err };
   };
 
@@ -127,7 +128,7 @@ describe('prox-ops lab', () => {
     writeFileSync(file, 'config:\n  prox-ops:nodes:\n    a: {role: worker}\n    b: {role: worker}\n');
     assert.deepEqual(nodeNames(root), ['a', 'b']);
     mkdirSync(join(root, 'empty'));
-    assert.throws(() => nodeNames(join(root, 'empty')), /expected one of Pulumi\.lab\.yaml/);
+    assert.throws(() => nodeNames(join(root, 'empty')), /has no stack file \(Pulumi\.lab\.yaml/);
   });
 });
 

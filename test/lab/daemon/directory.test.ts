@@ -69,7 +69,7 @@ describe('lab directory', () => {
   it('refuses a folder with other files', () => {
     mkdirSync(directory.path);
     writeFileSync(join(directory.path, 'thesis.tex'), 'x');
-    assert.throws(() => directory.create(), /expected an empty folder/);
+    assert.throws(() => directory.create(), /has files that no lab wrote/);
     assert.ok(existsSync(join(directory.path, 'thesis.tex')));
   });
 

@@ -40,13 +40,16 @@ describe('an archive', () => {
 
   it('is private, opens with the identity of its recipient, and is never overwritten', async () => {
     await writeArchive(SAMPLE, place(), { recipients });
-    await assert.rejects(writeArchive(SAMPLE, place(), { recipients }), /found an existing one/);
+    await assert.rejects(writeArchive(SAMPLE, place(), { recipients }), /already exists/);
     const { address, start, read } = await findArchive(place());
     const sealed = await buffer(read());
     assert.equal(statSync(address).mode & 0o777, 0o600);
     assert.equal(needsPassphrase(start, 'x'), false);
     assert.deepEqual(await whole(await opened(sealed, { identities: [identity] })), await whole(SAMPLE));
-    await assert.rejects(opened(sealed, { identities: [await generateX25519Identity()] }), /expected the identity/);
+    await assert.rejects(
+      opened(sealed, { identities: [await generateX25519Identity()] }),
+      /encrypted for another identity/,
+    );
   });
 
   it('keeps the objects of Flux', async () => {
@@ -63,7 +66,10 @@ describe('an archive', () => {
     };
     await assert.rejects(writeArchive(SAMPLE, { store: lossy, name }, { recipients }), /other contents/);
     const unmounted = folderAt('nas', project.directory);
-    await assert.rejects(writeArchive(SAMPLE, { store: unmounted, name }, { recipients }), /an existing folder/);
+    await assert.rejects(
+      writeArchive(SAMPLE, { store: unmounted, name }, { recipients }),
+      /the folder .* cannot be read/,
+    );
     await assert.rejects(writeArchive(SAMPLE, place(), { recipients: ['age1typo'] }), /found age1typo/);
     assert.deepEqual(readdirSync(project.directory), []);
   });
@@ -97,8 +103,8 @@ describe('an archive', () => {
       throw new Error('input/output error');
     }
     const save = (read: () => Bytes) => writeArchive({ ...SAMPLE, etcd: { ...etcd, read } }, place(), { recipients });
-    await assert.rejects(save(broken), /could not save the archive: input\/output error/);
-    await assert.rejects(save(SAMPLE.etcd.read), /could not save the archive/);
+    await assert.rejects(save(broken), /could not be saved as .*: input\/output error/);
+    await assert.rejects(save(SAMPLE.etcd.read), /could not be saved as/);
     await assert.rejects(save(snapshotOf(randomBytes(MIB)).read), /other contents/);
     assert.deepEqual(readdirSync(project.directory), []);
   });
@@ -108,7 +114,8 @@ describe('an archive', () => {
     await writeArchive({ ...SAMPLE, etcd: snapshotOf(randomBytes(MIB)) }, place(), { recipients });
     const { address, read } = await findArchive(place());
     const sealed = readFileSync(address);
-    for (const end of [MIB / 2, -1]) await assert.rejects(opened(sealed.subarray(0, end), key), /found a damaged one/);
+    for (const end of [MIB / 2, -1])
+      await assert.rejects(opened(sealed.subarray(0, end), key), /is damaged or incomplete/);
     const { etcd } = await unpackArchive(() => decrypt(read(), key, 'x'), 'x');
     rmSync(address);
     await assert.rejects(buffer(etcd.read()), /ENOENT/);
@@ -124,22 +131,22 @@ describe('an archive', () => {
   });
 
   it('is refused with a wrong passphrase, cut off, or with a changed bit', async () => {
-    await assert.rejects(opened(sample(), { passphrase: 'other' }), /expected the passphrase/);
+    await assert.rejects(opened(sample(), { passphrase: 'other' }), /encrypted for another passphrase/);
     const changed = sample();
     changed[400]! ^= 1;
     for (const damaged of [changed, sample().subarray(0, 60), sample().subarray(0, -1)])
-      await assert.rejects(opened(damaged, KEY), /found a damaged one/);
-    assert.throws(() => needsPassphrase(Buffer.alloc(0), 'x'), /found an empty file/);
+      await assert.rejects(opened(damaged, KEY), /is damaged or incomplete/);
+    assert.throws(() => needsPassphrase(Buffer.alloc(0), 'x'), /not a backup archive, but an empty file/);
   });
 
   it('is refused with a later format, other contents, or a path that leaves the folder', async () => {
     const open = (change: object) => repacked({ ...SAMPLE, ...change });
-    await assert.rejects(open({ manifest: { format: 99 } }), /found format 99.*update prox-ops/);
-    await assert.rejects(open({ manifest: { ...SAMPLE.manifest, stack: '../x' } }), /invalid manifest/);
-    await assert.rejects(open({ files: [{ ...SAMPLE.files[0], path: 'a/../../b' }] }), /with the path/);
+    await assert.rejects(open({ manifest: { format: 99 } }), /archive format 99.*Update prox-ops/);
+    await assert.rejects(open({ manifest: { ...SAMPLE.manifest, stack: '../x' } }), /manifest\.json is invalid/);
+    await assert.rejects(open({ files: [{ ...SAMPLE.files[0], path: 'a/../../b' }] }), /has the unsafe path/);
     await assert.rejects(
       unpackArchive(() => Readable.from([Buffer.from('text')]), 'x'),
-      /another encrypted file/,
+      /is encrypted, but it is not a backup archive/,
     );
   });
 

@@ -79,7 +79,7 @@ describe('the state of an archive', () => {
     assert.deepEqual((await survey([{ ...same, description: `${String(same.description)}\nnotes` }])).changed, []);
     assert.deepEqual([withCopy.changed, openPoints(withCopy)], [[], []]);
     assert.match(openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }])).join(), /101 does not exist.*w2: added/);
-    assert.match(openPoints(await survey([], false)).join(), /w1: not compared/);
+    assert.match(openPoints(await survey([], false)).join(), /w1 could not be compared/);
   });
 
   it("forgets a lost cluster, but not its secrets or the user's resources in other systems", () => {

@@ -21,9 +21,9 @@ describe('a new project', () => {
   });
 
   for (const [name, text, message] of [
-    ['index.ts', 'console.log(1)', /expected a program that imports prox-ops/],
-    ['package.json', '{"type":"module"}', /expected CommonJS/],
-    ['package.json', '{', /package\.json: expected JSON/],
+    ['index.ts', 'console.log(1)', /is another program, which does not import prox-ops/],
+    ['package.json', '{"type":"module"}', /must be CommonJS/],
+    ['package.json', '{', /package\.json is not valid JSON/],
   ] as const)
     it(`is refused with ${text} in ${name}`, () => {
       write('node_modules/prox-ops/package.json', '{}');

@@ -104,12 +104,15 @@ describe('orphans: the evidence from Proxmox', () => {
       const { unknown } = await gather(
         proxmox({ ...ONE_HOST, '/access/permissions?path=/vms': { '/vms': privileges } }),
       );
-      assert.match(unknown.join(), /^the token: expected the permission VM\.Audit on \/vms/);
+      assert.match(
+        unknown.join(),
+        /^the token: the API token may not see all guests. Give it the permission VM\.Audit on \/vms/,
+      );
     }
   });
 
   it('lists an offline host as unknown', async () => {
     const offline = { ...ONE_HOST, '/cluster/resources': [{ type: 'node', node: 'thor', status: 'offline' }] };
-    assert.deepEqual((await gather(proxmox(offline))).unknown, ['thor: expected it to be online, found offline']);
+    assert.deepEqual((await gather(proxmox(offline))).unknown, ['the host thor is offline']);
   });
 });

@@ -84,7 +84,7 @@ describe('orphans: a LINSTOR node that is not in the stack file', () => {
     assert.deepEqual([found?.name, found?.verdict], ['w9', 'orphan']);
     assert.match(
       found?.evidence ?? '',
-      /run run-1 of this stack had it; OFFLINE; 1 replica\(s\), each with another UpToDate copy/,
+      /run run-1 of this stack had it; OFFLINE; 1 replica, each with another UpToDate copy/,
     );
   });
 

@@ -68,7 +68,7 @@ describe('a snapshot for a rebuild', () => {
       await refused(new RegExp(`found ${kubelet(minors).replaceAll('.', '\\.')}`), /prox-ops release/);
     }
     writeFileSync(file, snapshotOf({ authority, kubelets: {} }));
-    await refused(/found no node with a version/);
+    await refused(/this one has no node with a version/);
   });
 
   it('is refused only if it has data of a newer etcd than the control planes run', async () => {
@@ -81,7 +81,10 @@ describe('a snapshot for a rebuild', () => {
     await choose(running('v1.14.8'));
     await choose(running('v1.13.9', 'mirror.example:5000/etcd:3.7.1'));
     for (const config of [running('v1.13.9'), running('v1.14.8', 'mirror.example/etcd:v3.6.12')])
-      await assert.rejects(choose(config), /expected data of etcd 3\.6 or older, because k8s-ctrl-1 .*, found 3\.7/);
+      await assert.rejects(
+        choose(config),
+        /k8s-ctrl-1 could not read this snapshot, .* etcd 3\.6 and the snapshot has 3\.7/,
+      );
   });
 
   it('is refused if it is of another cluster, with a list of all problems', async () => {
@@ -89,12 +92,12 @@ describe('a snapshot for a rebuild', () => {
     const other = Buffer.from(certs.k8s.crt, 'base64').toString();
     writeFileSync(file, snapshotOf({ authority: other, kubelets: { 'other-2': kubelet(1) } }));
     await refused(
-      /expected a snapshot of cluster prod \(Kubernetes CA \w{16}\), found one of another cluster/,
+      /is not of cluster prod \(Kubernetes CA \w{16}\), but of another cluster/,
       /members other-1; nodes other-2/,
-      /expected a snapshot of Kubernetes/,
+      /can start only from a snapshot of that or the previous minor version/,
     );
     writeFileSync(file, snapshotOf({ kubelets: { c1: kubelet(0) } }));
-    await refused(/found one without a Kubernetes CA/);
+    await refused(/it has no Kubernetes CA/);
   });
 
   it('is refused if it is incomplete or missing', async () => {

@@ -68,7 +68,7 @@ describe('a merged kubeconfig', () => {
     const [other, own] = [kubeconfig('home', 'QQ=='), kubeconfig('home', 'Qg==')];
     assert.throws(
       () => merge(KUBECONFIG, other, own),
-      /^CommandError: config: 'home' is another cluster there \(https:/,
+      /^CommandError: config: The file already has another cluster named 'home' \(https:/,
     );
     assert.deepEqual(merge(KUBECONFIG, other, own, true), parse(own));
   });
@@ -92,7 +92,7 @@ describe('a merged kubeconfig', () => {
   });
 
   it('refuses a file that is no kubeconfig', () => {
-    assert.throws(() => merge(KUBECONFIG, 'hello', kubeconfig('home', 'QQ==')), /config: expected a kubeconfig/);
+    assert.throws(() => merge(KUBECONFIG, 'hello', kubeconfig('home', 'QQ==')), /config is not a kubeconfig/);
   });
 
   it('goes to the first file of KUBECONFIG', () => {
@@ -106,7 +106,7 @@ describe('a merged talosconfig', () => {
     const result = merge(TALOSCONFIG, talosconfig('work', 'QQ=='), talosconfig('home', 'Qg=='));
     assert.deepEqual([Object.keys(result.contexts as object), result.context], [['work', 'home'], 'home']);
     const [other, own] = [talosconfig('home', 'QQ=='), talosconfig('home', 'Qg==')];
-    assert.throws(() => merge(TALOSCONFIG, other, own), /'home' is another cluster there \(10\.0\.0\.11\)/);
+    assert.throws(() => merge(TALOSCONFIG, other, own), /another cluster named 'home' \(10\.0\.0\.11\)/);
     assert.deepEqual(merge(TALOSCONFIG, other, own, true), parse(own));
     const renamed = TALOSCONFIG.rename(parseDocument(own), 'cabin').toString();
     assert.deepEqual(Object.keys(merge(TALOSCONFIG, other, renamed).contexts as object), ['home', 'cabin']);

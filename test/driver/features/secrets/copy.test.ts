@@ -52,7 +52,7 @@ describe('a copy of the Talos secrets', () => {
     const identities = join(folder, 'identity');
     writeFileSync(identities, `# public key: age1...\n${ours}\n`);
     assert.deepEqual(await readCopy(file, await readIdentities(identities)), bundle);
-    await refused(readCopy(file, [another]), /encrypted for this identity/);
+    await refused(readCopy(file, [another]), /encrypted for another identity/);
     await refused(readCopy(file, []), /--identity/);
   });
 
@@ -63,7 +63,7 @@ describe('a copy of the Talos secrets', () => {
 
   it('does not overwrite an existing file', async () => {
     writeFileSync(file, 'another cluster');
-    await refused(writeCopy(bundle, 'prod', { file, recipients: [] }), /expected a new file, found an existing one/);
+    await refused(writeCopy(bundle, 'prod', { file, recipients: [] }), /already exists, and was not changed/);
     assert.equal(readFileSync(file, 'utf8'), 'another cluster');
   });
 
@@ -72,7 +72,7 @@ describe('a copy of the Talos secrets', () => {
     const lines = readFileSync(file, 'utf8').split('\n');
     for (let kept = 0; kept < lines.length - 1; kept += 1) {
       writeFileSync(file, lines.slice(0, kept).join('\n'));
-      await refused(readCopy(file, []), /copy: expected a complete/);
+      await refused(readCopy(file, []), /copy (has a wrong checksum|is not a complete secrets\.yaml)/);
     }
   });
 
@@ -81,13 +81,13 @@ describe('a copy of the Talos secrets', () => {
     await writeCopy(bundle, 'prod', { file, recipients: [await identityToRecipient(identity)] });
     const text = readFileSync(file, 'utf8');
     writeFileSync(file, text.slice(0, text.length / 2));
-    await refused(readCopy(file, [identity]), /a complete copy that is encrypted for this identity/);
+    await refused(readCopy(file, [identity]), /is damaged, or was encrypted for another identity/);
   });
 
   it('is refused after a manual change, because of its checksum', async () => {
     await writeCopy(bundle, 'prod', { file, recipients: [] });
     writeFileSync(file, readFileSync(file, 'utf8').replace(/token: .*/, 'token: abcdef'));
-    await refused(readCopy(file, []), /found a wrong checksum/);
+    await refused(readCopy(file, []), /has a wrong checksum/);
   });
 
   it('can also be a secrets.yaml of talosctl', async () => {
@@ -99,7 +99,7 @@ describe('a copy of the Talos secrets', () => {
     const { certs } = await someSecrets();
     const mixed = { ...bundle, certs: { ...bundle.certs, etcd: { ...bundle.certs.etcd, key: certs.etcd.key } } };
     writeFileSync(file, bundleText(mixed));
-    await refused(readCopy(file, []), /certs\.etcd: expected a certificate and its key/);
+    await refused(readCopy(file, []), /certs\.etcd: the key does not belong to the certificate/);
   });
 
   it('is refused if it is from another cluster, or if a value differs', async () => {
@@ -115,8 +115,8 @@ describe('a copy of the Talos secrets', () => {
         },
       );
     };
-    refusal(foreign, /found those of another cluster/);
-    refusal({ ...bundle, trustdinfo: foreign.trustdinfo }, /other values for trustdinfo\.token/);
+    refusal(foreign, /has the secrets of another cluster/);
+    refusal({ ...bundle, trustdinfo: foreign.trustdinfo }, /other values than this stack for trustdinfo\.token/);
     mustBeSame(file, structuredClone(bundle), bundle);
   });
 });

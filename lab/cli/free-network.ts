@@ -17,7 +17,7 @@ export async function freeNetwork(checkout: string, preferred: number | undefine
   const others = Array.from({ length: COUNT }, (_, index) => FIRST + ((start + index) % COUNT));
   for (const base of preferred === undefined ? others : [preferred, ...others]) if (await isFree(base)) return base;
   throw new LabError(
-    `no free network from 127.${FIRST}.0.0/16 to 127.${FIRST + COUNT - 1}.0.0/16. Stop a lab first`,
+    `No further lab can start, because there is no free network from 127.${FIRST}.0.0/16 to 127.${FIRST + COUNT - 1}.0.0/16. Stop a lab first.`,
     EXIT.occupied,
   );
 }

@@ -78,11 +78,15 @@ function etcd({ etcd: { quorum, members } }: LabStatus): string {
 function linstor({ linstor: { nodes: satellites, resources, faulty } }: LabStatus): string {
   const online = satellites.filter(({ status }) => status === 'ONLINE').length;
   const faults = faulty.length === 0 ? 'none faulty' : `faulty: ${faulty.join(', ')}`;
-  return `${online} of ${satellites.length} satellites online, ${resources} resources, ${faults}`;
+  return `${online} of ${satellites.length} satellites online, ${resources} ${resources === 1 ? 'resource' : 'resources'}, ${faults}`;
 }
 
 function monitor({ monitor: { armed, holds, complete, violations } }: LabStatus): string {
   const since = armed === null ? 'waiting for the complete cluster' : `active since ${new Date(armed).toISOString()}`;
-  const verdict = holds ? (complete ? 'all invariants hold' : 'no violations') : `${violations} violations`;
+  const verdict = holds
+    ? complete
+      ? 'all invariants hold'
+      : 'no violations'
+    : `${violations} ${violations === 1 ? 'violation' : 'violations'}`;
   return `${since}; ${verdict}`;
 }

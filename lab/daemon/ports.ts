@@ -33,7 +33,7 @@ export async function checkPorts(network: LabNetwork, inventory: Inventory): Pro
   const found = [...inUse].map(([user, list]) => `${user} uses ${list.join(', ')}`);
   throw new LabError(
     `ports on 127.${network.base}.0.0/16 are in use: ${found.join('; ')}. ` +
-      'Stop it (it may be another lab), or choose another network with --base',
+      'Stop what uses them (it may be another lab), or choose another network with --base',
     EXIT.occupied,
   );
 }

@@ -3,6 +3,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { optionParts, tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { type GuestConfig, readConfig, readVolumes } from '@prox-ops/operations/clients/proxmox/reads';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import { readDescription } from '../../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';
@@ -122,5 +123,7 @@ export function openPoints({ nodes, added }: Survey): string[] {
       `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. If not: ${proxOps(`roll --replace ${node}`)}`,
     ];
   });
-  return added.length === 0 ? ofNodes : [...ofNodes, `${added.join(', ')}: added after this state was saved. ${newer}`];
+  return added.length === 0
+    ? ofNodes
+    : [...ofNodes, `This state does not know ${named(added, Infinity)}, added after it was saved. ${newer}`];
 }

@@ -32,7 +32,7 @@ function judgeDataDisks(found: Evidence, own: Own): Leftover[] {
       : isKnown
         ? otherDisk(held, host, found, own)
         : undefined;
-    const again = isDropped ? 'if its dataDisk lists it again, it' : 'if it moves back, it';
+    const again = isDropped ? `if its dataDisk lists the disk again, ${node}` : `if it moves back, ${node}`;
     if (isKnown && moved === undefined) return [];
     const [disk] = found.images.filter((image) => image.vmId === vmId);
     return [

@@ -134,7 +134,7 @@ function judgeOne(
   const { name, uuid } = machine;
   const guest = proxmox.machines.find((one) => one.name === name || (uuid !== '' && one.uuid === uuid));
   const missing = 'not in the stack file';
-  const lives = 'none while it is alive: remove it with the tool that manages it';
+  const lives = 'it still runs, so remove it with the tool that manages it';
   if (guest) {
     const evidence = `${missing}; its machine is guest ${guest.vmId} on ${guest.host}`;
     return { verdict: 'foreign', evidence, remedy: lives };

@@ -2,6 +2,7 @@ import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { SecretsBundle } from '../secrets/bundle';
 import { messageOf } from '../../run/exit';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
@@ -47,7 +48,7 @@ function compared(what: string, found: string | undefined, expected: string): Id
 
 async function countNodes(kubeconfig: string): Promise<string> {
   const nodes = await new KubernetesClient(kubeconfig, realClock).list('/api/v1/nodes');
-  return `${nodes?.length ?? 0} nodes`;
+  return counted(nodes?.length ?? 0, 'node');
 }
 
 async function attempt(what: string, use: () => Promise<string>): Promise<IdentityCheck> {

@@ -14,6 +14,7 @@ import {
 } from '../storage/rookCeph/health.js';
 import { skipped, verdict, type Check, type CheckContext, type Symptom } from '../cluster/check.js';
 import { proxOps } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
 
 export const cephCheck: Check = {
   id: 'ceph',
@@ -40,7 +41,15 @@ export async function cephProblems({
     const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
     if (!found) return [];
     const text = `Ceph ${fullName(ceph)}: ${found.text}`;
-    return [{ ...found, key: text, text, left: leftToRecover(ceph) }];
+    return [
+      {
+        ...found,
+        key: text,
+        text,
+        message: `The Ceph cluster ${fullName(ceph)} reports ${ended(found.text)}`,
+        left: leftToRecover(ceph),
+      },
+    ];
   });
 }
 

@@ -1,5 +1,6 @@
 import type { Conditioned, EndpointSlice } from '../clients/kubernetesObjects.js';
 import { skipped, verdict, type Check } from '../cluster/check.js';
+import { counted } from '../runtime/words.js';
 
 const NAMESPACE = 'kube-system';
 /** CoreDNS uses the label and the service name of kube-dns. */
@@ -23,12 +24,18 @@ export const dnsCheck: Check = {
       const available = status?.availableReplicas ?? 0;
       const wanted = spec?.replicas ?? 1;
       const text = `${metadata.name}: ${available} of ${wanted} replicas available`;
-      return available < wanted ? [{ key: metadata.name, text }] : [];
+      const message = `The DNS server ${metadata.name} has only ${available} of ${counted(wanted, 'replica')} available.`;
+      return available < wanted ? [{ key: metadata.name, text, message }] : [];
     });
     const endpoints = (slices ?? [])
       .flatMap((slice) => slice.endpoints ?? [])
       .filter(({ conditions }) => conditions?.ready !== false);
-    if (endpoints.length === 0) problems.push({ key: 'endpoints', text: 'the service kube-dns has no endpoint' });
-    return verdict(problems, 'CoreDNS available', `${endpoints.length} endpoints`);
+    if (endpoints.length === 0)
+      problems.push({
+        key: 'endpoints',
+        text: 'the service kube-dns has no endpoint',
+        message: 'Pods cannot resolve names, because the Service kube-dns has no endpoint.',
+      });
+    return verdict(problems, 'CoreDNS available', counted(endpoints.length, 'endpoint'));
   },
 };

@@ -5,6 +5,7 @@ import { until, type Look, type Watcher } from '../runtime/waiting.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { conditionOf, fluxStateOf, type Reconciled } from './fluxState.js';
 import { onError } from '../runtime/errors.js';
+import { counted, ended } from '../runtime/words.js';
 
 const KUSTOMIZE = 'kustomize.toolkit.fluxcd.io/v1';
 const HELM = 'helm.toolkit.fluxcd.io/v2';
@@ -116,7 +117,8 @@ export async function fluxProblems(
     if (state !== 'failed' && state !== 'at work') return [];
     const subject = fullName(object);
     const key = `${object.kind} ${subject}`;
-    return [{ key, subject, text: `${key}: ${reason(object)}`, atWork: state === 'at work' }];
+    const message = `The ${key} ${state === 'failed' ? 'has failed' : 'is not Ready yet'}: ${ended(reason(object))}`;
+    return [{ key, subject, message, text: `${key}: ${reason(object)}`, atWork: state === 'at work' }];
   });
   return { problems, count: all.length };
 }
@@ -137,7 +139,7 @@ function fluxCheckOf(counts: (problem: FluxSymptom) => boolean): Check {
     run: async ({ session, clock }) => {
       const { problems, count } = await fluxProblems(session.kubernetes, clock.now());
       if (count === 0) return skipped('no Flux objects');
-      return verdict(problems.filter(counts), 'all Flux objects Ready', `${count} Flux objects`);
+      return verdict(problems.filter(counts), 'all Flux objects Ready', counted(count, 'Flux object'));
     },
   };
 }

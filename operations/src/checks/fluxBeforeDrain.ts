@@ -4,7 +4,7 @@ import { waitFor, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { isAccepted } from '../workloads/accepted.js';
-import { textOf } from '../cluster/check.js';
+import { textOf, sentencesOf } from '../cluster/check.js';
 import { fluxProblems, type FluxSymptom } from './flux.js';
 import { isBroken } from '../cluster/nodes.js';
 
@@ -37,11 +37,12 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
     },
     onTimeout: () => {
       const subjects = working.map(({ subject }) => subject);
-      throw new PreconditionFailed(
-        `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
-        textOf(working),
-        { fix: 'wait until Flux has finished', next: 'retry', accept: ['continue without waiting', subjects] },
-      );
+      throw new PreconditionFailed({
+        message: `Flux has not finished its work within ${settings.healthTimeout} s (rollout.healthTimeout), and a drain could interrupt it. ${sentencesOf(working).join(' ')}`,
+        expected: `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
+        found: textOf(working),
+        remedy: { fix: 'wait until Flux has finished', next: 'retry', accept: ['continue without waiting', subjects] },
+      });
     },
   });
   return failed;

@@ -2,6 +2,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { subjectOn } from '../workloads/accepted.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { isChecked, skipped, verdict, type Check } from '../cluster/check.js';
+import { counted } from '../runtime/words.js';
 
 const RESOURCE = 'nvidia.com/gpu';
 const DRA_DRIVER = 'gpu.nvidia.com';
@@ -24,11 +25,12 @@ export const gpuCheck: Check = {
       const offered = Number(status?.allocatable?.[RESOURCE] ?? 0);
       const built = Math.max(1, Number(status?.capacity?.[RESOURCE] ?? 0));
       const text = `${metadata.name}: ${offered} of ${built} GPUs allocatable`;
+      const message = `Pods can use only ${offered} of ${counted(built, 'GPU')} on ${metadata.name}.`;
       return offered < built
-        ? [{ key: metadata.name, text, node: metadata.name, subject: subjectOn(metadata.name, RESOURCE) }]
+        ? [{ key: metadata.name, text, message, node: metadata.name, subject: subjectOn(metadata.name, RESOURCE) }]
         : [];
     });
-    return verdict(problems, 'all GPUs allocatable', `${nodes.length} nodes with GPUs`);
+    return verdict(problems, 'all GPUs allocatable', `${counted(nodes.length, 'node')} with GPUs`);
   },
 };
 

@@ -10,7 +10,7 @@ import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { csiBeforeCheck } from './storage.js';
 import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
-import type { Mismatch } from '../runtime/errors.js';
+import { type Mismatch, mismatchText } from '../runtime/errors.js';
 
 /**
  * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
@@ -27,7 +27,7 @@ export const BEFORE_CHECKS: readonly Check[] = [
 ];
 
 /** `remedy` is empty if the check has none. */
-type Failure = Mismatch & { object: string; remedy: string };
+type Failure = Required<Mismatch> & { object: string; remedy: string };
 
 /** Failures that stop a replacement before it begins. @param node the one that is replaced. */
 export function blockingFailures({ checks }: HealthReport, node?: string): Failure[] {
@@ -50,12 +50,10 @@ function failed(checks: readonly CheckReport[], excusable: boolean): Failure[] {
   return checks.flatMap(({ id, result }) => {
     if (result.outcome !== 'fail' || isExcusable(id, result.problems) !== excusable) return [];
     const remedy = [...new Set(result.problems?.flatMap((problem) => problem.remedy ?? []))].join('; ');
-    return [{ object: id, expected: result.expected, found: result.found, remedy }];
+    return [
+      { object: id, expected: result.expected, found: result.found, message: mismatchText(result, 'check'), remedy },
+    ];
   });
-}
-
-function inWords(failures: readonly Failure[]): string[] {
-  return failures.map(({ object, found, remedy }) => `${object}: ${found}${remedy && ` (${remedy})`}`);
 }
 
 /** A check that did not finish reports no problems that could be excused. */
@@ -80,7 +78,8 @@ export async function keepBaseline(step: Step, lease: HeldLease, health: HealthR
   const before = other ? (other.before ?? {}) : baselineFrom(health);
   if (Object.keys(before).length === 0) return;
   await recordProgress(step, { before });
-  step.report(`already failing before this replacement, ignored: ${inWords(ignoredFailures(health)).join('; ')}`);
+  const known = ignoredFailures(health).map(({ message }) => message);
+  step.report(`The health checks will ignore what already fails before this change. ${known.join(' ')}`);
 }
 
 function baselineFrom({ checks }: HealthReport): Baseline {

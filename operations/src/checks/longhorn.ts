@@ -1,5 +1,6 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/longhorn.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
+import { counted } from '../runtime/words.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {
@@ -11,7 +12,7 @@ export const longhornCheck: Check = {
     const volumes = await usedVolumes(session.kubernetes);
     if (!volumes) return skipped('no Longhorn');
     const problems = volumes.filter(({ robustness }) => robustness !== 'healthy').flatMap(problemsOf);
-    return verdict(problems, 'healthy volumes', `${volumes.length} volumes`);
+    return verdict(problems, 'healthy volumes', counted(volumes.length, 'volume'));
   },
 };
 
@@ -21,6 +22,7 @@ function problemsOf(volume: UsedVolume): Symptom[] {
   return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
     key: index === 0 ? name : `${name} lacks ${index + 1}`,
     text: `Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`,
+    message: `The Longhorn volume ${name} is ${state}${missing > 1 ? `, and lacks ${missing} replicas` : ''}.`,
     ...(robustness === 'degraded' && { recovering: true, left: leftToRebuild([volume]) }),
   }));
 }

@@ -6,6 +6,7 @@ import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podStat
 import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
+import { counted } from '../runtime/words.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 const CRITICAL_NAMESPACES = ['kube-system'];
@@ -17,10 +18,10 @@ const BROKEN = [
   'CreateContainerError',
 ];
 
-export const podsCheck = podsCheckWith(podProblems);
+export const podsCheck = podsCheckWith(troublesOf);
 export const podsBeforeCheck = podsCheckWith(earlySigns);
 
-function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
+function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check {
   return {
     id: 'pods',
     describe: 'no pod crashes or stays Pending, and the critical namespaces are Ready',
@@ -31,9 +32,14 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => string[]): Check {
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
-        problemsOf(pod, now).map((text): Symptom => ({ ...keysOf(pod), text, ...faultOf(pod), ...excusesOf(pod) })),
+        problemsOf(pod, now).map((found): Symptom => ({
+          ...keysOf(pod),
+          ...found,
+          ...faultOf(pod),
+          ...excusesOf(pod),
+        })),
       );
-      return verdict(problems, 'all pods running', `${pods.length} pods`);
+      return verdict(problems, 'all pods running', counted(pods.length, 'pod'));
     },
   };
 }
@@ -58,11 +64,11 @@ function excusesOf(pod: Pod): Pick<Symptom, 'subject' | 'occasional'> {
  * Before a node is drained, every pod counts that may fail the check later: one that is Pending for only a moment so far,
  * and one that is between two crashes.
  */
-function earlySigns(pod: Pod, now: number): string[] {
-  const problems = podProblems(pod, now, 0);
+function earlySigns(pod: Pod, now: number): Trouble[] {
+  const problems = troublesOf(pod, now, 0);
   if (problems.length > 0 || !isLiving(pod) || isProbe(pod)) return problems;
-  if (keepsCrashing(pod, now)) return [`${fullName(pod)}: keeps crashing`];
-  return holds(pod, 'Ready') ? [] : [`${fullName(pod)}: not Ready`];
+  if (keepsCrashing(pod, now)) return trouble(pod, 'keeps crashing', 'keeps crashing');
+  return holds(pod, 'Ready') ? [] : trouble(pod, 'not Ready', 'is not Ready');
 }
 
 /** A workload that was broken before may get another ReplicaSet meanwhile. */
@@ -80,19 +86,29 @@ function ownerOf({ metadata, spec }: Pod): string {
 }
 
 /** The problems of one pod, as text. */
-export function podProblems(pod: Pod, now: number, pendingFor = STARTS_WITHIN): string[] {
+export function podProblems(pod: Pod, now: number): string[] {
+  return troublesOf(pod, now).map(({ text }) => text);
+}
+
+type Trouble = Pick<Symptom, 'text' | 'message'>;
+
+function trouble(pod: Pod, state: string, inWords: string): Trouble[] {
+  return [{ text: `${fullName(pod)}: ${state}`, message: `The pod ${fullName(pod)} ${inWords}.` }];
+}
+
+function troublesOf(pod: Pod, now: number, pendingFor = STARTS_WITHIN): Trouble[] {
   const phase = pod.status?.phase;
   // The network check reports problems of the probe's pod.
   if (isProbe(pod) || !isLiving(pod)) return [];
   const broken = containersOf(pod)
     .map(({ state }) => state?.waiting?.reason ?? '')
     .find((reason) => BROKEN.includes(reason));
-  if (broken !== undefined) return [`${fullName(pod)}: ${broken}`];
+  if (broken !== undefined) return trouble(pod, broken, `does not start (${broken})`);
   const age = now - Date.parse(pod.metadata.creationTimestamp ?? new Date(now).toISOString());
-  if (phase === 'Pending' && age >= pendingFor)
-    return [`${fullName(pod)}: Pending for ${Math.round(age / 60_000)} min`];
+  const pending = `Pending for ${Math.round(age / 60_000)} min`;
+  if (phase === 'Pending' && age >= pendingFor) return trouble(pod, pending, `has been ${pending}`);
   const critical = CRITICAL_NAMESPACES.includes(pod.metadata.namespace ?? '');
   const managed = pod.metadata.ownerReferences !== undefined;
-  if (critical && managed && !holds(pod, 'Ready')) return [`${fullName(pod)}: not Ready`];
+  if (critical && managed && !holds(pod, 'Ready')) return trouble(pod, 'not Ready', 'is not Ready');
   return [];
 }

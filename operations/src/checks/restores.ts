@@ -9,7 +9,7 @@ import {
 } from '../clients/kubernetesObjects.js';
 import { TalosError, type TalosCli } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
-import { skipped, verdict, type Check, type CheckContext } from '../cluster/check.js';
+import { skipped, verdict, type Check, type CheckContext, symptom } from '../cluster/check.js';
 import { onError } from '../runtime/errors.js';
 import type { Left } from '../runtime/waiting.js';
 import { fluxObjects } from './flux.js';
@@ -52,7 +52,9 @@ const restoresCheck: Check = {
   run: async (ctx) => {
     const all = await restoresIn(ctx);
     if (all.length === 0) return skipped('no restore of VolSync');
-    const problems = all.filter((one) => !isDone(one)).map((one) => `${fullName(one)} is not restored yet`);
+    const problems = all
+      .filter((one) => !isDone(one))
+      .map((one) => symptom(`${fullName(one)} is not restored yet`, `VolSync has not restored ${fullName(one)} yet.`));
     return verdict(problems, 'all volumes restored', `${all.length} restored`);
   },
 };

@@ -1,7 +1,7 @@
-import { LeaseLost, messageOf } from '../runtime/errors.js';
+import { LeaseLost, messageOf, mismatchText } from '../runtime/errors.js';
 import { OVER, Progress, until, WaitTimeout, type Left } from '../runtime/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
-import { textOf, type Check, type CheckContext, type CheckResult, type Symptom } from '../cluster/check.js';
+import { textOf, type Check, type CheckContext, type CheckResult, type Symptom, fail } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -10,6 +10,7 @@ import { networkCheck } from './network.js';
 import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';
 import { storageCheck } from './storage.js';
+import { counted, ended } from '../runtime/words.js';
 
 /** The health checks of a cluster, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -37,6 +38,8 @@ export interface HealthReport {
   total: number;
   /** `7/7 checks passed`, with the skipped or failed checks. */
   summary: string;
+  /** How many checks have passed, as a sentence. */
+  message?: string;
   checks: CheckReport[];
 }
 
@@ -75,10 +78,12 @@ export async function runChecks(
 }
 
 async function runOne(check: Check, ctx: CheckContext, late: Promise<string>): Promise<CheckResult> {
-  const failed = (found: string): CheckResult => ({ outcome: 'fail', expected: check.describe, found });
+  const failed = (found: string): CheckResult =>
+    fail(check.describe, found, `The check '${check.id}' could not finish: ${ended(found)}`);
   try {
     const result = await Promise.race([check.run(ctx), late]);
-    return typeof result === 'string' ? failed(result) : result;
+    if (typeof result === 'string') return failed(result);
+    return result;
   } catch (error) {
     if (error instanceof LeaseLost) throw error;
     return failed(messageOf(error));
@@ -96,7 +101,14 @@ function summarise(checks: CheckReport[]): HealthReport {
   );
   const known = before.length > 0 ? ` (already failing before, ignored: ${before.join('; ')})` : '';
   const summary = `${passed}/${total} checks passed${wrong.length > 0 ? `; ${wrong.join('; ')}` : skipped}${known}`;
-  return { ok: wrong.length === 0, passed, total, summary, checks };
+  const message = `${passed} of ${counted(total, 'check')} passed.`;
+  return { ok: wrong.length === 0, passed, total, summary, message, checks };
+}
+
+/** The result with every failure, as sentences. */
+export function healthText({ checks, summary, message = summary }: HealthReport): string {
+  const failures = checks.flatMap(({ result }) => (result.outcome === 'fail' ? [mismatchText(result, 'check')] : []));
+  return [message, ...new Set(failures)].join(' ');
 }
 
 /** The problems that one node itself causes, as text; empty if the failures may have other causes. */
@@ -191,21 +203,24 @@ class Rounds {
     const report = this.lastFailed ?? this.last ?? summarise([]);
     if (this.passes === 0) return report;
     const count = `passed only ${this.passes} of ${this.ctx.settings.healthPasses} times in a row (rollout.healthPasses)`;
-    return { ...report, ok: false, summary: `${report.summary}; at the end, the checks had ${count}` };
+    const summary = `${report.summary}; at the end, the checks had ${count}`;
+    return { ...report, ok: false, summary, message: `${report.message} At the end, the checks had ${count}.` };
   }
 
   async look(): Promise<{ done: HealthReport } | { waiting: string }> {
     const report = await runChecks(this.ctx, this.options.checks, this.options.baseline);
     this.last = report;
     if (!report.ok) this.lastFailed = report;
-    await this.measure(report.summary);
+    await this.measure(healthText(report));
     // The cluster got worse since the last round, so the network must be tested again, too.
     if (!report.ok && this.passes > 0) this.ctx.probe?.forget();
     this.passes = report.ok ? this.passes + 1 : 0;
     const { healthPasses } = this.ctx.settings;
     if (this.passes >= healthPasses) return { done: report };
     return {
-      waiting: report.ok ? `${report.summary}, ${this.passes} of ${healthPasses} times in a row` : report.summary,
+      waiting: report.ok
+        ? `All checks have passed ${this.passes} of ${healthPasses} times in a row.`
+        : healthText(report),
     };
   }
 }

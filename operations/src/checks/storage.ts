@@ -3,8 +3,9 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
-import { isChecked, skipped, verdict, type Check, type CheckContext, type Symptom } from '../cluster/check.js';
+import { isChecked, skipped, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
+import { counted } from '../runtime/words.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */
 const CSI_POD = /(^|-)csi(-|$)/;
@@ -49,8 +50,14 @@ async function linstorPart({ session, excused = [], away }: CheckContext): Promi
   const [resources, nodes] = await Promise.all([session.linstor.resources(), session.linstor.nodes()]);
   const left = leftToSync(resources);
   return {
-    name: `LINSTOR (${nodes.length} nodes)`,
-    problems: [...faults(resources, away).map((text) => ({ key: text, text, left })), ...nodeFaults(nodes, excused)],
+    name: `LINSTOR (${counted(nodes.length, 'node')})`,
+    problems: [
+      ...faults(resources, away).map((text) => ({
+        ...symptom(text, `LINSTOR has a faulty replica of ${text}.`),
+        left,
+      })),
+      ...nodeFaults(nodes, excused).map((text) => symptom(text, `LINSTOR cannot use its ${text}.`)),
+    ],
   };
 }
 
@@ -69,7 +76,8 @@ async function csiPart(ctx: CheckContext): Promise<Part | undefined> {
     .map((pod) => ({
       key: `CSI ${workloadOf(pod)}${staysOnNode(pod) ? ` on ${pod.spec?.nodeName}` : ''}`,
       text: `CSI pod ${fullName(pod)} is not Ready`,
+      message: `The CSI pod ${fullName(pod)} is not Ready.`,
       subject: subjectOf(workloadOf(pod)),
     }));
-  return { name: `${pods.length} CSI pods`, problems };
+  return { name: counted(pods.length, 'CSI pod'), problems };
 }

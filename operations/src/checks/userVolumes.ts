@@ -1,7 +1,7 @@
 import { holds, talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
-import { isChecked, verdict, type Check } from '../cluster/check.js';
+import { isChecked, verdict, type Check, symptom } from '../cluster/check.js';
 
 /** Talos reports a machine as ready without its user volumes. A rollout asks only the node that it has changed. */
 export const userVolumesCheck: Check = {
@@ -17,7 +17,11 @@ export const userVolumesCheck: Check = {
     });
     const answers = [...(await askNodes(nodes, ({ address }) => talos.volumes(address)))];
     const problems = answers.flatMap(([name, answer]) =>
-      'found' in answer ? missingVolumes(answer.found).map((volume) => `${name}: ${describeMissing(volume)}`) : [],
+      'found' in answer
+        ? missingVolumes(answer.found).map((volume) =>
+            symptom(`${name}: ${describeMissing(volume)}`, `On ${name}, the user volume ${describeMissing(volume)}.`),
+          )
+        : [],
     );
     const silent = answers.filter(([, answer]) => 'trouble' in answer).map(([name]) => name);
     const unknown = silent.length > 0 ? `; no answer from ${silent.join(', ')}` : '';

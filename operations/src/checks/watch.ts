@@ -1,6 +1,6 @@
 import type { Watch } from '../runtime/contract.js';
 import type { CheckContext } from '../cluster/check.js';
-import { awaitHealthy, ownFaults, runChecks, type HealthReport } from './runner.js';
+import { awaitHealthy, ownFaults, runChecks, type HealthReport, healthText } from './runner.js';
 
 /** Milliseconds between two rounds of checks. */
 const ROUND_EVERY = 5_000;
@@ -30,7 +30,7 @@ export async function awaitLastingHealth(ctx: CheckContext, options: Options): P
     if (health.ok) continue;
     const isOwn = ownFaults(health, node) !== '';
     if (isOwn && ++relapses >= settings.healthTries) return health;
-    report(`a check failed while the node was watched: ${health.summary}`);
+    report(`a check failed while the node was watched: ${healthText(health)}`);
     health = await awaitHealthy(ctx, options);
     if (isOwn) end = clock.elapsed() + watch.seconds * 1000;
   }

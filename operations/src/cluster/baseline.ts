@@ -1,4 +1,4 @@
-import { textOf, type Check, type CheckResult, type Symptom } from './check.js';
+import { textOf, type Check, type CheckResult, type Symptom, sentencesOf } from './check.js';
 
 /**
  * The problems before a node's replacement: `check key` of each, with its count. Plain JSON, kept in the lease while
@@ -39,7 +39,8 @@ export function withoutKnown(check: Check, result: CheckResult, baseline: Baseli
     (count > 0 ? known : fresh).push(problem);
   }
   if (known.length === 0) return result;
-  if (fresh.length > 0) return { ...result, found: textOf(fresh), problems: fresh };
+  if (fresh.length > 0)
+    return { ...result, found: textOf(fresh), message: sentencesOf(fresh).join(' '), problems: fresh };
   return { outcome: 'pass', found: `nothing new; as before: ${textOf(known)}`, before: textOf(known) };
 }
 

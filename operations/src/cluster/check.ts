@@ -2,6 +2,8 @@ import type { Session } from '../clients/session.js';
 import type { Clock, ClusterAccess, Settings } from '../runtime/contract.js';
 import type { Left } from '../runtime/waiting.js';
 import { listed, type Mismatch } from '../runtime/errors.js';
+import { firstMessages } from '../runtime/finding.js';
+import { ended } from '../runtime/words.js';
 
 /** What a check works with. */
 export interface CheckContext {
@@ -39,6 +41,8 @@ export interface Symptom {
   /** Its key in a baseline that an earlier release has stored. */
   formerKey?: string;
   text: string;
+  /** The problem as a sentence. Absent: `text` is one. */
+  message?: string;
   /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
   node?: string;
   /** Its name for `rollout.acceptMissing`. Absent: it cannot be accepted. */
@@ -78,8 +82,13 @@ export function pass(found: string): CheckResult {
   return { outcome: 'pass', found };
 }
 
-export function fail(expected: string, found: string): Extract<CheckResult, { outcome: 'fail' }> {
-  return { outcome: 'fail', expected, found };
+export function fail(expected: string, found: string, message: string): Extract<CheckResult, { outcome: 'fail' }> {
+  return { outcome: 'fail', expected, found, message };
+}
+
+/** A problem whose text is also its key. */
+export function symptom(text: string, message: string): Symptom {
+  return { key: text, text, message };
 }
 
 export function skipped(why: string): CheckResult {
@@ -90,7 +99,12 @@ export function skipped(why: string): CheckResult {
 export function verdict(problems: (string | Symptom)[], expected: string, good: string): CheckResult {
   if (problems.length === 0) return pass(good);
   const all = problems.map((problem) => (typeof problem === 'string' ? { key: problem, text: problem } : problem));
-  return { ...fail(expected, textOf(all)), problems: all };
+  return { ...fail(expected, textOf(all), sentencesOf(all).join(' ')), problems: all };
+}
+
+/** The first problems, for a person. */
+export function sentencesOf(problems: readonly Symptom[]): string[] {
+  return firstMessages(problems.map(({ text, message }) => message ?? ended(text)));
 }
 
 /** The first problems as text. */

@@ -1,7 +1,8 @@
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
-import { verdict, type Check, type CheckContext, type Symptom } from './check.js';
+import { verdict, type Check, type CheckContext, type Symptom, symptom } from './check.js';
 import { readEtcd, unhealthyMembers, voters } from './etcdView.js';
+import { counted, ended } from '../runtime/words.js';
 
 export const etcdCheck: Check = {
   id: 'etcd',
@@ -20,10 +21,19 @@ export async function etcdState({
 }: CheckContext): Promise<{ problems: (string | Symptom)[]; good: string }> {
   const view = await readEtcd(session.talos, access.controlPlanes).catch(messageOf);
   if (typeof view === 'string') return { problems: [view], good: '' };
-  const problems = [...unhealthyMembers(view), ...view.troubles];
+  const problems = [
+    ...unhealthyMembers(view),
+    ...view.troubles.map((text) => symptom(text, `etcd does not answer at ${ended(text)}`)),
+  ];
   const wanted = access.controlPlanes.length;
-  if (view.members.length !== wanted) problems.push(`${view.members.length} members for ${wanted} control planes`);
-  const good = `${voters(view).length} voters`;
+  if (view.members.length !== wanted)
+    problems.push(
+      symptom(
+        `${view.members.length} members for ${wanted} control planes`,
+        `etcd has ${counted(view.members.length, 'member')}, but the stack file has ${counted(wanted, 'control plane')}.`,
+      ),
+    );
+  const good = counted(voters(view).length, 'voter');
   // An API server that fails with etcd is not at fault.
   if (problems.length > 0) return { problems, good };
   const served = await Promise.all([apiServerProblems(session.apiServers, view), vipProblems(session.apiServers)]);

@@ -1,6 +1,7 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { type Check, type CheckContext, isChecked, type Symptom, verdict } from './check.js';
+import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom } from './check.js';
 import { etcdCheck, etcdState } from './etcdCheck.js';
+import { counted, named } from '../runtime/words.js';
 
 /** Conditions that mean a problem when their status is True. */
 const PRESSURES = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'NetworkUnavailable'];
@@ -41,16 +42,17 @@ async function nodesState(ctx: CheckContext): Promise<{ problems: (string | Symp
   const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
   const problems: (string | Symptom)[] = nodes.flatMap((node) => {
     const { name } = node.metadata;
-    const wrong = (text: string): Symptom[] => [{ key: text, text, node: name }];
+    const wrong = (text: string, message = `${text}.`): Symptom[] => [{ ...symptom(text, message), node: name }];
     if (!holds(node, 'Ready')) return wrong(`${name} is not Ready`);
     // A person may keep a node cordoned in a healthy cluster. But that node is not in service.
     const byHand = ctx.only !== undefined && node.spec?.unschedulable === true ? ['cordoned'] : [];
     const cordoned = cordonedByUs(node) ? ['cordoned by prox-ops'] : byHand;
     const why = [...pressuresOn(node), ...cordoned];
-    return why.length > 0 ? wrong(`${name}: ${why.join(', ')}`) : [];
+    const states = [...pressuresOn(node).map((one) => `reports ${one}`), ...cordoned.map((one) => `is ${one}`)];
+    return why.length > 0 ? wrong(`${name}: ${why.join(', ')}`, `${name} ${named(states)}.`) : [];
   });
   if (nodes.length === 0) problems.push(`Kubernetes has no ${ctx.only === undefined ? 'nodes' : `node ${ctx.only}`}`);
-  return { problems, good: `${ctx.only ?? `${nodes.length} nodes`} Ready` };
+  return { problems, good: `${ctx.only ?? counted(nodes.length, 'node')} Ready` };
 }
 
 /** Set to the run's id when prox-ops cordons a node. Nodes without it were cordoned by a person and stay cordoned. */

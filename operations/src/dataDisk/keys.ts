@@ -1,6 +1,7 @@
 import type { TalosVolume } from '../clients/talosOutput.js';
-import { type Finding, findingsAbout } from '../runtime/finding.js';
+import { type Finding, findingsAbout, adviceOf } from '../runtime/finding.js';
 import { outsideSystemDisk } from '../storage/dataDisk.js';
+import { proxOps } from '../runtime/remedy.js';
 
 const { blocker } = findingsAbout('storage');
 
@@ -12,38 +13,40 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
   return outsideSystemDisk(volumes)
     .filter(({ id }) => /^[ur]-/.test(id))
     .flatMap(({ id, encryption }) => {
-      const trouble =
-        encryption && troubleWith(encryption, `npx prox-ops up and npx prox-ops reboot ${node}`, hasNewUuid);
+      const trouble = encryption && troubleWith(encryption, hasNewUuid);
       const about = { node, object: `volume ${id.slice(2)}`, expected: 'a key that the next machine has, too' };
-      return trouble ? [blocker({ ...about, ...trouble })] : [];
+      if (!trouble) return [];
+      const { why, fix, afterwards } = trouble;
+      const remedy = `${fix}, and run npx prox-ops up and npx prox-ops reboot ${node}${afterwards ? `. ${afterwards}` : ''}`;
+      const advice = `${adviceOf({ remedy: fix })} Then run: ${proxOps('up')} && ${proxOps(`reboot ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`;
+      const message = `The next VM of ${node} could not open the encrypted ${about.object}, because ${why}.`;
+      return [
+        blocker({ ...about, found: `the next machine could not open it, because ${why}`, message, remedy, advice }),
+      ];
     });
 }
 
 function troubleWith(
   { keys, lockedToState, unwritten }: NonNullable<TalosVolume['encryption']>,
-  apply: string,
+
   hasNewUuid: boolean,
-): Pick<Finding, 'found' | 'remedy'> | undefined {
-  const found = (why: string): string => `the next machine could not open it, because ${why}`;
+): { why: string; fix: string; afterwards?: string } | undefined {
   if (lockedToState)
     return {
-      found: found('its key needs a secret on the system disk (lockToState)'),
-      remedy:
-        `keep that key with lockToState: true, add a key without it in another slot, and run ${apply}. ` +
-        'Then remove the first key, and run both again',
+      why: 'its key needs a secret on the system disk (lockToState)',
+      fix: 'keep that key with lockToState: true, add a key without it in another slot',
+      afterwards: 'Then remove the first key, and run both again',
     };
   const tied = hasNewUuid ? ['tpm', 'nodeID'] : ['tpm'];
   if (keys.every((kind) => tied.includes(kind)))
     return {
-      found: found(
-        keys.includes('nodeID') ? "its key is made from the VM's UUID, which changes" : "its key is in the VM's TPM",
-      ),
-      remedy: `add a key of the kind static or kms in another slot, and run ${apply}`,
+      why: keys.includes('nodeID') ? "its key is made from the VM's UUID, which changes" : "its key is in the VM's TPM",
+      fix: 'add a key of the kind static or kms in another slot',
     };
   const failed = unwritten.filter((message) => !message.includes('TPMKeyHandler'));
   if (failed.length === 0 || !keys.some((kind) => tied.includes(kind))) return undefined;
   return {
-    found: found(`Talos could not write its other key (${failed.join('; ')})`),
-    remedy: `correct that key, and run ${apply}`,
+    why: `Talos could not write its other key (${failed.join('; ')})`,
+    fix: 'correct that key',
   };
 }

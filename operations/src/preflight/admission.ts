@@ -12,6 +12,7 @@ import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 import { readWebhooks, webhookFindings } from './webhooks.js';
 import { withSetting } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -40,7 +41,17 @@ export async function admissionFindings(
   } catch (error) {
     if (!(error instanceof KubernetesUnreachable)) throw error;
     const about = { object: 'admission', expected: 'answers to dry runs', found: error.message };
-    found.push(warning({ ...about, topic: 'reachability', remedy: 'a webhook may hang, and then stops the drain' }));
+    const message = `The plan cannot show whether a webhook refuses evictions, because a dry run got no answer: ${ended(error.message)}`;
+    const advice = 'Check your admission webhooks: one that hangs also stops the drain.';
+    found.push(
+      warning({
+        ...about,
+        message,
+        advice,
+        topic: 'reachability',
+        remedy: 'a webhook may hang, and then stops the drain',
+      }),
+    );
   }
   const isInterrupted = Boolean(state.lease?.inProgress.length) || changes.some(({ action }) => action === 'finish');
   const isRepair = state.nodes.some((node) => node.metadata.name === changes[0]?.name && isBroken(node));
@@ -67,15 +78,18 @@ async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain):
         ...about,
         object: 'evictions',
         expected: 'an answer from each webhook',
+        message: `The drain of ${node} cannot evict pods, because an admission webhook does not answer: ${ended(error.explanation)}`,
         remedy: 'repair that webhook, or delete its configuration if it is a leftover',
       });
     if (mayPass(error))
       return warning({
         ...about,
+        message: `The drain of ${node} will take longer, because the eviction of ${about.object} is refused for now: ${ended(error.explanation)}`,
         remedy: 'the drain waits until its operator has moved the pod (rollout.drainTimeout)',
       });
     return blocker({
       ...about,
+      message: `The drain of ${node} would stop at ${about.object}, because an admission rule refuses its eviction: ${ended(error.explanation)}`,
       remedy: `exempt it from that rule; or move it yourself: kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`,
     });
   });
@@ -95,6 +109,7 @@ async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: Prefl
     object: 'the network probe',
     expected: `admission to allow its Job in ${namespace}`,
     found: error.explanation,
+    message: `The health checks cannot test the network, because admission refuses their Job in ${namespace}: ${ended(error.explanation)}`,
     remedy: `allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: ${withSetting('rollout.networkProbe=false')}`,
   });
 }

@@ -41,6 +41,7 @@ export function announcedAddressFindings(drains: Drain[], { exposed, nodes, pods
       object: `Service ${fullName(service)}`,
       expected: 'a pod on every node that may announce its address',
       found: `${address} may stop answering after a drain: it has externalTrafficPolicy: Local, and Cilium may announce it from a node without its pod`,
+      message: `The Service ${fullName(service)} may stop answering at ${address} after a drain. It has externalTrafficPolicy: Local, and Cilium may announce the address from a node without its pod.`,
       remedy: `set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later`,
     });
   });

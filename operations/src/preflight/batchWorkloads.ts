@@ -4,6 +4,7 @@ import { covers, namespaceOf, type Scene } from '../scheduler/scene.js';
 import { isRecreated } from './pods.js';
 import { fitOf, withoutRoom } from '../scheduler/fit.js';
 import { listed } from '../runtime/errors.js';
+import { counted } from '../runtime/words.js';
 
 /** The pods that the drain of a node evicts. */
 export interface LeavingPods {
@@ -42,7 +43,7 @@ function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | und
     const all = counts.reduce((sum, count) => sum + count, 0);
     const allowed = budget.status?.disruptionsAllowed ?? 0;
     if (counts.filter((count) => count > 0).length > 1 && all > allowed)
-      return `PodDisruptionBudget ${fullName(budget)} allows ${allowed} disruption(s), but covers ${all} pods on them`;
+      return `PodDisruptionBudget ${fullName(budget)} allows ${counted(allowed, 'disruption')}, but covers ${all} pods on them`;
   }
   return undefined;
 }

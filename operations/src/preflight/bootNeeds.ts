@@ -74,12 +74,12 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
     };
     if (answers(servers, away, (pod) => stays(pod) || moving.includes(pod))) {
       const found = `the drain moves its only ${words}, ${names}, which may need itself to pull its image on another node`;
-      return need.what === 'time' || need.hasFallback ? [] : warning({ ...about, found });
+      const message = `${node} may not boot, because the drain moves its only ${words}, ${names}. That server may need itself to pull its image on another node.`;
+      return need.what === 'time' || need.hasFallback ? [] : warning({ ...about, found, message });
     }
     const down = `no other node can serve its only ${words}, ${names}`;
-    return need.hasFallback
-      ? warning({ ...about, found: `${node} must pull its images from the internet, because ${down}` })
-      : blocker({ ...about, found: `${node} would not boot, because ${down}` });
+    const found = `${node} ${need.hasFallback ? 'must pull its images from the internet' : 'would not boot'}, because ${down}`;
+    return (need.hasFallback ? warning : blocker)({ ...about, found, message: `${found}.` });
   });
 }
 

@@ -7,6 +7,7 @@ import { isPrimary } from '../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import { covers } from '../scheduler/scene.js';
+import { counted, ended, named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('budget');
 
@@ -65,6 +66,7 @@ function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[],
     object: `PodDisruptionBudget ${fullName(budget)}`,
     expected: `Ready instances on other nodes, so that CloudNativePG can switch over from ${fullName(primary)}`,
     found: wrong.join('; '),
+    message: `The drain of ${leaving.node} would never end, because CloudNativePG cannot switch over from its primary ${fullName(primary)}: ${ended(wrong.join('; '))}`,
     remedy: `${others.length === 0 ? 'add an instance' : 'fix these instances'}; or accept the downtime: set enablePDB: false in ${workloadOf(primary)}`,
   });
 }
@@ -91,7 +93,7 @@ function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
     object: `pod ${fullName(pod)}`,
     expected: 'at most one PodDisruptionBudget for a pod',
     found: `${names.length}: ${names.join(', ')}; the API cannot evict it`,
-    message: `Kubernetes refuses to evict this pod, because several PodDisruptionBudgets cover it: ${names.join(', ')}.`,
+    message: `The drain of ${node} would never end, because Kubernetes evicts no pod that has several PodDisruptionBudgets. The pod ${fullName(pod)} has ${named(names)}.`,
     remedy: 'change the selector of one of them',
   });
 }
@@ -107,7 +109,7 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
       ...about,
       expected: `a budget that allows to evict ${names}`,
       found: `${ruleOf(budget)} with ${expectedPods} pods never allows it`,
-      message: `The drain would never end, because this budget never allows an eviction. It has ${ruleOf(budget)}, and covers ${expectedPods === 1 ? '1 pod' : `${expectedPods} pods`}.`,
+      message: `The drain of ${node} would never end, because the ${object} never allows an eviction. It has ${ruleOf(budget)}, and covers ${counted(expectedPods, 'pod')}.`,
       remedy: wayOut(budget, covered),
     });
   if (allowed === 0)
@@ -127,6 +129,7 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
     ...about,
     expected: `room on other nodes for the new pods of ${names}`,
     found: `it allows ${allowed} of ${covered.length} evictions at a time, and ${stuck.length} new pod(s) cannot start on other nodes: the drain would never end`,
+    message: `The drain of ${node} would never end, because the ${object} allows ${allowed} of ${covered.length} evictions at a time, and ${counted(stuck.length, 'new pod')} cannot start on other nodes.`,
     remedy: 'make room on other nodes, or move some of these pods to another node first',
   });
 }
@@ -157,7 +160,7 @@ function isGuarded(pod: Pod, { spec, status }: Budget): boolean {
 }
 
 /** Waiting helps if a pod is still starting, but not if one is broken. */
-function notNow(about: Pick<Finding, 'node' | 'object'>, budget: Budget, covered: Pod[], broken: string[]): Finding {
+function notNow(about: { node: string; object: string }, budget: Budget, covered: Pod[], broken: string[]): Finding {
   const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
   const names = covered.map(fullName).join(', ');
   const state = `${currentHealthy} of at least ${desiredHealthy} pods healthy, so no eviction is allowed now`;
@@ -167,13 +170,14 @@ function notNow(about: Pick<Finding, 'node' | 'object'>, budget: Budget, covered
       ...about,
       expected,
       found: state,
+      message: `The drain of ${about.node} will have to wait, because the ${about.object} allows no eviction now. It has ${counted(currentHealthy, 'healthy pod')}, and must keep ${desiredHealthy}.`,
       remedy: 'the drain waits until a pod is ready again (rollout.drainTimeout)',
     });
   return blocker({
     ...about,
     expected,
     found: `${state}; ${broken.join('; ')}`,
-    message: `The drain would never end, because this budget needs its broken pods to be healthy: ${broken.join('; ')}.`,
+    message: `The drain of ${about.node} would never end, because the ${about.object} allows no eviction while its pods are broken (${broken.join('; ')}).`,
     remedy: `fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}`,
   });
 }

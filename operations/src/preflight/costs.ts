@@ -7,7 +7,7 @@ import { lastReplicasOn } from '../workloads/lastReplicas.js';
 import { workloadOf } from '../workloads/objects.js';
 import { byWorkload, isReplica } from '../workloads/replicas.js';
 import { lastCopiesOn } from './nodeStorage.js';
-import { drainOf, movingPods, type Drain } from './pods.js';
+import { drainOf, movingPods, type Drain, whyPending } from './pods.js';
 import { emptyDirsOf, isStorageDaemon } from './podWarnings.js';
 import type { PreflightRequest } from './request.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
@@ -19,6 +19,8 @@ export interface Outage {
   until: 'the node is back' | 'it has started on another node';
   /** Why the other nodes cannot run it. */
   reasons: string[];
+  /** The same in words, to follow "because". */
+  cause?: string;
 }
 
 /** A workload whose emptyDir volumes may hold more than temporary files. */
@@ -61,7 +63,15 @@ function outagesOf(drain: Drain, state: KubernetesState): Outage[] {
   return [...byWorkload(serving)].flatMap(([workload, pods]): Outage[] => {
     if (available.has(workload)) return [];
     if (!pods.some((pod) => moving.includes(pod)))
-      return [{ workload, node, until: 'the node is back', reasons: whyOnlyHere(pods, drain) }];
+      return [
+        {
+          workload,
+          node,
+          until: 'the node is back',
+          reasons: whyOnlyHere(pods, drain),
+          cause: whyPending(pods, drain),
+        },
+      ];
     // The drain, or a budget, keeps one of several pods until another one is Ready.
     const hasBudget = pods.length > 1 && pods.some((pod) => state.budgets.some((budget) => covers(budget, pod)));
     if (hasBudget || paced.includes(workload)) return [];

@@ -15,7 +15,12 @@ export function creationProblems(
 ): Finding[] {
   const cpu = cpuTypeProblem(cpuType ?? '');
   const remedy = 'set proxmox.cpuType in the stack file';
-  return [...refusedId(site, vmId, node), ...(cpu ? [blocker({ node, object: 'CPU type', ...cpu, remedy })] : [])];
+  const message = `${node} would not boot on a new VM, because Talos does not run on the CPU type ${cpuType}.`;
+  const advice = 'Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.';
+  return [
+    ...refusedId(site, vmId, node),
+    ...(cpu ? [blocker({ node, object: 'CPU type', ...cpu, message, remedy, advice })] : []),
+  ];
 }
 
 /** A new data disk needs a further VM, which owns it. */
@@ -27,5 +32,10 @@ export function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware, 
 
 export function refusedId({ idRules }: ProxmoxSite, vmId: number, node?: string): Finding[] {
   const problem = idProblem(idRules, vmId);
-  return problem ? [blocker({ ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem })] : [];
+  if (!problem) return [];
+  const why = idRules?.unique
+    ? 'allows each VM id only once'
+    : `allows only ids from ${idRules?.lower} to ${(idRules?.upper ?? 0) - 1}`;
+  const message = `Proxmox would refuse to create ${node === undefined ? 'the templates' : `a VM for ${node}`}, because the datacenter option next-id ${why}.`;
+  return [blocker({ ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem, message })];
 }

@@ -23,8 +23,8 @@ export async function dataDiskFindings(
       return !backedUp && (await losesBackups(api, user).catch(unreadable)) === true
         ? [withoutBackups(node, vmId)]
         : [];
-    const { expected, found, next = '' } = problem;
-    return [blocker({ node, object: 'data disk', expected, found, remedy: next })];
+    const { expected, found, message, next = '' } = problem;
+    return [blocker({ node, object: 'data disk', expected, found, message, remedy: next })];
   });
   return (await Promise.all(found)).flat();
 }
@@ -35,6 +35,7 @@ function withoutBackups(node: string, vmId: number): Finding {
     object: 'data disk',
     expected: 'backups that do not depend on the VM',
     found: `Proxmox backs the disk up with VM ${vmId}, if at all. After the replacement it does not`,
+    message: `After the replacement of ${node}, a Proxmox backup of its VM no longer includes its data disk.`,
     remedy:
       'set proxmox.backupDataDisks, or back up its volumes from inside the cluster, for example with Velero or VolSync',
   });

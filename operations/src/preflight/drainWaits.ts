@@ -13,6 +13,7 @@ import { deleteCommand, type Drain } from './pods.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import type { KubernetesState } from './snapshot.js';
 import { howToAccept, remedyText } from '../runtime/remedy.js';
+import { ended, named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('pod');
 
@@ -54,6 +55,7 @@ function silentKubelet(node: string, metal = false): Finding {
     object: `node ${node}`,
     expected: 'a kubelet that stops its pods, or a VM that is off',
     found: `its kubelet does not report, but its ${metal ? 'machine may still run' : 'VM runs'}`,
+    message: `${node} cannot be drained, because its kubelet does not report, and its ${metal ? 'machine may still be' : 'VM is still'} running. Its pods may still write to their volumes.`,
     remedy: remedyText(metal ? stopItsMachine(node) : STOP_ITS_VM),
   });
 }
@@ -71,18 +73,21 @@ function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Setti
     return blocker({
       ...about,
       found: `still terminating, with the finalizers ${finalizers.join(', ')}`,
+      message: `The drain of ${node} would never end, because the deleted pod ${fullName(pod)} is held by ${finalizers.length === 1 ? 'the finalizer' : 'the finalizers'} ${named(finalizers)}.`,
       remedy: `fix their operator. If it is gone: kubectl patch pod -n ${namespaceOf(pod)} ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
     });
   if (overdue > STOPPED_WITHIN)
     return blocker({
       ...about,
       found: `still terminating, although its grace period ended at ${deletionTimestamp}`,
+      message: `The drain of ${node} would never end, because the pod ${fullName(pod)} is still terminating. Its grace period ended at ${deletionTimestamp}.`,
       remedy: `if it no longer writes to a volume: ${deleteCommand(pod)} --force`,
     });
   if (-overdue <= drainTimeout * drainAttempts * 1000) return [];
   return warning({
     ...about,
     found: `it may run until ${deletionTimestamp}`,
+    message: `The drain of ${node} may time out, because the deleted pod ${fullName(pod)} may run until ${deletionTimestamp}.`,
     remedy: 'wait for it, or raise rollout.drainTimeout',
   });
 }
@@ -97,6 +102,7 @@ function returningWithVolume({ node, recreated, fits }: Drain, { claims }: Kuber
       object,
       expected: 'no pod that writes to a volume when its machine stops',
       found: `its pods return to ${node} despite the cordon, through nodeName or a toleration`,
+      message: `${object} would write to its volume while ${node} stops, because nodeName or a toleration lets its pods return despite the cordon.`,
       remedy:
         'use a nodeSelector instead of nodeName, and do not tolerate node.kubernetes.io/unschedulable; or scale it to 0 during the rollout',
     }),
@@ -113,6 +119,7 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
       object: workload,
       expected: 'a Ready pod on another node before its last one is evicted',
       found: listed(awaited.map(whyNotReady)),
+      message: `The drain of ${node} would not evict the last Ready pod of ${workload}, because no other one becomes Ready (${listed(awaited.map(whyNotReady))}).`,
       remedy: `fix that pod; or accept the downtime: ${howToAccept([subjectOf(workload)])}`,
     });
   });
@@ -136,6 +143,8 @@ function lostMajorities({ node, recreated, fits, emptied }: Drain, { pods }: Kub
       object,
       expected: 'a majority of its pods to stay Ready',
       found: `only ${left} of ${size} may stay Ready, because no other node can run ${listed(bound.map(fullName))}`,
+      message: `${object} may lose its quorum until ${node} is back. Only ${left} of its ${size} pods may stay Ready, because no other node can run ${named(bound.map(fullName))}.`,
+      advice: 'If it needs a quorum, spread its pods over more nodes.',
       remedy: `if it needs a quorum, it may be down until ${node} is back. To avoid that, spread its pods over more nodes`,
     });
   });
@@ -160,6 +169,7 @@ function leftoverAttachments(node: string, state: KubernetesState, now: number):
       object: `VolumeAttachment ${name}`,
       expected: `volume ${volume} to be detached, because the drain waits for that`,
       found: `Kubernetes will not detach it, because ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}`,
+      message: `The drain of ${node} would wait forever for the volume ${volume} to be detached. Its VolumeAttachment is a leftover: ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}.`,
       remedy: `delete the leftover: kubectl delete volumeattachment ${name}`,
     });
   });
@@ -177,6 +187,7 @@ function stuckVolumes(node: string, { attachments }: KubernetesState, now: numbe
       object: `VolumeAttachment ${name}`,
       expected: `volume ${spec.source?.persistentVolumeName ?? name} to be detached, because the drain waits for that`,
       found: error ?? `detaching since ${deletionTimestamp}`,
+      message: `The drain of ${node} would never end, because Kubernetes cannot detach the volume ${spec.source?.persistentVolumeName ?? name}${error === undefined ? `. It has tried since ${deletionTimestamp}.` : `: ${ended(error)}`}`,
       remedy: `fix its CSI driver. If the volume or the driver is gone: kubectl patch volumeattachment ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
     });
   });

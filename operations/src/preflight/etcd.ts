@@ -14,6 +14,7 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
 import { proxOps } from '../runtime/remedy.js';
+import { counted, ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('etcd');
 
@@ -37,8 +38,8 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
       view.members.length === 1
         ? 'it is the only control plane: add another one first'
         : 'restore the other members first';
-    const { expected, found, next: remedy = usual } = error;
-    return blocker({ node: name, object: 'etcd', expected, found, remedy });
+    const { expected, found, message, next: remedy = usual } = error;
+    return blocker({ node: name, object: 'etcd', expected, found, message, remedy });
   }
 }
 
@@ -50,6 +51,8 @@ function interruption({ name: node, keepsVm }: Change): Finding {
     effect: 'downtime',
     expected: 'another control plane that answers meanwhile',
     found: `${node} is the only one`,
+    message: `The Kubernetes API will be down until ${keepsVm ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
+    advice: '',
     remedy: `kubectl and controllers stop until ${until}; pods on other nodes keep running`,
   });
 }
@@ -66,10 +69,14 @@ export function majorityFindings(view: EtcdView, host: string, nodes: readonly s
       object: 'etcd',
       expected: `${needed} of its ${all.length} member(s) healthy on other hosts than ${host}`,
       found: `${healthy.length}, so Kubernetes would stop`,
+      message: `Kubernetes would stop while ${host} is down. etcd needs ${needed} of its ${counted(all.length, 'member')}, and the other hosts have ${counted(healthy.length, 'healthy one')}.`,
       remedy:
         staying.length >= needed
           ? 'fix the other control planes first'
           : 'stop the whole cluster instead: npx prox-ops shutdown, and afterwards npx prox-ops start',
+      ...(staying.length < needed && {
+        advice: `Stop the whole cluster instead: ${proxOps('shutdown')}\nAfterwards, start it again: ${proxOps('start')}`,
+      }),
     }),
   ];
 }
@@ -102,14 +109,35 @@ export function memberFindings(
   ]);
   const silent = controlPlanes
     .filter((address) => !excused.includes(address) && !absentAt.includes(address))
-    .flatMap((address) => view.troubles.filter((trouble) => trouble.startsWith(`${address}: `)))
-    .map((trouble) => `no etcd member answers at ${trouble}`);
-  return [...unhealthyMembers(view, own), ...silent].map((found) =>
+    .flatMap((address) =>
+      view.troubles.filter((one) => one.startsWith(`${address}: `)).map((trouble) => ({ address, trouble })),
+    );
+  const unhealthy = view.members.flatMap((member) =>
+    unhealthyMembers({ ...view, members: [member] }, own).map((found) => {
+      const { trouble } = silent.find(({ address }) => memberAt(view, address) === member) ?? {};
+      return {
+        found,
+        trouble,
+        name: member.hostname,
+        why: trouble === undefined ? found : `${found}: it does not answer at ${trouble}`,
+      };
+    }),
+  );
+  // A member that does not answer has both findings. With one message, they are shown once.
+  const unanswered = silent.map(({ trouble }) => ({
+    name: '',
+    why: `etcd does not answer at ${trouble}`,
+    ...unhealthy.find((one) => one.trouble === trouble),
+    found: `no etcd member answers at ${trouble}`,
+  }));
+  return [...unhealthy, ...unanswered].map(({ found, name, why }) =>
     blocker({
       object: 'etcd',
       expected: 'all other members healthy voters before a node is drained',
       found,
+      message: `No node is drained while ${ended(why)}`,
       remedy: `fix that control plane, or replace it first: ${proxOps('roll --replace NODE')}`,
+      advice: `Fix that control plane, or replace it first: ${proxOps(`roll --replace ${name || 'NODE'}`)}`,
     }),
   );
 }

@@ -6,10 +6,10 @@ import { realProcesses, type Processes } from '../runtime/processes.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
-import { findingsAbout, type Finding } from '../runtime/finding.js';
+import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
 import { isHeld, leaseFindings } from './lease.js';
 import { drainOf, movingPods, podFindings } from './pods.js';
-import { podWarnings } from './podWarnings.js';
+import { podWarnings, workloadsDown } from './podWarnings.js';
 import { earlierNodeFindings, returnFindings } from './returnWaits.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { proxmoxFindings } from './proxmox.js';
@@ -31,6 +31,8 @@ import { temporaryHost } from './etcdSpare.js';
 import { realPorts } from '../step/step.js';
 import type { Replicas } from '../storage/backend.js';
 import { versionFindings } from './versions.js';
+import { proxOps } from '../runtime/remedy.js';
+import { ended, named } from '../runtime/words.js';
 
 const { blocker } = findingsAbout('reachability');
 
@@ -155,7 +157,9 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
       drains.map(({ drain }) => drain),
       state,
     ),
-    ...drains.flatMap(({ change, drain }) => nodeStorageFindings(change, snapshot, request, movingPods(drain))),
+    ...drains.flatMap(({ change, drain }) =>
+      nodeStorageFindings(change, snapshot, request, movingPods(drain), workloadsDown(drain)),
+    ),
   ];
 }
 
@@ -175,7 +179,8 @@ function moving(changes: NodeChange[]): NodeChange[] {
 export function asWarning(finding: Finding): Finding {
   if (finding.severity === 'warning') return finding;
   const remedy = `${finding.remedy}; the replacement in progress may cause it, and each replacement checks it again`;
-  return { ...finding, severity: 'warning', remedy };
+  const advice = `${adviceOf(finding)}\nThe node in progress may be the cause, so this does not block yet. It is checked again before the next node.`;
+  return { ...finding, severity: 'warning', remedy, advice: advice.trimStart() };
 }
 
 /** A node that is already out of service must return, so problems of its drain do not block it. */
@@ -189,25 +194,43 @@ function resumed(changes: NodeChange[], inProgress: string[]): NodeChange[] {
 }
 
 export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
-  const systems = {
-    'the Kubernetes API': kubernetes,
-    etcd,
-    'the Proxmox API': proxmox,
-    ...(linstor && { "LINSTOR's controller": linstor }),
-  };
-  return Object.entries(systems).flatMap(([object, read]) =>
-    'trouble' in read
-      ? [
-          blocker({
-            object,
-            expected: 'an answer. Without one, the rollout is not safe',
-            found: read.trouble,
-            remedy: read.trouble.includes(': 401 ')
-              ? 'correct its credentials, then run npx prox-ops plan again'
-              : 'make it reachable from this machine, then run npx prox-ops plan again',
-          }),
-        ]
-      : [],
+  const silent = (object: string, read: Read<unknown> | undefined): Silent[] =>
+    read && 'trouble' in read ? [{ object, trouble: read.trouble }] : [];
+  const [api, members] = [silent('the Kubernetes API', kubernetes), silent('etcd', etcd)];
+  const controller = silent("LINSTOR's controller", linstor);
+  // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
+  const ofCluster = api.length > 0 ? [[...api, ...members, ...controller]] : [members, controller];
+  return [
+    ...ofCluster.flatMap((systems) => withoutAnswer(systems, api.length > 0 && members.length > 0)),
+    ...withoutAnswer(silent('the Proxmox API', proxmox), false),
+  ];
+}
+
+interface Silent {
+  object: string;
+  trouble: string;
+}
+
+/** One finding for each system, all with the same message. */
+function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
+  const [first, ...others] = systems;
+  if (!first) return [];
+  const isRefused = ({ trouble }: Silent): boolean => trouble.includes(': 401 ');
+  const name = first.object.replace(/^the/, 'The');
+  const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
+  const message = `${name} ${isRefused(first) ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
+  const reach = mayBeOff
+    ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
+    : 'Make it reachable from this machine, and try again.';
+  return systems.map((system) =>
+    blocker({
+      object: system.object,
+      expected: 'an answer. Without one, the rollout is not safe',
+      found: system.trouble,
+      message,
+      remedy: `${isRefused(system) ? 'correct its credentials' : 'make it reachable from this machine'}, then run npx prox-ops plan again`,
+      advice: isRefused(first) ? 'Correct the credentials, and try again.' : reach,
+    }),
   );
 }
 

@@ -9,9 +9,20 @@ export function healthFindings(health: HealthReport, first?: string): Finding[] 
   const ignored = 'ignored by the health checks after each replacement; fix it first if they should include it';
   const usual = 'fix it first. Details: npx prox-ops health';
   return [
-    ...blockingFailures(health, first).map((failure) => blocker({ ...failure, remedy: failure.remedy || usual })),
+    ...blockingFailures(health, first).map((failure) =>
+      blocker({
+        ...failure,
+        message: `No node is drained while the health check '${failure.object}' fails. ${failure.message}`,
+        remedy: failure.remedy || usual,
+      }),
+    ),
     ...ignoredFailures(health).map((failure) =>
-      warning({ ...failure, message: `This health check already fails: ${failure.found}`, remedy: ignored }),
+      warning({
+        ...failure,
+        message: `The health check '${failure.object}' already fails, so the rollout will ignore this problem. ${failure.message}`,
+        remedy: ignored,
+        advice: 'Fix it first if the health checks should cover it.',
+      }),
     ),
   ];
 }

@@ -2,7 +2,7 @@ import { holds, type Pod } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
-import { describeCopy } from '../storage/guard.js';
+import { describeCopy, copyName } from '../storage/guard.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { cephConflict } from './batchWorkloads.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
@@ -12,10 +12,10 @@ import { majorityFindings } from './etcd.js';
 import { distinct, findingsAbout, type Finding } from '../runtime/finding.js';
 import { unreachable } from './findProblems.js';
 import { leaseFindings } from './lease.js';
-import { directoriesOn, separatedFrom } from './nodeStorage.js';
+import { directoriesOn, separatedFrom, isReportedDown } from './nodeStorage.js';
 import { ownCheckFindings } from './ownChecks.js';
 import { crowding, drainOf, movingPods, podFindings, type Drain } from './pods.js';
-import { podWarnings } from './podWarnings.js';
+import { podWarnings, workloadsDown } from './podWarnings.js';
 import { preconditions } from './preconditions.js';
 import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
@@ -120,6 +120,8 @@ function misplaced(nodes: NodeTarget[], host: string): Finding[] {
         object: `VM ${vmId}`,
         expected: `it on ${planned}, as in the stack file`,
         found: `it on ${host}`,
+        message: `${host} cannot be drained, because it has VM ${vmId} of ${name}, which the stack file puts on ${planned}.`,
+        advice: `Move the VM back to ${planned} in Proxmox.`,
         remedy: `move it back to ${planned} in Proxmox`,
       }),
     );
@@ -132,19 +134,28 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
   const expected = 'to be available while the host is away';
   const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, { paths: [] });
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others }).map(
-    ({ object, found, remedy, temporary }) =>
+    ({ object, found, message, remedy, temporary }) =>
       temporary
-        ? warning({ node, object, expected, found, remedy: 'nothing to do: the drain waits for it' })
-        : blocker({ node, object, expected, found, remedy }),
+        ? warning({ node, object, expected, found, message, remedy: 'nothing to do: the drain waits for it' })
+        : blocker({ node, object, expected, found, message, remedy }),
   );
   const directories = directoriesOn(node, systems);
   const last = systems.flatMap((system) => system.lastCopies(node, others));
+  const down = workloadsDown(drain);
   const waiting = last.flatMap((copy) => {
     const isNeeded = copy.remote === true || (directories.has(copy.name) && copy.dispensable === undefined);
     const separated = isNeeded ? separatedFrom(copy, node, movingPods(drain)) : [];
     if (separated.length > 0 || copy.dispensable !== undefined) return separated;
-    const remedy = 'its data stays on the host, and its workload waits until the host is back';
-    return warning({ node, object: describeCopy(copy), expected, found: 'no other host has a copy', remedy });
+    if (isReportedDown(copy, down)) return [];
+    return warning({
+      node,
+      object: describeCopy(copy),
+      expected,
+      found: 'no other host has a copy',
+      message: `${copyName(copy)} will be unavailable until the host is back, because no other host has a copy. Its data is kept.`,
+      remedy: 'its data stays on the host, and its workload waits until the host is back',
+      advice: '',
+    });
   });
   return [...obstacles, ...waiting];
 }
@@ -175,10 +186,11 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
   const ceph = cephConflict(drains, scene);
   const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: npx prox-ops shutdown';
   const expected = 'its daemons on only one node of the host';
+  const message = `${host} cannot be drained, because ${ceph}.`;
   return [
     ...each,
     ...together,
-    ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, remedy })]),
+    ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, message, remedy })]),
     ...podWarnings(drains),
     ...announcedAddressFindings(drains, state),
   ];

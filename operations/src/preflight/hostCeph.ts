@@ -7,6 +7,7 @@ import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.
 import { proxOps } from '../runtime/remedy.js';
 import type { Step } from '../step/step.js';
 import { INCOMPLETE, isAcceptable, isHarmless, isRecovery } from '../storage/rookCeph/health.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -121,7 +122,7 @@ function unread({ reason, isDenied }: NonNullable<HostCeph['unread']>, refusal: 
     return [warning({ ...about, message, remedy: 'check it with ceph status, or give the token Sys.Audit on /' })];
   }
   if (settings.acceptedCephWarnings?.includes(NO_STATUS)) return [];
-  const message = `${refusal}, because Ceph does not report its status: ${reason}`;
+  const message = `${refusal}, because Ceph does not report its status: ${ended(reason)}`;
   return [blocker({ ...about, message, remedy: `repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}` })];
 }
 
@@ -135,7 +136,16 @@ function onlyWarn(checks: CephCheck[]): Finding[] {
   if (checks.length === 0) return [];
   const found = listed(checks.map(inWords));
   const message = `Ceph has warnings, but its disks stay usable: ${found}.`;
-  return [warning({ object: OBJECT, expected: 'HEALTH_OK', found, message, remedy: 'ceph health detail shows why' })];
+  return [
+    warning({
+      object: OBJECT,
+      expected: 'HEALTH_OK',
+      found,
+      message,
+      remedy: 'ceph health detail shows why',
+      advice: 'To see why, run on a Proxmox host: ceph health detail',
+    }),
+  ];
 }
 
 function withoutNoout(host: string): Finding {
@@ -144,6 +154,7 @@ function withoutNoout(host: string): Finding {
     expected: 'the flag noout',
     found: 'it is not set',
     message: `If ${host} is down for more than ten minutes, Ceph copies its data to the other hosts.`,
+    advice: 'To prevent that, run before the reboot: ceph osd set noout\nAfterwards, run: ceph osd unset noout',
     remedy: 'to prevent that, run ceph osd set noout before you reboot it, and ceph osd unset noout afterwards',
   });
 }

@@ -5,6 +5,7 @@ import { kindOf } from '../vmOptions/optionTable.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
 import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
 import type { NodeChange } from './request.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -62,6 +63,8 @@ function missingMappings(
         ...about,
         expected: `a device on ${host}`,
         found: mappings.has(name) ? `devices only on ${mappings.get(name)?.join(', ')}` : 'no such mapping',
+        message: `The VM of ${node} could not start, because ${mappings.has(name) ? `the ${about.object} has no device on ${host}` : `Proxmox has no ${about.object}`}.`,
+        advice: `Create the mapping for ${host} in Proxmox (Datacenter, Resource Mappings).`,
         remedy: 'create the mapping first (Datacenter, Resource Mappings), or the new VM cannot start',
       });
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
@@ -71,6 +74,7 @@ function missingMappings(
       ...about,
       expected: `its device on ${host}, because Proxmox does not start the VM of ${node} without it`,
       found,
+      message: `Once the VM of ${node} is off, Proxmox cannot start it again, because the device of the ${about.object} is not usable on ${host}: ${ended(found)}`,
       remedy: `connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file`,
     });
   });
@@ -84,6 +88,8 @@ function missingPool({ pools }: ProxmoxSite, { name: node, pool }: VmDevices): F
       object: `pool ${pool}`,
       expected: 'a pool that exists and that the API token may see',
       found: pools.length === 0 ? 'none' : `only ${pools.join(', ')}`,
+      message: `The VM of ${node} could not be created, because the pool ${pool} does not exist, or the API token may not see it.`,
+      advice: `Create it on a Proxmox host: pveum pool add ${pool}`,
       remedy: `on a Proxmox host: pveum pool add ${pool}`,
     }),
   ];
@@ -99,6 +105,7 @@ function smallBridges({ hosts }: ProxmoxSite, { name: node, host, mtus = [] }: V
         object: `bridge ${bridge} on ${host}`,
         expected: `an MTU of at least ${mtu}, or the new VM cannot start`,
         found: String(known[bridge]),
+        message: `The new VM of ${node} could not start, because it needs an MTU of ${mtu}, and the bridge ${bridge} on ${host} has ${known[bridge]}.`,
         remedy: 'set the MTU of the bridge in Proxmox (System, Network), or a smaller one in the stack file',
       }),
     );

@@ -2,8 +2,9 @@ import type { Settings } from '../runtime/contract.js';
 import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';
-import { describeCopy } from '../storage/guard.js';
-import { findingsAbout, type Finding } from '../runtime/finding.js';
+import { describeCopy, copyName } from '../storage/guard.js';
+import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
+import { ended, named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -34,14 +35,32 @@ export function lossFindings(
   return [
     ...refused.map((copy) => {
       const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
-      return blocker({ node, expected, remedy, effect, ...about(copy) });
+      const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
+      const message = `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`;
+      return blocker({ node, expected, message, remedy, effect, ...about(copy) });
     }),
     ...[...accepted].map(([remedy, copies]) => {
       const all = {
         object: `${copies.length} volumes`,
         found: `no other copy is known of ${copies.map(({ name }) => name).join(', ')}`,
       };
-      return warning({ node, expected, remedy, effect, ...(copies.length === 1 ? about(copies[0]) : all) });
+      const names = `The ${copies.length} volumes ${named(
+        copies.map(({ name }) => name),
+        Infinity,
+      )}`;
+      const what = copies.length === 1 ? copyName(copies[0]) : names;
+      const isSure = copies.every((copy) => copy.place !== 'unknown' && !(isSilent && mayBeOnDataDisk(copy)));
+      const message = `${what} ${isSure ? 'will' : 'may'} be deleted with the VM of ${node}, and no other copy is known.`;
+      const advice = adviceOf({ remedy: remedy.replace(/^accepted/, 'this is accepted') });
+      return warning({
+        node,
+        expected,
+        message,
+        remedy,
+        advice,
+        effect,
+        ...(copies.length === 1 ? about(copies[0]) : all),
+      });
     }),
   ];
 }

@@ -7,8 +7,10 @@ import { deviceId, devicesIn, type Difference, vmDifferences } from '../vmOption
 import { liveOptions } from '../vmOptions/vmOptions.js';
 import { isAccepted, subjectOn } from '../workloads/accepted.js';
 import { devicesOf } from '../workloads/served.js';
-import type { Finding } from '../runtime/finding.js';
+import { type Finding, adviceOf, findingsAbout } from '../runtime/finding.js';
 import { howToAccept } from '../runtime/remedy.js';
+
+const { blocker, warning } = findingsAbout('node');
 
 /** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
 export function lostSettingFindings(
@@ -28,13 +30,16 @@ export function lostSettingFindings(
       object: setting,
       expected: 'the node to keep it',
       found: `${live} on the machine, and ${next ?? 'none'} in the stack file`,
+      message: `${node} would lose its setting ${setting}, because the machine has ${live}, and the stack file ${next === undefined ? 'does not have it' : `has ${next}`}.`,
     };
     const subjects = [setting.replaceAll(/[^\w./-]/g, '-'), ...resources].map((name) => subjectOn(node, name));
     if (isAccepted(subjects[0], settings))
-      return [{ ...details, severity: 'warning', remedy: 'nothing to do: rollout.acceptMissing lets it go' }];
+      return [warning({ ...details, remedy: 'nothing to do: rollout.acceptMissing lets it go' })];
     const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
-    return [{ ...details, severity: 'blocker', remedy: `${keep}. To let it go: ${howToAccept(subjects)}${only}` }];
+    const accept = howToAccept(subjects);
+    const advice = `${adviceOf({ remedy: keep })}\nTo let it go${only}: ${accept}`;
+    return [blocker({ ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice })];
   });
 }
 
@@ -55,8 +60,9 @@ export async function refuseLostDevices({ session, node, settings, ctx, report }
     }));
   for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
     const found = `${lost.object}: ${lost.found}`;
+    const { message = found, remedy } = lost;
     if (lost.severity === 'blocker')
-      throw new PreconditionFailed('only devices that the next VM gets, too', found, lost.remedy);
+      throw new PreconditionFailed({ message, expected: 'only devices that the next VM gets, too', found, remedy });
     report(`the next VM lacks ${found}`);
   }
 }

@@ -5,7 +5,7 @@ import { isAccepted } from '../storage/acceptance.js';
 import type { Departure, Earlier, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
-import { describeCopy } from '../storage/guard.js';
+import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
 import { distinct, findingsAbout, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
@@ -14,6 +14,7 @@ import type { NodeChange, PreflightRequest } from './request.js';
 import type { Snapshot } from './snapshot.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
+import { ended, named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -88,12 +89,14 @@ export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot
 /**
  * Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too.
  * @param moving pods that start on other nodes while this one is away
+ * @param down workloads whose downtime has its own warning
  */
 export function nodeStorageFindings(
   change: NodeChange,
   snapshot: Snapshot,
   { settings, changes }: Pick<PreflightRequest, 'settings' | 'changes'>,
   moving: readonly Pod[],
+  down: ReadonlySet<string>,
 ): Finding[] {
   const { name: node, keepsVm, keepsDataDisk } = change;
   const systems = systemsOf(snapshot);
@@ -122,16 +125,21 @@ export function nodeStorageFindings(
     ...systems
       .flatMap((system) => system.notices?.(node, departure) ?? [])
       .filter((notice) => !obstacles.some(({ found }) => found === notice.found))
-      .map(({ object, expected, found, remedy }) => warning({ node, object, expected, found, remedy })),
-    ...obstacles.map(({ object, found, remedy, temporary }) =>
+      .map(({ object, expected, found, message, remedy, advice }) =>
+        warning({ node, object, expected, found, message, remedy, ...(advice !== undefined && { advice }) }),
+      ),
+    ...obstacles.map(({ object, found, message, remedy, advice, temporary }) =>
       (temporary ? warning : blocker)({
         ...unavailable(node, object),
         found,
+        message,
         remedy: temporary ? `nothing to do: the rollout waits for it` : remedy,
+        ...(advice !== undefined && { advice }),
       }),
     ),
     ...separated,
     ...waiting
+      .filter((copy) => !isReportedDown(copy, down))
       .filter(
         (copy) =>
           ![...obstacles, ...separated].some(({ object }) => [copy.object, describeCopy(copy)].includes(object)),
@@ -141,12 +149,19 @@ export function nodeStorageFindings(
           ...unavailable(node, describeCopy(copy)),
           effect: 'downtime',
           found: copy.why,
+          message: `${copyName(copy)} will be unavailable until ${node} is back, because ${ended(copy.why)} Its data stays on the data disk.`,
+          advice: '',
           remedy: 'its data stays on the data disk, and its workload waits until the node is back',
         }),
       ),
   ];
   const volumes = keepsDataDisk && !keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
   return [...unopenableVolumes(node, volumes), ...findings.map((one) => afterBrokenNode(one, before[0], snapshot))];
+}
+
+/** That a volume is unavailable is no news if all of its workloads are known to be down. */
+export function isReportedDown({ usedBy }: LastCopy, down: ReadonlySet<string>): boolean {
+  return usedBy.length > 0 && usedBy.every((workload) => down.has(workload));
 }
 
 /** Volumes that no system replicates, and that a pod on another node would find empty. */
@@ -196,10 +211,8 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kube
   const nodes = 'value' in kubernetes ? kubernetes.value.nodes : [];
   const broken = nodes.find((node) => node.metadata.name === first?.name && !holds(node, 'Ready'))?.metadata.name;
   if (broken === undefined || finding.severity !== 'blocker') return finding;
-  return {
-    ...finding,
-    remedy: `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}`)}`,
-  };
+  const remedy = `${broken} is not Ready, which may be the cause. Replace only that node first: ${proxOps(`roll --nodes ${broken}`)}`;
+  return { ...finding, remedy, advice: remedy };
 }
 
 function unavailable(node: string, object: string): Pick<Finding, 'node' | 'object' | 'expected'> {
@@ -224,7 +237,7 @@ export function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]
     blocker({
       ...unavailable(node, describeCopy(copy)),
       found,
-      message: `The workload would be without this volume: ${found}.`,
+      message: `${named(pods)} would run without the volume ${copy.name}, because the drain moves the workload to another node, and only ${node} has the data.`,
       remedy: `give it a copy on another node; or stop its workload during the rollout, or bind it to ${node} (nodeSelector)`,
     }),
   ];

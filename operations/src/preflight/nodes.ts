@@ -7,6 +7,7 @@ import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { Change } from './change.js';
 import type { Settings } from '../runtime/contract.js';
 import { proxOps } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -76,7 +77,7 @@ function notReady(
     object: `node ${name}`,
     expected: 'all other nodes Ready and without pressure before a node is drained',
     found,
-    message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${found}`,
+    message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`,
     // prox-ops itself stops the VM of a node that it replaces.
     remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox; if that does not help, ${repair}` : repair,
   });
@@ -90,6 +91,8 @@ function cordons(node: Node, changes: Change[]): Found {
     return (blocksRollout(name, changes) ? blocker : warning)({
       ...about,
       found: 'still cordoned by prox-ops',
+      message: `No other node is drained while ${name} is still ${isCordoned ? 'cordoned' : 'marked as cordoned'} by an earlier run of prox-ops.`,
+      ...(changes[0]?.name === name && isCordoned && { advice: 'This rollout continues with that node.' }),
       remedy:
         changes[0]?.name === name && isCordoned
           ? 'nothing: this rollout continues with it'
@@ -102,7 +105,8 @@ function cordons(node: Node, changes: Change[]): Found {
   return (changes.some((change) => change.name !== name) ? blocker : warning)({
     ...about,
     found: 'not cordoned by prox-ops',
-    message: `No other node is drained while ${name} is cordoned. It was not cordoned by prox-ops.`,
+    message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
+    advice: `When it may run pods again: kubectl uncordon ${name}`,
     remedy: `prox-ops does not uncordon it. When it may run pods again: kubectl uncordon ${name}`,
   });
 }

@@ -3,6 +3,7 @@ import { isBroken } from '../cluster/nodes.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
 import type { Change } from './change.js';
 import type { Snapshot } from './snapshot.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('health');
 
@@ -14,13 +15,17 @@ export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: r
   return ownChecks.checks.flatMap(({ id, describe: expected, result }) => {
     const about = { object: `rollout.${id}`, expected };
     if (result.outcome === 'pass') return [];
-    if (result.outcome === 'skipped') return warning({ ...about, found: result.why, remedy: 'the rollout runs it' });
+    if (result.outcome === 'skipped')
+      return warning({
+        ...about,
+        found: result.why,
+        message: `Your check ${about.object} (${expected}) did not run, because ${result.why}.`,
+        remedy: 'the rollout runs it',
+      });
     const { found } = result;
-    if (!isRepair) return blocker({ ...about, found, remedy: FIX_OWN_CHECK });
-    return warning({
-      ...about,
-      found,
-      remedy: `${first} is not healthy, which may be the cause. It must pass when ${first} is back`,
-    });
+    const message = `Your check ${about.object} (${expected}) fails. ${result.message ?? ended(found)}`;
+    if (!isRepair) return blocker({ ...about, found, message, remedy: FIX_OWN_CHECK });
+    const remedy = `${first} is not healthy, which may be the cause. It must pass when ${first} is back`;
+    return warning({ ...about, found, message, remedy, advice: `${remedy}.` });
   });
 }

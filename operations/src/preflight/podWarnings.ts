@@ -3,25 +3,15 @@ import { isServing } from '../clients/podLife.js';
 import { listed } from '../runtime/errors.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Finding } from '../runtime/finding.js';
-import type { Drain } from './pods.js';
+import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
+import { type Drain, whyPending } from './pods.js';
+import { named } from '../runtime/words.js';
 
 const { warning } = findingsAbout('scheduling');
 
 /** Words in the name of an emptyDir, or in the path at which it is mounted. */
 const SCRATCH = /\b(tmp|temp|scratch|cache|run|shm|sockets?|logs?|certs?|tls|bin|plugins?)\b/;
 const DATA = /data\b|\b(db|database|storage|wal|uploads?)\b|\/var\/lib\//;
-
-const RETURNING: Text = {
-  expected: 'pods that stay off a cordoned node',
-  found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
-  remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
-};
-const NOT_EVALUATED: Text = {
-  expected: 'pods placed by the default scheduler, without dynamic resource claims',
-  found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
-  remedy: 'check yourself whether they can run on other nodes',
-};
 
 /** What the drains cost, once for each workload, with lost data first. */
 export function podWarnings(drains: Drain[]): Finding[] {
@@ -31,16 +21,14 @@ export function podWarnings(drains: Drain[]): Finding[] {
   const withData = each((pod) => emptyDirsOf(pod).includes('data'));
   const unclear = each((pod) => emptyDirsOf(pod).includes('unknown') && !emptyDirsOf(pod).includes('data'));
   const unmanaged = evicted.filter((pod) => !ownerOf(pod));
-  const down = new Set(drains.flatMap(downDuring));
+  const down = new Map(drains.flatMap((drain) => downDuring(drain).map((pod) => [pod, drain] as const)));
   return merged([
     ...withData.map(lostData),
     ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
     ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
-    ...each((pod) => down.has(pod)).map((pods) => pending(pods, pods.map((pod) => fits.get(pod)?.why)[0] ?? '')),
-    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map((pods) =>
-      warningAbout(pods, RETURNING),
-    ),
-    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map((pods) => warningAbout(pods, NOT_EVALUATED)),
+    ...each((pod) => down.has(pod)).map((pods) => pending(pods, down.get(pods[0]!)!)),
+    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map(returning),
+    ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
   ]);
 }
 
@@ -48,6 +36,14 @@ export function podWarnings(drains: Drain[]): Finding[] {
 function downDuring({ recreated, fits, emptied }: Drain): Pod[] {
   const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
   return recreated.filter((pod) => fits.get(pod)?.nodes.length === 0 && !available.has(workloadOf(pod)));
+}
+
+export function workloadsDown(drain: Drain): Set<string> {
+  return new Set(
+    downDuring(drain)
+      .filter((pod) => !isStorageDaemon(pod))
+      .map(workloadOf),
+  );
 }
 
 function merged(warnings: Finding[]): Finding[] {
@@ -58,7 +54,9 @@ function merged(warnings: Finding[]): Finding[] {
       ...first,
       expected: `${first.expected}, and ${next.expected}`,
       found: `${first.found}; ${next.found}`,
+      message: `${first.message} ${next.message}`,
       remedy: `${first.remedy}; ${next.remedy}`,
+      advice: `${adviceOf(first)} ${adviceOf(next)}`.trim(),
     };
     if (!next.effect) delete both?.effect;
     byObject.set(next.object, both ?? next);
@@ -103,7 +101,11 @@ function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 
-type Text = Pick<Finding, 'expected' | 'found' | 'remedy'> & Partial<Pick<Finding, 'topic' | 'object' | 'effect'>>;
+type Text = Partial<Finding> & Required<Pick<Finding, 'expected' | 'found' | 'message' | 'remedy'>>;
+
+function nameOf(pods: Pod[]): string {
+  return [...byWorkload(pods).keys()].join();
+}
 
 function warningAbout(pods: Pod[], text: Text): Finding {
   return warning({ ...about(pods), ...text });
@@ -115,6 +117,7 @@ function lostData(pods: Pod[]): Finding {
     effect: 'data loss',
     expected: 'its data on a PersistentVolume',
     found: `an emptyDir, whose data is deleted (deleteEmptyDirData): ${listed(pods.map(fullName))}`,
+    message: `The drain deletes the emptyDir volumes of ${nameOf(pods)}, and they seem to hold data.`,
     remedy: 'if you need the data, copy it or give the workload a volume first',
   });
 }
@@ -127,26 +130,55 @@ function lostFiles(groups: Pod[][]): Finding {
     effect: 'data loss',
     expected: 'only temporary files in them',
     found: `their data is deleted (deleteEmptyDirData): ${groups.map((pods) => about(pods).object).join('; ')}`,
+    message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(nameOf), Infinity)}.`,
+    advice: 'That is harmless if the files are temporary.',
     remedy: 'nothing to do if the data is temporary',
   });
 }
 
 function notRecreated(pods: Pod[]): Finding {
+  const names = named(pods.map(fullName), Infinity);
+  const isOne = pods.length === 1;
   return warningAbout(pods, {
     topic: 'pod',
     object: 'unmanaged pods',
     expected: 'no pod lost',
     found: `evicted, and no controller recreates them (evictUnmanagedPods): ${pods.map(fullName).join('; ')}`,
+    message: isOne
+      ? `The pod ${names} has no controller, so it will not come back after the drain.`
+      : `The pods ${names} have no controller, so they will not come back after the drain.`,
+    advice: `Recreate ${isOne ? 'it' : 'them'} afterwards.`,
     remedy: 'recreate them manually',
   });
 }
 
-function pending(pods: Pod[], why: string): Finding {
+function pending(pods: Pod[], drain: Drain): Finding {
+  const node = about(pods).node ?? 'its node';
   return warningAbout(pods, {
     effect: 'downtime',
     expected: 'another node that can run it',
-    found: why,
-    remedy: `it stays Pending until ${about(pods).node ?? 'its node'} is back`,
+    found: drain.fits.get(pods[0]!)?.why ?? '',
+    message: `${nameOf(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
+    remedy: `it stays Pending until ${node} is back`,
+    advice: '',
+  });
+}
+
+function returning(pods: Pod[]): Finding {
+  return warningAbout(pods, {
+    expected: 'pods that stay off a cordoned node',
+    found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
+    message: `${nameOf(pods)} may be stopped with its machine, because nodeName or a toleration lets its pods return during the drain.`,
+    remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
+  });
+}
+
+function notEvaluated(pods: Pod[]): Finding {
+  return warningAbout(pods, {
+    expected: 'pods placed by the default scheduler, without dynamic resource claims',
+    found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
+    message: `${nameOf(pods)} may be down while its node is away. Its pods use another scheduler or resource claims, which prox-ops cannot evaluate.`,
+    remedy: 'check yourself whether they can run on other nodes',
   });
 }
 

@@ -14,12 +14,16 @@ import { namespaceOf, type Scene } from '../scheduler/scene.js';
 import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
 import { listed } from '../runtime/errors.js';
+import { whyNowhereElse } from '../scheduler/causes.js';
+import { named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('scheduling');
 
 /** What the drain of a node does to its pods. */
 export interface Drain {
   node: string;
+  /** All nodes that are away at the same time. */
+  together: string[];
   pods: Pod[];
   evict: Pod[];
   /** Pods that are deleted already, and that the drain waits for. */
@@ -58,7 +62,16 @@ export function drainOf(
     sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node
       ? { nodes: [node], why: '' }
       : fitOf(pod, emptied);
-  return { node, pods, evict, terminating, recreated, fits: new Map(recreated.map((pod) => [pod, fit(pod)])), emptied };
+  return {
+    node,
+    together,
+    pods,
+    evict,
+    terminating,
+    recreated,
+    fits: new Map(recreated.map((pod) => [pod, fit(pod)])),
+    emptied,
+  };
 }
 
 /** Pods that start on other nodes while this one is away. */
@@ -66,13 +79,19 @@ export function movingPods({ node, recreated, fits }: Drain): Pod[] {
   return recreated.filter((pod) => fits.get(pod)?.nodes.some((other) => other !== node));
 }
 
+/** Why no other node can run these pods of one workload, to follow "because". */
+export function whyPending([pod]: Pod[], { emptied, together }: Drain): string {
+  return pod ? whyNowhereElse(pod, emptied, together) : '';
+}
+
 /** Problems of the drain: pods that must not be evicted, budgets, and pods that cannot run on other nodes. */
 export function podFindings(
-  { node, pods, evict, recreated, fits, emptied }: Drain,
+  drain: Drain,
   state: KubernetesState,
   { changes, settings, linstorController }: PreflightRequest,
   now: number,
 ): Finding[] {
+  const { node, pods, evict, recreated, fits, emptied } = drain;
   const unplaceable = recreated.filter((pod) => fits.get(pod)?.nodes.length === 0);
   const own = emptied.node(node);
   const first = emptied.node(changes[0]?.name);
@@ -82,7 +101,7 @@ export function podFindings(
     refusedPods(node, pods, settings),
     // Kubernetes deletes the pods of a machine that is off, whatever their budgets allow.
     own && isSilent(own) ? [] : budgetFindings({ node, evict, unplaceable, repaired }, state, settings, now),
-    unplaceable.flatMap((pod) => pendingController(node, pod, fits.get(pod)?.why ?? '', linstorController)),
+    unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController)),
     crowding(node, movable, emptied),
   ].flat();
 }
@@ -96,32 +115,36 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
   return pods.flatMap((pod) => {
     const verdict = judgePod(pod, settings);
     if (verdict.kind !== 'refuse') return [];
+    const [cause, setting] =
+      ownerOf(pod) || settings.evictUnmanagedPods
+        ? ['the data in its emptyDir volume would be lost', 'deleteEmptyDirData']
+        : ['no controller would recreate it', 'evictUnmanagedPods'];
+    const giveUp = ownerOf(pod)
+      ? `kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`
+      : deleteCommand(pod);
     return blocker({
       topic: 'pod',
       node,
       object: `pod ${fullName(pod)}`,
       expected: 'a pod that a drain may evict',
       found: verdict.why,
-      message: `The drain stops at this pod, because ${verdict.why}.`,
-      remedy: `that setting applies to all pods. To give up only this one: ${ownerOf(pod) ? `kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}` : deleteCommand(pod)}`,
+      message: `The drain of ${node} would stop at the pod ${fullName(pod)}, because ${cause}.`,
+      remedy: `that setting applies to all pods. To give up only this one: ${giveUp}`,
+      advice: `To give up only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`,
     });
   });
 }
 
 /** Other pods can wait until their node is back. The LINSTOR controller must run: the evacuation needs it. */
-function pendingController(
-  node: string,
-  pod: Pod,
-  why: string,
-  controller: PreflightRequest['linstorController'],
-): Found {
+function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest['linstorController']): Found {
   if (namespaceOf(pod) !== controller?.namespace || !selects(selectorOf(controller.selector), pod.metadata.labels))
     return [];
   return blocker({
-    node,
+    node: drain.node,
     object: `pod ${fullName(pod)}`,
     expected: 'another node that can run it',
-    found: why,
+    found: drain.fits.get(pod)?.why ?? '',
+    message: `The LINSTOR controller ${fullName(pod)} would be down until ${drain.node} is back, because ${whyPending([pod], drain)}.`,
     remedy: 'allow the LINSTOR controller to run on another node: the evacuation needs it',
   });
 }
@@ -141,6 +164,8 @@ export function crowding(node: string, movable: Pod[], emptied: Scene): Found {
     object: `${movable.length} pods`,
     expected: 'room for all of them on the other nodes at once',
     found: `no room left for ${listed(left.map(fullName))} (an estimate: the scheduler may place them better)`,
+    message: `${named(left.map(fullName))} may stay Pending until ${node} is back, because the other nodes seem to have no room for all of its ${movable.length} pods.`,
+    advice: 'To avoid this, scale a workload down.',
     remedy: `these stay Pending until ${node} is back; to avoid this, scale a workload down`,
   });
 }

@@ -7,6 +7,7 @@ import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { PreparedTemplate, NodeChange } from './request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../runtime/remedy.js';
+import { named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
@@ -35,6 +36,8 @@ function quorum({ quorate }: ProxmoxSite): Found {
     object: 'the Proxmox cluster',
     expected: 'a quorum, because Proxmox refuses changes without one',
     found: 'not quorate',
+    message: 'Proxmox would refuse every change, because its cluster has no quorum.',
+    advice: 'Start the other hosts. To see which are missing, run on a host: pvecm status',
     remedy: 'pvecm status; start the other hosts',
   });
 }
@@ -48,6 +51,7 @@ function host({ hosts }: ProxmoxSite, change: NodeChange): Found {
     object: `host ${change.host}`,
     expected: 'online',
     found: known ? 'offline' : 'the Proxmox cluster has no such host',
+    message: `${change.name} cannot be changed, because its host ${change.host} ${known ? 'is offline' : 'is not in the Proxmox cluster'}.`,
     remedy: known
       ? `start the host, or choose other nodes with --nodes; if it never returns: ${DEAD_HOST}`
       : `give ${change.name} another host in the stack file`,
@@ -63,6 +67,7 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
       ...about,
       expected: 'an unused id',
       found: `used by ${guest.name || 'a guest'} on ${guest.host}`,
+      message: `${change.name} cannot be created, because its VM id ${change.vmId} belongs to ${guest.name === change.name ? 'a VM of that name' : guest.name || 'another guest'} on ${guest.host}.`,
       remedy:
         guest.name === change.name
           ? `the Pulumi state does not know this VM. Never delete it: restore a newer state, see ${LOST_STATE}`
@@ -78,8 +83,17 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
 function deletedMachine({ name, action, keepsVm }: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
   const details = { ...about, expected: `the VM of ${name}`, found: 'no VM with this id' } as const;
   return keepsVm
-    ? blocker({ ...details, remedy: `recreate the node: ${proxOps(`roll --replace ${name}`)}` })
-    : warning({ ...details, remedy: action === 'remove' ? 'nothing to do' : 'nothing to do: the node gets a new VM' });
+    ? blocker({
+        ...details,
+        message: `${name} cannot be changed in place, because its ${about.object} no longer exists.`,
+        remedy: `recreate the node: ${proxOps(`roll --replace ${name}`)}`,
+      })
+    : warning({
+        ...details,
+        message: `${about.object} of ${name} no longer exists. The rollout ${action === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`,
+        remedy: action === 'remove' ? 'nothing to do' : 'nothing to do: the node gets a new VM',
+        advice: '',
+      });
 }
 
 function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): Found {
@@ -88,6 +102,8 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       ...about,
       expected: `the VM of ${change.name}`,
       found: `${guest.name || 'a guest without a name'} on ${guest.host}${guest.template ? ', a template' : ''}`,
+      message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
+      advice: 'Find out why before you delete anything.',
       remedy: 'another machine has this id now: find out why before you delete anything',
     });
   if (change.vmHost !== undefined && guest.host !== change.vmHost)
@@ -95,6 +111,7 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       ...about,
       expected: `on host ${change.vmHost}`,
       found: `it was moved to ${guest.host}`,
+      message: `${change.name} cannot be changed, because its VM ${change.vmId} was moved from ${change.vmHost} to ${guest.host}.`,
       remedy: `migrate it back to ${change.vmHost} in Proxmox`,
     });
   if (guest.lock === undefined) return [];
@@ -103,12 +120,15 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       ...about,
       expected: 'a VM without a lock',
       found: 'a Proxmox backup has locked it',
+      message: `${change.name} will be drained later, because a Proxmox backup has locked its VM ${change.vmId}.`,
+      advice: `The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`,
       remedy: `nothing to do: the run waits up to ${LOCK_MINUTES} minutes for the backup before it drains ${change.name}`,
     });
   return blocker({
     ...about,
     expected: 'a VM without a lock',
     found: `lock ${guest.lock}`,
+    message: `${change.name} cannot be changed, because its VM ${change.vmId} has the lock '${guest.lock}' in Proxmox.`,
     remedy: `wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
   });
 }
@@ -150,6 +170,8 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
     found: guest
       ? `${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}`
       : 'nothing with this id',
+    message: `${change.name} cannot get a new VM, because its template ${wanted.name} is not on ${wanted.host}. ${guest ? `The id ${wanted.vmId} belongs to ${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}` : `Nothing has the id ${wanted.vmId}`}.`,
+    ...(!guest && { advice: `To recreate the template before any node is drained: ${proxOps('roll')}` }),
     remedy: !guest
       ? `${proxOps('roll')}, which recreates it before any node is drained`
       : guest.template && guest.name === wanted.name
@@ -170,6 +192,7 @@ function preparedTemplate(site: ProxmoxSite, wanted: PreparedTemplate): Finding[
     object: `template ${wanted.vmId}`,
     expected: `an unused id for ${wanted.name}`,
     found: `used by ${guest?.name || 'a guest'} on ${guest?.host}`,
+    message: `The template ${wanted.name} cannot be created, because its id ${wanted.vmId} belongs to ${guest?.name || 'a guest'} on ${guest?.host}.`,
     remedy: OTHER_TEMPLATE_IDS,
   });
   return [
@@ -193,6 +216,11 @@ function storage(
   if (!hosts.some((one) => one.name === onHost && one.online)) return [];
   const found = storages.find((one) => one.name === name && one.host === onHost);
   if (found?.available && canStore(found, content)) return [];
+  const why = !found
+    ? 'does not exist'
+    : found.available
+      ? `does not accept the content type '${content}'`
+      : 'is not available';
   return blocker({
     ...(node !== undefined && { node }),
     object: `storage ${name} on ${onHost}`,
@@ -200,6 +228,8 @@ function storage(
     found: found
       ? `${found.available ? 'available' : 'not available'}, for ${found.content.filter((one) => canStore(found, one)).join(', ') || 'reading only'}`
       : 'the host has no such storage',
+    message: `${node === undefined ? 'A template' : `The VM of ${node}`} cannot be created, because the storage ${name} on ${onHost} ${why}.`,
+    advice: `Correct the storage in Proxmox, or set another one in the stack file. To see its state, run on ${onHost}: pvesm status`,
     remedy: 'pvesm status; make it available, or set another one in the stack file',
   });
 }
@@ -212,6 +242,8 @@ function sharedImages({ storages, hosts }: ProxmoxSite, { host: onHost, imageSto
     object: `storage ${imageStorage} on ${onHost}`,
     expected: 'a storage that the hosts do not share, like local',
     found: 'a shared one, where a host can delete the image that another one reads',
+    message: `One host may delete a Talos image that another one reads, because the hosts share the storage ${imageStorage}.`,
+    advice: 'Set proxmox.imageStorage in the stack file to a storage that is not shared, like local.',
     remedy: 'set proxmox.imageStorage in the stack file',
   });
 }
@@ -223,6 +255,7 @@ function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedT
     object: `storage ${disk.storage} on ${onHost}`,
     expected: `${disk.size} GiB for template ${vmId}`,
     found: `${gib(found.free)} free`,
+    message: `The template ${vmId} may not fit on the storage ${disk.storage} of ${onHost}. It needs up to ${disk.size} GiB, and ${gib(found.free)} are free.`,
     remedy: 'free some space; thin storage may need less',
   });
 }
@@ -236,6 +269,7 @@ function cores({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }: N
     object: `cores of host ${onHost}`,
     expected: `at least the ${hardware.cores} cores of the new VM, or it cannot start`,
     found: `${found}`,
+    message: `The new VM of ${node} could not start, because it has ${hardware.cores} cores, and its host ${onHost} has only ${found}.`,
     remedy: 'set fewer cores for the node in the stack file',
   });
 }
@@ -251,6 +285,7 @@ function bridges({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }:
       object: `bridge ${name} on ${onHost}`,
       expected: 'a bridge that exists and that the API token may use, or the new VM cannot start',
       found: found.length === 0 ? 'none' : `only ${found.join(', ')}`,
+      message: `The new VM of ${node} could not start, because ${onHost} has no bridge ${name} that the API token may use${found.length === 0 ? '' : `, only ${named(found)}`}.`,
       remedy: 'create the bridge in Proxmox, or set another one in the stack file',
     }),
   );
@@ -270,6 +305,7 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): Found {
     object: `memory of host ${change.host}`,
     expected: `${gib(more)} more for VM ${change.vmId}`,
     found: `${gib(found.memory - found.memoryUsed)} free of ${gib(found.memory)}`,
+    message: `The VM of ${change.name} ${total > found.memory ? 'could' : 'may'} not start, because it needs ${gib(more)} more memory, and ${change.host} has ${gib(found.memory - found.memoryUsed)} free of ${gib(found.memory)}.`,
     remedy: 'stop or move another VM, or give this one less memory',
   } as const;
   // Used memory includes caches. The new VM surely cannot start only if the VMs need more than the host has.
@@ -291,6 +327,7 @@ function diskSpace({ storages, guests }: ProxmoxSite, change: NodeChange): Found
     object: `storage ${found.name} on ${change.host}`,
     expected: `${gib(more)} more for VM ${change.vmId}`,
     found: `${gib(found.free)} free`,
+    message: `The new disk of ${change.name} ${found.kind === 'lvm' ? 'does' : 'may'} not fit on the storage ${found.name} of ${change.host}. It needs ${gib(more)} more, and ${gib(found.free)} are free.`,
   } as const;
   // Others may be thin: their disks need space only for what is written.
   return found.kind === 'lvm'

@@ -4,6 +4,7 @@ import { parseApiPath } from '../clients/apiPath.js';
 import type { ApiPath } from '../clients/permissions.js';
 import { findingsAbout, type Found } from '../runtime/finding.js';
 import { listed } from '../runtime/errors.js';
+import { named } from '../runtime/words.js';
 
 const { blocker } = findingsAbout('version');
 
@@ -153,6 +154,7 @@ export function removedFromApi(node: string, step: Step, kinds: RemovedKinds): F
     object: 'Kubernetes',
     expected: `no objects of kinds that v1.${step.to} has removed`,
     found: listed(found),
+    message: `After the update of ${node}, some objects could no longer be read or deleted, because Kubernetes v1.${step.to} has removed their kind: ${named(found)}.`,
     remedy: 'before the update, delete them or migrate them to the newer kind',
   });
 }
@@ -192,6 +194,7 @@ function findings(node: string, step: Step, started: Started[]): Found {
     object: 'Kubernetes',
     expected: `no settings that v1.${step.to} has removed, because it does not start with them`,
     found: listed(found),
+    message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed (${listed(found)}).`,
     remedy: 'first remove them from the machine configuration patches, and roll that out with the current release',
   });
 }

@@ -8,13 +8,15 @@ import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.j
 import { byWorkload } from '../workloads/replicas.js';
 import { isWorking, servedBy, withoutAccepted } from '../workloads/served.js';
 import { findingsAbout, type Finding } from '../runtime/finding.js';
-import type { Drain } from './pods.js';
+import { type Drain, whyPending } from './pods.js';
 import type { PreflightRequest } from './request.js';
 import { cordoned, selectedAway, tainted } from '../scheduler/nodeFilters.js';
 import type { Scene } from '../scheduler/scene.js';
 import { volumesElsewhere } from '../scheduler/volumeFilters.js';
 import type { KubernetesState } from './snapshot.js';
 import { howToAccept } from '../runtime/remedy.js';
+import { whyNotOn } from '../scheduler/causes.js';
+import { ended } from '../runtime/words.js';
 
 const { blocker } = findingsAbout('health');
 
@@ -27,11 +29,12 @@ export function earlierNodeFindings(
   const first = changes.find(({ action }) => action !== 'add');
   const next = state.nodes.find(({ metadata }) => metadata.name === first?.name);
   const records = (state.lease?.earlier ?? []).map((record) => withoutAccepted(record, settings));
-  return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ subject, text }) =>
+  return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ subject, text, message = ended(text) }) =>
     blocker({
       object: subject,
       expected: 'everything that earlier nodes of this rollout served',
       found: text,
+      message: `The rollout would wait for something that an earlier node served, and that is not back. ${message}`,
       remedy: `fix it, or continue without it: ${howToAccept([subject])}`,
     }),
   );
@@ -51,34 +54,47 @@ export function returnFindings(
   // After a removal, only the next node waits. An added node may be the place that is missing now.
   if (!node || (isRemoved && at === changes.length - 1)) return [];
   const grows = changes.slice(0, at).some(({ action }) => action === 'add');
-  const whyNoPlace = (pod: Pod): string | undefined => {
+  const whyNoPlace = (pod: Pod): { found: string; cause: string } | undefined => {
     const fit = drain.fits.get(pod);
     if (grows || fit?.nodes.length !== 0) return undefined;
-    const here = isRemoved ? 'it is removed' : whyNotAgain(pod, node, drain.emptied);
-    return here && `${drain.node} cannot run it again (${here}), and no other node can (${fit.why})`;
+    const back = afterReturn(node);
+    const here = isRemoved ? 'it is removed' : whyNotAgain(pod, back, drain.emptied);
+    if (here === undefined) return undefined;
+    const own = (nodes: string): string =>
+      isRemoved ? `${drain.node} is removed` : whyNotOn(pod, [back], drain.emptied, nodes);
+    const elsewhere = whyPending([pod], drain);
+    return {
+      found: `${drain.node} cannot run it again (${here}), and no other node can (${fit.why})`,
+      cause: own('the other nodes') === elsewhere ? own('all nodes') : `${own(drain.node)}, and ${elsewhere}`,
+    };
   };
   const { workloads } = withoutAccepted(servedBy(node, state, now), settings);
   return [...byWorkload(drain.recreated.filter((pod) => isWorking(pod, now)))].flatMap(([object, pods]) => {
     // Another operator may create a different pod, or none.
     if (!(object in workloads) || !state.controllers.sets.has(object)) return [];
-    const [found] = pods.flatMap((pod) => whyNoPlace(pod) ?? whyNotCreated(pod, state, now) ?? []);
-    if (found === undefined) return [];
+    const [why] = pods.flatMap((pod) => whyNoPlace(pod) ?? whyNotCreated(pod, state, now) ?? []);
+    if (why === undefined) return [];
+    const { found, cause } = typeof why === 'string' ? { found: why, cause: why } : why;
     return blocker({
       topic: 'scheduling',
       node: drain.node,
       object,
       expected: 'a successor for each evicted pod',
       found,
+      message: `${object} would not come back after the drain of ${drain.node}, because ${cause}.`,
       remedy: `fix that, or continue without it: ${howToAccept([subjectOf(object)])}`,
     });
   });
 }
 
-/** The scheduler's rules apply only to new pods: labels, taints and claims may have changed since this one started. */
-function whyNotAgain(pod: Pod, node: Node, scene: Scene): string | undefined {
-  // Kubernetes' own taints show conditions that end with the old machine.
+/** Kubernetes' own taints show conditions that end with the old machine. */
+function afterReturn(node: Node): Node {
   const taints = (node.spec?.taints ?? []).filter(({ key }) => !key.startsWith('node.kubernetes.io/'));
-  const back = { ...node, spec: { taints, unschedulable: node.spec?.unschedulable === true && !cordonedByUs(node) } };
+  return { ...node, spec: { taints, unschedulable: node.spec?.unschedulable === true && !cordonedByUs(node) } };
+}
+
+/** The scheduler's rules apply only to new pods: labels, taints and claims may have changed since this one started. */
+function whyNotAgain(pod: Pod, back: Node, scene: Scene): string | undefined {
   return cordoned(pod, back) ?? tainted(pod, back) ?? selectedAway(pod, back) ?? volumesElsewhere(pod, back, scene);
 }
 

@@ -101,7 +101,8 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
     object: 'Talos',
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
-    message: `Talos cannot go from ${now} to ${release?.talos}, because it supports one minor release at a time. Install ${between} first.`,
+    message: `${name} cannot go from Talos ${now} to ${release?.talos}, because Talos supports one minor release at a time.`,
+    advice: `Install ${between} first. With its latest patch release for x, run: ${proxOps(`release ${between}.x`)}\nRoll that out, and then repeat this update.`,
     remedy: `run ${proxOps(`release ${between}.x`)} and ${proxOps('roll')}, then this update`,
   });
 }
@@ -116,6 +117,8 @@ function hiddenDowngrade({ name, from, release, part }: NodeChange, fleet: Fleet
     object: 'Talos',
     expected: `${from}, as in the state`,
     found: `${name} runs ${now}, and will be downgraded to ${release.talos}`,
+    message: `${name} will be downgraded from Talos ${now} to ${release.talos}. The state of this folder has ${from} for it.`,
+    advice: `To keep the newer release: ${proxOps(`release ${now}`)}`,
     remedy: `to keep that release: npx prox-ops release ${now}`,
   });
 }
@@ -166,6 +169,7 @@ function downgrade({ name, release }: NodeChange, next: Version, running: Map<st
     ...about,
     expected: 'no downgrade to an older minor release in place',
     found: `${found} -> ${release?.kubernetes}`,
+    message: `${name} cannot go back from Kubernetes ${found} to ${release?.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
     remedy: `keep v1.${now.minor}, or replace the node`,
   });
 }
@@ -179,6 +183,7 @@ function kubeletPath({ release }: NodeChange, next: Version, fleet: Fleet, about
     ...about,
     expected: 'no kubelet that is newer than an API server',
     found: `kubelet ${release?.kubernetes}, the API server of ${oldest.name} is ${oldest.text}`,
+    message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet must not be newer than an API server, and ${oldest.name} has ${oldest.text}.`,
     remedy: `replace ${oldest.name} first; if it was rolled back: ${proxOps(`rollback ${oldest.name} --clear`)}`,
   });
 }
@@ -192,6 +197,7 @@ function controlPlanePath({ release }: NodeChange, next: Version, fleet: Fleet, 
         ...about,
         expected: 'API servers at most one minor release apart',
         found: `${release?.kubernetes}, the API server of ${server.name} is ${server.text}`,
+        message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because API servers may be at most one minor release apart, and ${server.name} has ${server.text}.`,
         remedy: `update to v1.${server.minor + Math.sign(next.minor - server.minor)} first`,
       }),
     );
@@ -202,6 +208,7 @@ function controlPlanePath({ release }: NodeChange, next: Version, fleet: Fleet, 
         ...about,
         expected: `kubelets at most ${KUBELET_BEHIND} minor releases older than the API server`,
         found: `${release?.kubernetes}, the kubelet of ${kubelet.name} is ${kubelet.text}`,
+        message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet may be at most ${KUBELET_BEHIND} minor releases older than an API server, and ${kubelet.name} has ${kubelet.text}.`,
         remedy: `update ${kubelet.name} first`,
       }),
     );

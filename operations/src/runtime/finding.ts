@@ -1,5 +1,6 @@
-import { listed, PreconditionFailed, type Mismatch } from './errors.js';
+import { listed, PreconditionFailed, type Mismatch, mismatchText } from './errors.js';
 import type { NextAction } from './remedy.js';
+import { counted, ended } from './words.js';
 
 export const TOPICS = [
   'reachability',
@@ -30,6 +31,8 @@ export interface Finding extends Mismatch {
   object: string;
   /** What to do. */
   remedy: string;
+  /** What a person reads instead of `remedy`, as sentences. A command ends its line. Empty: `message` says everything. */
+  advice?: string;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
 }
@@ -37,13 +40,38 @@ export interface Finding extends Mismatch {
 /** One finding, several or none. */
 export type Found = Finding | Finding[];
 
-/** Functions that make findings of this topic, unless they name another one. */
+/**
+ * Functions that make findings of this topic, unless they name another one. The `message` of a finding has the
+ * consequence and its cause, and names the node and the object: it is shown without them.
+ */
 export function findingsAbout(topic: Topic) {
-  type Details = Omit<Finding, 'severity' | 'topic'> & { topic?: Topic };
+  type Details = Omit<Finding, 'severity' | 'topic'> & { topic?: Topic; message: string };
   const make =
     (severity: Finding['severity']) =>
     (details: Details): Finding => ({ severity, topic, ...details });
   return { blocker: make('blocker'), warning: make('warning') };
+}
+
+/** A command, an option, a setting or a page. A full stop behind it would be copied with it. */
+const TO_PASTE = /\b(npx|kubectl|pveum|pvesh|pvesr|qm|linstor node|ceph health) |--set |\w\.\w+: \S|[\]}]$|\.md\b/;
+
+export function hasTextToPaste(advice: string): boolean {
+  return TO_PASTE.test(advice.replaceAll(/ \([^)]*\)/g, ''));
+}
+
+/** What to do about a finding, as sentences. */
+export function adviceOf({ remedy, advice }: Pick<Finding, 'remedy' | 'advice'>): string {
+  if (advice !== undefined || remedy === '') return advice ?? '';
+  const text = remedy.charAt(0).toUpperCase() + remedy.slice(1);
+  return hasTextToPaste(text.split('. ').at(-1) ?? '') ? text : ended(text);
+}
+
+/** Each message once. Long lists are cut. */
+export function firstMessages(messages: readonly string[], most = 5): string[] {
+  const all = [...new Set(messages)];
+  const more =
+    all.length > most ? [`${counted(all.length - most, 'more problem is', 'more problems are')} not shown.`] : [];
+  return [...all.slice(0, most), ...more];
 }
 
 /** Each finding once: a rule about the whole cluster may be asked for several nodes. */
@@ -61,5 +89,9 @@ export function refuseBlockers(findings: readonly Finding[], then?: NextAction):
   const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
   const fix = all(({ remedy }) => remedy);
   const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
-  throw new PreconditionFailed(expected, found, then ? { ...then, fix } : fix);
+  const message = firstMessages(
+    blockers.map((one) => mismatchText(one)),
+    8,
+  ).join(' ');
+  throw new PreconditionFailed({ message, expected, found, remedy: then ? { ...then, fix } : fix });
 }

@@ -53,7 +53,7 @@ export function fitOf(pod: Pod, scene: Scene): Fit {
 }
 
 /** InterPodAffinity: required terms of the pod, and the anti-affinity of running pods. */
-function keptApart(pod: Pod, node: Node, scene: Scene): string | undefined {
+export function keptApart(pod: Pod, node: Node, scene: Scene): string | undefined {
   return (
     missesAffinity(pod, node, scene) ??
     (avoids(pod, node, scene) ? 'pod anti-affinity' : undefined) ??

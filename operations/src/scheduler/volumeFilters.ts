@@ -34,6 +34,15 @@ function unusable(pod: Pod, volume: V1Volume, node: Node, scene: Scene): string 
   return claim.spec?.volumeName ? boundElsewhere(claim, node, scene) : unbound(claim, node, scene);
 }
 
+/** The pod's first claim whose volume is bound to other nodes, like a local one. */
+export function claimElsewhere(pod: Pod, node: Node, scene: Scene): string | undefined {
+  return claimsOf(pod).find((name) => {
+    const volume = scene.volume(scene.claim(namespaceOf(pod), name)?.spec?.volumeName ?? '');
+    const required = volume?.spec?.nodeAffinity?.required;
+    return required !== undefined && !matchesTerms(required.nodeSelectorTerms, node);
+  });
+}
+
 function usedByAnother(pod: Pod, claim: string, scene: Scene): boolean {
   return scene.pods.some((other) => namespaceOf(other) === namespaceOf(pod) && claimsOf(other).includes(claim));
 }

@@ -57,6 +57,7 @@ export type Earlier = ReadonlyMap<string, Departure>;
 /** What the user should know before a node leaves. */
 export interface Notice extends Omit<Obstacle, 'temporary'> {
   expected: string;
+
   /** The rollout cannot end without the user. It begins only if `rollout.expendableVolumes` has these names. */
   consent?: string[];
 }
@@ -65,7 +66,11 @@ export interface Notice extends Omit<Obstacle, 'temporary'> {
 export interface Obstacle {
   object: string;
   found: string;
+  /** The consequence and its cause, as sentences. */
+  message: string;
   remedy: string;
+  /** See `Finding`. */
+  advice?: string;
   /** It ends without help, for example a rebuild: the node may leave after that. */
   temporary?: true;
 }

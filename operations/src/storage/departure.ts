@@ -1,6 +1,7 @@
 import type { Absence, Departure, Earlier, LastCopy, Notice, Obstacle, StorageSystem } from './backend.js';
 import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
 import { type Accepting, isAccepted, missingConsent } from './acceptance.js';
+import { adviceOf } from '../runtime/finding.js';
 
 export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): Departure {
   return { ...way, deletes: (place) => !way.keepsVm && !(way.keepsDataDisk && isOnDataDisk(place, kept)) };
@@ -24,7 +25,7 @@ export function obstaclesToLeaving(
   return systems.flatMap((system) => [
     ...(system.refusals?.(node, departure) ?? []),
     ...withoutConsent(system.notices?.(node, departure) ?? [], settings),
-    ...undeleted(system.lastCopies(node, others, earlier), departure, settings),
+    ...undeleted(node, system.lastCopies(node, others, earlier), departure, settings),
     ...(departure.keepsDataDisk && !(evacuates && system.evacuation)
       ? (system.obstacles?.(node, { others, drained: false }) ?? [])
       : []),
@@ -32,14 +33,18 @@ export function obstaclesToLeaving(
 }
 
 function withoutConsent(notices: Notice[], settings: Accepting): Obstacle[] {
-  return notices.flatMap(({ object, found, remedy, consent = [] }) => {
+  return notices.flatMap((notice) => {
+    const { object, found, message, remedy, consent = [] } = notice;
     const option = missingConsent(consent, settings);
-    return option === undefined ? [] : [{ object, found, remedy: `${remedy}. To accept that, add ${option}` }];
+    if (option === undefined) return [];
+    const accept = `To accept that, add ${option}`;
+    return [{ object, found, message, remedy: `${remedy}. ${accept}`, advice: `${adviceOf(notice)}\n${accept}` }];
   });
 }
 
 /** Losses that are not accepted block anyway. */
 function undeleted(
+  node: string,
   copies: LastCopy[],
   { returns, deletes, keepsDataDisk }: Departure,
   settings: Accepting,
@@ -51,6 +56,7 @@ function undeleted(
     .map(({ name, object, remedy }) => ({
       object: `${name} (${object})`,
       found: "its loss is accepted, but the node's new disk could not be used while the lost volume exists",
+      message: `The new disk of ${node} could not be used while the lost volume ${name} (${object}) exists, although its loss is accepted.`,
       remedy,
     }));
 }

@@ -58,7 +58,14 @@ export async function readObjects(kubernetes: Kubernetes): Promise<ClusterObject
 export function storeOf({ system }: Setting): SettingStore {
   const found = BACKENDS.find(({ name }) => name === system);
   if (found?.readSetting && found.writeSetting) return found as SettingStore;
-  throw new Error(`expected a storage system whose settings prox-ops can restore, found ${system}`);
+  throw new Error(
+    `This release of prox-ops cannot restore the settings of ${system} that a newer one has changed. Update prox-ops.`,
+  );
+}
+
+/** The subject of a sentence about the copy. */
+export function copyName(copy: LastCopy): string {
+  return copy.wholeSystem ? `The data of the ${copy.object}` : `The volume ${describeCopy(copy)}`;
 }
 
 /** `data/db-0 (PersistentVolume pvc-1, used by StatefulSet data/db)` */

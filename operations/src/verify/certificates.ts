@@ -3,9 +3,10 @@ import { connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { TALOS_PORT } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check } from '../cluster/check.js';
+import { verdict, type Check, symptom } from '../cluster/check.js';
 import type { ExpectedCluster } from './expected.js';
 import { span } from './volumes.js';
+import { ended } from '../runtime/words.js';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -31,6 +32,7 @@ interface Checked {
   /** Milliseconds since the epoch. */
   ends?: number;
   problem?: string;
+  message?: string;
 }
 
 export function certificatesCheck(expected: ExpectedCluster): Check {
@@ -46,7 +48,9 @@ export function certificatesCheck(expected: ExpectedCluster): Check {
         serversOf(expected, access.proxmoxEndpoint).map((server) => checkServer(server, now)),
       );
       const all = [...ofClients, ...ofServers];
-      const problems = all.flatMap(({ what, problem }) => (problem === undefined ? [] : [`${what}: ${problem}`]));
+      const problems = all.flatMap(({ what, problem, message = '' }) =>
+        problem === undefined ? [] : [symptom(`${what}: ${problem}`, message)],
+      );
       return verdict(
         problems,
         'valid certificates from the right authority',
@@ -85,6 +89,9 @@ async function checkServer({ what, host, port, least, authority }: Server, now: 
   return new Promise((resolve) => {
     const trust = authority === undefined ? {} : { ca: authority };
     const socket = connect({ host, port, timeout: TIMEOUT, rejectUnauthorized: false, ...trust });
+    const name = `certificate of ${what === 'Proxmox' ? what : `the ${what}`}`;
+    const unread = (problem: string): void =>
+      end({ what, problem, message: `The ${name} could not be read: ${ended(problem)}` });
     const end = (checked: Checked): void => {
       socket.destroy();
       resolve(checked);
@@ -92,20 +99,22 @@ async function checkServer({ what, host, port, least, authority }: Server, now: 
     socket.on('secureConnect', () => {
       const { valid_to: validTo } = socket.getPeerCertificate();
       const reason = authority === undefined || socket.authorized ? undefined : messageOf(socket.authorizationError);
-      const checked = checkEnd(what, Date.parse(validTo), least, now);
-      end(reason === undefined ? checked : { ...checked, problem: `not signed by the cluster's authority: ${reason}` });
+      const checked = checkEnd(what, Date.parse(validTo), least, now, name);
+      const problem = `not signed by the cluster's authority: ${reason}`;
+      end(reason === undefined ? checked : { ...checked, problem, message: `The ${name} is ${problem}.` });
     });
-    socket.on('timeout', () => end({ what, problem: `no answer within ${TIMEOUT / 1000} s` }));
-    socket.on('error', (error) => end({ what, problem: messageOf(error) }));
+    socket.on('timeout', () => unread(`no answer within ${TIMEOUT / 1000} s`));
+    socket.on('error', (error) => unread(messageOf(error)));
   });
 }
 
-function checkEnd(what: string, ends: number, least: number, now: number): Checked {
+function checkEnd(what: string, ends: number, least: number, now: number, name = what): Checked {
   const left = ends - now;
   if (left >= least) return { what, ends };
   const problem =
     left <= 0 ? `expired ${span(-left)} ago` : `expires in ${span(left)}, expected at least ${span(least)}`;
-  return { what, ends, problem };
+  const end = left <= 0 ? problem : `expires in ${span(left)}, and should be valid for at least ${span(least)}`;
+  return { what, ends, problem, message: `The ${name} ${end}.` };
 }
 
 /** Ignores certificates of Talos APIs, which always expire within a day. */

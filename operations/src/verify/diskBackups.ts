@@ -5,6 +5,7 @@ import type { Api } from '../dataDisk/holder.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { readConfig } from '../clients/proxmox/reads.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
+import { counted } from '../runtime/words.js';
 
 /** A row of /cluster/backup. */
 interface BackupJob {
@@ -32,9 +33,13 @@ export function diskBackupsCheck({
       const api = session.proxmox.writer;
       const [jobs, vms] = await Promise.all([api.call<BackupJob[]>('GET', '/cluster/backup'), machines(api)]);
       const gaps = (await Promise.all(withDisks.map((node) => uncovered(api, node, vms, jobs)))).flat().join('; ');
-      if (gaps === '') return pass(`a job covers the data disks of ${withDisks.length} node(s)`);
+      if (gaps === '') return pass(`a job covers the data disks of ${counted(withDisks.length, 'node')}`);
       if (backupDataDisks !== true) return skipped(`proxmox.backupDataDisks is not set. In no backup: ${gaps}`);
-      return fail("a backup job for each node's VM (Datacenter > Backup), or proxmox.backupDataDisks: false", gaps);
+      return fail(
+        "a backup job for each node's VM (Datacenter > Backup), or proxmox.backupDataDisks: false",
+        gaps,
+        `No Proxmox backup covers the data disks of ${gaps}. Add a job for these VMs (Datacenter > Backup), or set proxmox.backupDataDisks to false.`,
+      );
     },
   };
 }

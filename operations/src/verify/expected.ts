@@ -42,6 +42,8 @@ export interface ExpectedCluster {
   endpoint: string;
   /** Directory of etcd snapshots. */
   snapshotDirectory: string;
+  /** The last archive of `prox-ops backup`, which has an etcd snapshot, too. */
+  lastBackup?: { created: string; address: string } | undefined;
   /** Whether Proxmox should back up the data disks. */
   backupDataDisks?: boolean | undefined;
   /** Certificates of clients. */

@@ -3,8 +3,9 @@ import { request as httpsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { fullName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
-import { skipped, verdict, type Check } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
 import type { Ingress } from '../clients/services.js';
+import { ended } from '../runtime/words.js';
 
 interface Gateway extends KubeObject {
   spec?: { listeners?: { name: string; port: number; protocol?: string }[] };
@@ -33,18 +34,21 @@ export const ingressCheck: Check = {
   },
 };
 
-async function ingressProblems(ingress: Ingress): Promise<string[]> {
+async function ingressProblems(ingress: Ingress): Promise<Symptom[]> {
   const name = `Ingress ${fullName(ingress)}`;
   const [where] = ingress.status?.loadBalancer?.ingress ?? [];
   const address = where?.ip ?? where?.hostname;
-  if (address === undefined) return [`${name}: no address`];
+  if (address === undefined) return [symptom(`${name}: no address`, `The ${name} has no address.`)];
   const secured = new Set((ingress.spec?.tls ?? []).flatMap(({ hosts = [] }) => hosts));
   const problems = (ingress.spec?.rules ?? []).map(async ({ host = address, http }) => {
     const tls = secured.has(host);
     const port = where?.ports?.[0]?.port ?? (tls ? 443 : 80);
     const path = http?.paths?.[0]?.path ?? '/';
     const trouble = await answers({ tls, address, port, host, path });
-    return trouble === undefined ? [] : [`${name}: ${host}${path} at ${address}:${port}: ${trouble}`];
+    const failure = `${host}${path} at ${address}:${port}: ${trouble}`;
+    return trouble === undefined
+      ? []
+      : [symptom(`${name}: ${failure}`, `The ${name} does not serve ${ended(failure)}`)];
   });
   return (await Promise.all(problems)).flat();
 }
@@ -79,16 +83,17 @@ async function answers({ tls, address, port, host, path }: Target): Promise<stri
   });
 }
 
-async function gatewayProblems(gateway: Gateway): Promise<string[]> {
+async function gatewayProblems(gateway: Gateway): Promise<Symptom[]> {
   const name = `Gateway ${fullName(gateway)}`;
   const address = gateway.status?.addresses?.[0]?.value;
-  if (address === undefined) return [`${name}: no address`];
+  if (address === undefined) return [symptom(`${name}: no address`, `The ${name} has no address.`)];
   const listeners = (gateway.spec?.listeners ?? []).filter(({ protocol }) => protocol !== 'UDP');
   const problems = listeners.map(async (listener) => {
     const trouble = await listens(address, listener.port);
+    const failure = `listener ${listener.name} at ${address}:${listener.port}: ${trouble}`;
     return trouble === undefined
       ? []
-      : [`${name}: listener ${listener.name} at ${address}:${listener.port}: ${trouble}`];
+      : [symptom(`${name}: ${failure}`, `The ${name} accepts no connection on its ${ended(failure)}`)];
   });
   return (await Promise.all(problems)).flat();
 }

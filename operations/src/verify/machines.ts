@@ -2,6 +2,8 @@ import type { TalosCli } from '../clients/talos.js';
 import type { ClockReading, Extension, Link, LinkAddress } from '../clients/talosOutput.js';
 import { askNodes, type Answer } from '../clients/askNodes.js';
 import type { ExpectedNode } from './expected.js';
+import { symptom, type Symptom } from '../cluster/check.js';
+import { ended } from '../runtime/words.js';
 
 /** What a machine reports about itself. */
 export interface MachineFacts {
@@ -45,15 +47,21 @@ export class Machines {
   }
 }
 
-/** The problems of every node: what `look` finds, or the error if the node did not answer. */
+/**
+ * The problems of every node: what `look` finds, or the error if the node did not answer.
+ * @param wrong what its problems mean, to follow the name of the node.
+ */
 export function nodeProblems<T>(
   nodes: readonly ExpectedNode[],
   answers: ReadonlyMap<string, Answer<T>>,
+  wrong: string,
   look: (node: ExpectedNode, found: T) => string[],
-): string[] {
+): Symptom[] {
   return nodes.flatMap((node) => {
     const answer = answers.get(node.name) ?? { trouble: 'not asked' };
     const problems = 'trouble' in answer ? [answer.trouble] : look(node, answer.found);
-    return problems.length > 0 ? [`${node.name}: ${problems.join(', ')}`] : [];
+    const text = problems.join(', ');
+    const message = `${node.name} ${'trouble' in answer ? 'could not be checked' : wrong}: ${ended(text)}`;
+    return problems.length > 0 ? [symptom(`${node.name}: ${text}`, message)] : [];
   });
 }

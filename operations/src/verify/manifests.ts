@@ -1,4 +1,4 @@
-import { skipped, verdict, type Check } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
 import { compareManifests } from '../manifests/compare.js';
 import { proxOps } from '../runtime/remedy.js';
 
@@ -11,7 +11,12 @@ export const manifestsCheck: Check = {
     if (components.length === 0) return skipped('Talos has installed none of them');
     const problems = components
       .filter(({ state }) => state === 'outdated')
-      .map(({ name, runs, wanted }) => `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`);
+      .map(({ name, runs, wanted }) =>
+        symptom(
+          `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`,
+          `${name} runs ${runs} instead of ${wanted}. The next rollout updates it.`,
+        ),
+      );
     const notes = { current: '', outdated: '', foreign: ' (managed by others)', mixed: ' (the control planes differ)' };
     const found = components.map(({ name, state }) => `${name}${notes[state]}`);
     return verdict(problems, "the images of Talos' manifests", found.join(', '));

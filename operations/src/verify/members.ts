@@ -1,9 +1,10 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { firstAnswer } from '../clients/session.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check } from '../cluster/check.js';
+import { verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 import type { MachineReader } from './machines.js';
+import { counted, ended } from '../runtime/words.js';
 
 export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader): Check {
   return {
@@ -23,36 +24,49 @@ export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader):
                   nodes,
                   members.map(({ hostname }) => hostname),
                 ),
-          (error: unknown) => [`discovery: ${messageOf(error)}`],
+          (error: unknown) => [
+            symptom(
+              `discovery: ${messageOf(error)}`,
+              `The members of Talos discovery could not be read: ${ended(messageOf(error))}`,
+            ),
+          ],
         ),
       ]);
       const problems = [...registeredProblems(nodes, registered ?? []), ...discovery];
       return verdict(
         problems,
         `${nodes.length} nodes, each on its own machine`,
-        `${nodes.length} nodes on their machines`,
+        counted(nodes.length, 'node on its machine', 'nodes on their machines'),
       );
     },
   };
 }
 
-function registeredProblems(nodes: ExpectedNode[], found: Node[]): string[] {
+function registeredProblems(nodes: ExpectedNode[], found: Node[]): Symptom[] {
   const machines = new Map(
     found.map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.systemUUID.toLowerCase()]),
   );
   const elsewhere = nodes.flatMap(({ name, uuid }) => {
     const runsOn = machines.get(name);
-    return runsOn === undefined || runsOn === uuid ? [] : [`${name} runs on machine ${runsOn}, planned ${uuid}`];
+    return runsOn === undefined || runsOn === uuid
+      ? []
+      : [
+          symptom(
+            `${name} runs on machine ${runsOn}, planned ${uuid}`,
+            `${name} runs on another machine than planned. Its UUID is ${runsOn} instead of ${uuid}.`,
+          ),
+        ];
   });
   return [...listProblems('Kubernetes', nodes, [...machines.keys()]), ...elsewhere];
 }
 
-function listProblems(who: string, nodes: ExpectedNode[], found: string[]): string[] {
+function listProblems(who: string, nodes: ExpectedNode[], found: string[]): Symptom[] {
   const names = nodes.map(({ name }) => name);
   const missing = names.filter((name) => !found.includes(name));
   const unknown = found.filter((name) => !names.includes(name));
-  return [
-    ...missing.map((name) => `${who} does not know ${name}`),
-    ...unknown.map((name) => `${who} knows ${name}, which is not in the stack file`),
+  const problems = [
+    ...missing.map((name) => `does not know ${name}`),
+    ...unknown.map((name) => `knows ${name}, which is not in the stack file`),
   ];
+  return problems.map((text) => symptom(`${who} ${text}`, `${who === 'discovery' ? 'Talos discovery' : who} ${text}.`));
 }

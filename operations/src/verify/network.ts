@@ -6,6 +6,7 @@ import { mastersOf, type Attachment } from '../workloads/networks.js';
 import type { ExpectedCluster, ExpectedNic, ExpectedNode } from './expected.js';
 import { nodeProblems, type MachineFacts, type Machines } from './machines.js';
 import { askNodes } from '../clients/askNodes.js';
+import { counted } from '../runtime/words.js';
 
 /** The part of the Proxmox client that this needs. */
 export type VmReader = Pick<ProxmoxClient, 'configOf'>;
@@ -16,7 +17,7 @@ export function linksCheck({ nodes }: ExpectedCluster, machines: Machines): Chec
     describe: 'every NIC of every node exists, has a carrier and its address',
     how: 'talosctl get links and get addresses on every node; NICs are identified by their MAC address',
     run: async () => {
-      const problems = nodeProblems(nodes, await machines.facts(), (node, facts) =>
+      const problems = nodeProblems(nodes, await machines.facts(), 'is not connected as planned', (node, facts) =>
         node.nics.flatMap((nic, index) => linkProblems(nic, `NIC ${index} (${nic.mac})`, facts)),
       );
       const nics = nodes.flatMap((node) => node.nics);
@@ -24,7 +25,7 @@ export function linksCheck({ nodes }: ExpectedCluster, machines: Machines): Chec
       return verdict(
         problems,
         'every NIC up with its address',
-        `${nics.length} NICs up, ${addresses} with their address, on ${nodes.length} nodes`,
+        `${counted(nics.length, 'NIC')} up, ${addresses} with their address, on ${counted(nodes.length, 'node')}`,
       );
     },
   };
@@ -48,15 +49,15 @@ export function vlansCheck(expected: ExpectedCluster, proxmox: VmReader): Check 
     run: async () => {
       const configurations = await askNodes(nodes, async ({ vmId }) => {
         const found = await proxmox.configOf(vmId);
-        if (!found) throw new Error(`expected VM ${vmId}, found none`);
+        if (!found) throw new Error(`Proxmox has no VM ${vmId}`);
         return found;
       });
-      const problems = nodeProblems(nodes, configurations, vlanProblems);
+      const problems = nodeProblems(nodes, configurations, 'has other NICs than the stack file', vlanProblems);
       const tags = [...new Set(nodes.flatMap(({ nics }) => nics.flatMap(({ vlan }) => vlan ?? [])))];
       return verdict(
         problems,
         'bridges and VLANs of the stack file',
-        `VLANs ${tags.sort((left, right) => left - right).join(', ') || 'none'} on ${nodes.length} VMs`,
+        `VLANs ${tags.sort((left, right) => left - right).join(', ') || 'none'} on ${counted(nodes.length, 'VM')}`,
       );
     },
   };
@@ -77,7 +78,7 @@ function vlanProblems({ nics }: ExpectedNode, configuration: Record<string, unkn
         : [`net${index} ${key} ${found[key] ?? 'none'} instead of ${expected ?? 'none'}`];
     });
   });
-  return [...problems, ...(extra > 0 ? [`${extra} unplanned NIC(s)`] : [])];
+  return [...problems, ...(extra > 0 ? [counted(extra, 'unplanned NIC')] : [])];
 }
 
 /** virtio=BC:24:11:…,bridge=vmbr0,tag=62,trunks=62;81 */
@@ -103,13 +104,13 @@ export function multusCheck({ nodes }: ExpectedCluster, machines: Machines): Che
       if (!found || found.length === 0) return skipped('no NetworkAttachmentDefinition');
       const masters = found.map((attachment) => ({ name: fullName(attachment), links: mastersOf(attachment) }));
       const workers = nodes.filter(({ role }) => role === 'worker');
-      const problems = nodeProblems(workers, await machines.facts(), (_, { links }) => {
+      const problems = nodeProblems(workers, await machines.facts(), 'lacks a link for its pods', (_, { links }) => {
         const names = new Set(links.map(({ name }) => name));
         return masters.flatMap(({ name, links: wanted }) =>
           wanted.filter((link) => !names.has(link)).map((link) => `${name} needs ${link}, which does not exist`),
         );
       });
-      return verdict(problems, 'all master links on every worker', `${found.length} attachments`);
+      return verdict(problems, 'all master links on every worker', counted(found.length, 'attachment'));
     },
   };
 }

@@ -3,6 +3,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import type { Extension } from '../clients/talosOutput.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 import { type Machines, nodeProblems } from './machines.js';
+import { counted } from '../runtime/words.js';
 
 export function versionsCheck({ nodes }: ExpectedCluster, machines: Machines): Check {
   return {
@@ -14,14 +15,23 @@ export function versionsCheck({ nodes }: ExpectedCluster, machines: Machines): C
       const kubelets = new Map(
         (registered ?? []).map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.kubeletVersion]),
       );
-      const problems = nodeProblems(nodes, facts, ({ name, release }, { version }) => [
-        ...differing('Talos', version, release.talos),
-        ...differing('kubelet', kubelets.get(name), release.kubernetes),
-      ]);
+      const problems = nodeProblems(
+        nodes,
+        facts,
+        'runs another release than the stack file has',
+        ({ name, release }, { version }) => [
+          ...differing('Talos', version, release.talos),
+          ...differing('kubelet', kubelets.get(name), release.kubernetes),
+        ],
+      );
       const releases = [
         ...new Set(nodes.map(({ release }) => `Talos ${release.talos}, kubelet ${release.kubernetes}`)),
       ];
-      return verdict(problems, 'the releases of the stack file', `${nodes.length} nodes: ${releases.join('; ')}`);
+      return verdict(
+        problems,
+        'the releases of the stack file',
+        `${counted(nodes.length, 'node')}: ${releases.join('; ')}`,
+      );
     },
   };
 }
@@ -36,15 +46,18 @@ export function imagesCheck({ nodes }: ExpectedCluster, machines: Machines): Che
     describe: 'every node runs the schematic and the extensions of its variant',
     how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
     run: async () => {
-      const problems = nodeProblems(nodes, await machines.facts(), (node, { extensions }) =>
-        imageProblems(node, extensions),
+      const problems = nodeProblems(
+        nodes,
+        await machines.facts(),
+        'runs another image than the stack file describes',
+        (node, { extensions }) => imageProblems(node, extensions),
       );
       const extensions = new Set(nodes.flatMap((node) => node.extensions));
       const schematics = new Set(nodes.map(({ schematic }) => schematic));
       return verdict(
         problems,
         'the schematic and extensions of the stack file',
-        `${schematics.size} schematic(s), ${extensions.size} extension(s) on ${nodes.length} nodes`,
+        `${counted(schematics.size, 'schematic')}, ${counted(extensions.size, 'extension')} on ${counted(nodes.length, 'node')}`,
       );
     },
   };
@@ -78,12 +91,12 @@ export function clocksCheck({ nodes }: ExpectedCluster, machines: Machines): Che
     run: async () => {
       const clocks = await machines.clocks();
       let largest = 0;
-      const problems = nodeProblems(nodes, clocks, (_, { machine, reference, server }) => {
+      const problems = nodeProblems(nodes, clocks, 'has the wrong time', (_, { machine, reference, server }) => {
         const skew = Math.abs(machine - reference);
         largest = Math.max(largest, skew);
         return skew > MOST ? [`${(skew / 1000).toFixed(1)} s off ${server}`] : [];
       });
-      return verdict(problems, 'synchronised clocks', `${nodes.length} clocks, at most ${largest} ms off`);
+      return verdict(problems, 'synchronised clocks', `${counted(nodes.length, 'clock')}, at most ${largest} ms off`);
     },
   };
 }

@@ -1,8 +1,9 @@
 import { fullName, type Claim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { hasData, isDiskful, sameName } from '../storage/linstor/rules.js';
-import { skipped, verdict, type Check } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
 import { listed } from '../runtime/errors.js';
+import { counted, ended } from '../runtime/words.js';
 
 export const replicasCheck: Check = {
   id: 'replicas',
@@ -13,18 +14,31 @@ export const replicasCheck: Check = {
     const view = await readView(session.linstor);
     if (view.definitions.length === 0) return skipped('LINSTOR has no volumes');
     const problems = view.definitions.flatMap(({ name }) => replicaProblems(view, name));
-    return verdict(problems, 'the place count of each group', `${view.definitions.length} volumes`);
+    return verdict(problems, 'the place count of each group', counted(view.definitions.length, 'volume'));
   },
 };
 
 /** If the required number of replicas is not known, that is a problem, too. */
-function replicaProblems(view: LinstorView, name: string): string[] {
+function replicaProblems(view: LinstorView, name: string): Symptom[] {
   const good = view.resources.filter(
     (resource) => sameName(resource.name, name) && isDiskful(resource) && hasData(resource),
   );
   const wanted = wantedPlaces(view, name);
-  if (wanted === undefined) return [`${name}: the place count of its resource group is not known`];
-  return good.length < wanted ? [`${name}: ${good.length} of ${wanted} replicas UpToDate`] : [];
+  if (wanted === undefined)
+    return [
+      symptom(
+        `${name}: the place count of its resource group is not known`,
+        `The volume ${name} may lack replicas, because its resource group has no place count.`,
+      ),
+    ];
+  return good.length < wanted
+    ? [
+        symptom(
+          `${name}: ${good.length} of ${wanted} replicas UpToDate`,
+          `The volume ${name} has ${good.length} of ${counted(wanted, 'replica')} UpToDate.`,
+        ),
+      ]
+    : [];
 }
 
 export const claimsCheck: Check = {
@@ -36,8 +50,13 @@ export const claimsCheck: Check = {
     if (claims.length === 0) return skipped('no PersistentVolumeClaim');
     const problems = claims
       .filter(({ status }) => status?.phase !== 'Bound')
-      .map((claim) => `${fullName(claim)}: ${claim.status?.phase ?? 'no phase'}`);
-    return verdict(problems, 'all claims Bound', `${claims.length} claims Bound`);
+      .map((claim) =>
+        symptom(
+          `${fullName(claim)}: ${claim.status?.phase ?? 'no phase'}`,
+          `The claim ${fullName(claim)} has no volume (${claim.status?.phase ?? 'not Bound'}).`,
+        ),
+      );
+    return verdict(problems, 'all claims Bound', `${counted(claims.length, 'claim')} Bound`);
   },
 };
 
@@ -72,7 +91,8 @@ export const volsyncCheck: Check = {
     const now = clock.now();
     const problems = all.flatMap(({ kind, object }) => {
       const wrong = replicationProblems(object, now);
-      return wrong.length > 0 ? [`${kind} ${fullName(object)}: ${wrong.join(', ')}`] : [];
+      const [name, why] = [`${kind} ${fullName(object)}`, wrong.join(', ')];
+      return wrong.length > 0 ? [symptom(`${name}: ${why}`, `The VolSync ${name} is not up to date (${why}).`)] : [];
     });
     const ages = all.map(({ kind, object }) => `${kind} ${fullName(object)} ${ageText(object, now)}`);
     return verdict(problems, 'VolSync up to date', listed(ages));
@@ -113,7 +133,11 @@ export const volumeSnapshotsCheck: Check = {
     if (snapshots.length === 0) return skipped('no VolumeSnapshot');
     const problems = snapshots
       .filter(({ status }) => status?.readyToUse !== true)
-      .map((snapshot) => `${fullName(snapshot)}: ${snapshot.status?.error?.message ?? 'not ready to use'}`);
+      .map((snapshot) => {
+        const error = snapshot.status?.error?.message;
+        const message = `The VolumeSnapshot ${fullName(snapshot)} is not ready to use${error === undefined ? '.' : `: ${ended(error)}`}`;
+        return symptom(`${fullName(snapshot)}: ${error ?? 'not ready to use'}`, message);
+      });
     return verdict(problems, 'all VolumeSnapshots ready to use', `${snapshots.length} ready to use`);
   },
 };

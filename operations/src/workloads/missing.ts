@@ -127,8 +127,8 @@ function missingNetworks(name: string, { node, workloads, daemons }: Served, pod
   const counts = (pod: Pod): boolean => name in workloads || (daemons.includes(name) && nodeOfDaemon(pod) === node);
   const pod = pods.find((one) => counts(one) && isServing(one) && lackedNetworks(one).length > 0);
   if (!pod) return [];
-  const text = `the pod ${fullName(pod)} runs without its network ${lackedNetworks(pod).join(', ')}. Delete it once Multus works on ${pod.spec?.nodeName}`;
-  return [{ key: `${name} networks`, subject: subjectOf(name), text }];
+  const lack = `${fullName(pod)} runs without its network ${lackedNetworks(pod).join(', ')}. Delete it once Multus works on ${pod.spec?.nodeName}`;
+  return [{ key: `${name} networks`, subject: subjectOf(name), text: `the pod ${lack}`, message: `The pod ${lack}.` }];
 }
 
 function missingDrivers({ node, drivers }: Served, { csiNodes, volumes }: Serving): Missing[] {

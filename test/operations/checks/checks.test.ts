@@ -162,7 +162,7 @@ describe('health checks', () => {
       });
       assert.equal(await look('longhorn'), 'fail: Longhorn volume pvc-1 is degraded: 40 %');
       status.robustness = 'healthy';
-      assert.equal(await look('longhorn'), 'pass: 1 volumes');
+      assert.equal(await look('longhorn'), 'pass: 1 volume');
     });
 
     it('fails if a CSI pod is not Ready', async () => {
@@ -196,7 +196,7 @@ describe('health checks', () => {
   });
 
   it('dns: fails if CoreDNS is not available or has no endpoints', async () => {
-    assert.equal(await look('dns'), 'pass: 1 endpoints');
+    assert.equal(await look('dns'), 'pass: 1 endpoint');
     world.kubernetes.at('/apis/apps/v1/namespaces/kube-system/deployments/coredns').status.availableReplicas = 1;
     world.kubernetes.at('/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices/kube-dns-x').endpoints = [];
     assert.equal(await look('dns'), 'fail: coredns: 1 of 2 replicas available; the service kube-dns has no endpoint');
@@ -207,14 +207,19 @@ describe('health checks', () => {
     const node = (name: string): { status: Record<string, unknown>; metadata: Record<string, unknown> } =>
       world.kubernetes.at(`/api/v1/nodes/${name}`);
     Object.assign(node('w1').status, { capacity: { 'nvidia.com/gpu': '2' }, allocatable: { 'nvidia.com/gpu': '2' } });
-    assert.equal(await look('gpu'), 'pass: 1 nodes with GPUs');
+    assert.equal(await look('gpu'), 'pass: 1 node with GPUs');
     node('w2').metadata['labels'] = { 'nvidia.com/gpu.present': 'true' };
     assert.equal(await look('gpu'), 'fail: w2: 0 of 1 GPUs allocatable');
   });
 
   describe('runner', () => {
     const good: Check = { id: 'good', describe: 'is good', how: '', run: () => Promise.resolve(pass('fine')) };
-    const bad: Check = { id: 'bad', describe: 'is bad', how: '', run: () => Promise.resolve(fail('good', 'bad')) };
+    const bad: Check = {
+      id: 'bad',
+      describe: 'is bad',
+      how: '',
+      run: () => Promise.resolve(fail('good', 'bad', 'It is bad.')),
+    };
     const never: Check = { id: 'never', describe: 'never ends', how: '', run: () => new Promise(() => undefined) };
     const healthy = async (checks: Check[]): Promise<{ report: HealthReport; lines: string[] }> => {
       const lines: string[] = [];
@@ -238,7 +243,7 @@ describe('health checks', () => {
       const { report, lines } = await healthy([good, bad]);
       assert.deepEqual([report.ok, report.summary], [false, '1/2 checks passed; bad: bad']);
       assert.equal(lines.length, 3);
-      assert.match(lines[2] ?? '', /try 3 of 3: 1\/2 checks passed; bad: bad/);
+      assert.match(lines[2] ?? '', /try 3 of 3: 1 of 2 checks passed\. It is bad\.$/);
       assert.ok(Math.abs(world.clock.now() - start - 300_000) < 10_000);
     });
 
@@ -258,7 +263,7 @@ describe('health checks', () => {
       let rounds = 0;
       const flaky: Check = {
         ...good,
-        run: () => Promise.resolve(outcomes[rounds++] ? pass('fine') : fail('fine', 'flaked')),
+        run: () => Promise.resolve(outcomes[rounds++] ? pass('fine') : fail('fine', 'flaked', 'It has flaked.')),
       };
       const { report } = await healthy([flaky]);
       assert.deepEqual([report.ok, rounds], [true, 4]);

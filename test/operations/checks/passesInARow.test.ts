@@ -8,7 +8,7 @@ describe('a check that passes every other time', () => {
     it(`is not healthy at the timeout if it passes in ${offset ? 'even' : 'odd'} rounds`, async () => {
       const world = new World();
       let round = offset;
-      const run = () => Promise.resolve(round++ % 2 === 0 ? pass('up') : fail('up', 'down'));
+      const run = () => Promise.resolve(round++ % 2 === 0 ? pass('up') : fail('up', 'down', 'It is down.'));
       const checks = [{ id: 'api', describe: '', how: '', run }];
       const context = { ...world.inputs('w1'), clock: world.clock } as unknown as CheckContext;
       const { signal } = new AbortController();

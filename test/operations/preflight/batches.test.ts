@@ -216,7 +216,7 @@ describe('workers that can be replaced at the same time', () => {
     two.pod('web', 'w1');
     two.pod('web', 'w2');
     two.budget('web', 1);
-    assert.match(two.why(), /not with w2: PodDisruptionBudget default\/web allows 1 disruption\(s\), but covers 2/);
+    assert.match(two.why(), /not with w2: PodDisruptionBudget default\/web allows 1 disruption, but covers 2/);
     two.budgets.pop();
     two.budget('web', 2);
     assert.equal(two.why(), 'with w1,w2');

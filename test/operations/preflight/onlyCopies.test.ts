@@ -94,7 +94,10 @@ describe('preflight of a node that has the only copy of data', () => {
       pod({ nodeSelector: { 'kubernetes.io/hostname': 'w1' } });
       const found = await preflight(world, [change(world, 'w1', { keepsDataDisk: true })]);
       assert.deepEqual(blockers(found), []);
-      assert.match(found.map(({ remedy }) => remedy).join(), /its workload waits until the node is back/);
+      assert.match(
+        found.map(({ message }) => message).join(),
+        /^ReplicaSet data\/web will be down until w1 is back, [^.]*\.$/,
+      );
     });
 
     for (const value of ['block-for-eviction-if-contains-last-replica', 'always-allow'])

@@ -267,7 +267,7 @@ describe('preflight of a rollout', () => {
     assert.match(found, /storage LINSTOR: no satellite has the storage pool lvm-thik/);
     world.withoutLinstor = true;
     const without = blockers(await preflight(world, [change(world, 'w1')])).join();
-    assert.match(without, /storage LINSTOR: 1 PersistentVolumes .* no linstor section in the stack file/);
+    assert.match(without, /storage LINSTOR: 1 PersistentVolume .* no linstor section in the stack file/);
   });
 
   it('blocks the last copy of a volume in an unguarded pool if LINSTOR cannot move it', async () => {

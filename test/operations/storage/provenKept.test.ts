@@ -198,7 +198,7 @@ describe('data counts as kept only if that is proven', () => {
     it('is not given up for a NoExecute taint of the stack file', async () => {
       piraeus('Delete');
       const taint = (effect: string) => setTaints(home.world.kubernetes, 'w1', [{ key: 'gpu', effect }]);
-      await assert.rejects(taint('NoExecute'), /the taint gpu would make Piraeus delete the satellite/);
+      await assert.rejects(taint('NoExecute'), /Piraeus would delete the satellite of w1 .* gets the taint gpu/);
       await taint('NoSchedule');
     });
   });

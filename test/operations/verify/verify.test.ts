@@ -160,7 +160,7 @@ describe('verification', () => {
 
   describe('images', () => {
     it('pass if all are as planned', async () =>
-      assert.equal(await look('images'), 'pass: 1 schematic(s), 1 extension(s) on 6 nodes'));
+      assert.equal(await look('images'), 'pass: 1 schematic, 1 extension on 6 nodes'));
 
     it('fail for another schematic or a missing extension', async () => {
       machine('w1').extensions = [{ name: 'schematic', version: 'fedcba9876543210' }];
@@ -236,7 +236,7 @@ describe('verification', () => {
       assert.equal(
         await look('vlans'),
         'fail: w1: net0 bridge vmbr9 instead of vmbr1, net0 vlan 7 instead of none, net1 does not exist; ' +
-          'w2: net1 trunks 62 instead of 62;81, 1 unplanned NIC(s); w3: expected VM 8013, found none',
+          'w2: net1 trunks 62 instead of 62;81, 1 unplanned NIC; w3: Proxmox has no VM 8013',
       );
     });
   });
@@ -261,7 +261,7 @@ describe('verification', () => {
     it('fail if fewer are UpToDate than the resource group requires', async () => {
       world.linstor.replica('db', 'w1');
       world.linstor.replica('db', 'w2');
-      assert.equal(await look('replicas'), 'pass: 1 volumes');
+      assert.equal(await look('replicas'), 'pass: 1 volume');
       const second = world.linstor.list[1]?.volumes?.[0];
       Object.assign(second?.state ?? {}, { disk_state: 'Inconsistent' });
       assert.equal(await look('replicas'), 'fail: db: 1 of 2 replicas UpToDate');
@@ -284,7 +284,7 @@ describe('verification', () => {
     assert.equal(await look('claims'), 'skipped: no PersistentVolumeClaim');
     const path = '/api/v1/namespaces/data/persistentvolumeclaims';
     world.kubernetes.put(`${path}/a`, { metadata: { namespace: 'data' }, status: { phase: 'Bound' } });
-    assert.equal(await look('claims'), 'pass: 1 claims Bound');
+    assert.equal(await look('claims'), 'pass: 1 claim Bound');
     world.kubernetes.put(`${path}/b`, { metadata: { namespace: 'data' }, status: { phase: 'Pending' } });
     assert.equal(await look('claims'), 'fail: data/b: Pending');
   });
@@ -348,6 +348,12 @@ describe('verification', () => {
     assert.equal(await look('etcd snapshots'), `pass: ${latest}, 5 min old, with a valid checksum`);
     truncateSync(latest, 4096);
     assert.match(await look('etcd snapshots'), /^fail: .*c1-2\.db: expected a complete etcd snapshot/);
+  });
+
+  it('etcd snapshots: passes if only a backup has one', async () => {
+    const created = new Date(world.clock.now() - 300_000).toISOString();
+    expected.lastBackup = { created, address: '/mnt/home.age' };
+    assert.equal(await look('etcd snapshots'), 'pass: in the backup /mnt/home.age, 5 min old');
   });
 
   it('clocks: fails if one is wrong or a node does not answer', async () => {

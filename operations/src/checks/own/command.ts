@@ -36,7 +36,8 @@ export async function checkCommand(
     const lines = redactor({ ...access, kubeconfig })(stripVTControlCharacters(output))
       .trim()
       .split(/[\r\n]+/);
-    return fail(expected, [failure, lines.at(-1)?.slice(0, SHOWN)].filter(Boolean).join(': '));
+    const found = [failure, lines.at(-1)?.slice(0, SHOWN)].filter(Boolean).join(': ');
+    return fail(expected, found, `Its command has failed (${found}).`);
   } finally {
     file.remove();
   }

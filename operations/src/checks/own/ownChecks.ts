@@ -1,6 +1,6 @@
 import type { Settings } from '../../runtime/contract.js';
 import type { Environment } from '../../runtime/runContext.js';
-import { type Check, fail, verdict, type CheckResult } from '../../cluster/check.js';
+import { type Check, fail, verdict, type CheckResult, symptom } from '../../cluster/check.js';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
 import { selects } from '../../scheduler/selectors.js';
@@ -41,17 +41,35 @@ async function checkObjects(kubernetes: Kubernetes, check: OwnCheck, expected: s
   const scope = resource?.namespaced === true && namespace !== undefined ? `/namespaces/${namespace}` : '';
   const list =
     resource && ((await kubernetes.readAny(`${api}${scope}/${resource.name}`)) as { items?: KubeObject[] } | undefined);
-  if (!list) return fail(expected, `the cluster has no kind ${kind} in ${apiVersion}`);
+  if (!list)
+    return fail(
+      expected,
+      `the cluster has no kind ${kind} in ${apiVersion}`,
+      `The cluster has no kind ${kind} in ${apiVersion}.`,
+    );
   const objects = (list.items ?? []).filter(
     ({ metadata }) => (name ?? metadata.name) === metadata.name && selects(labelSelector ?? {}, metadata.labels),
   );
   if (objects.length === 0 && (name !== undefined || labelSelector))
-    return fail(expected, `no ${kind} ${name ?? 'with these labels'}`);
+    return fail(
+      expected,
+      `no ${kind} ${name ?? 'with these labels'}`,
+      `The cluster has no ${kind} ${name ?? 'with the selected labels'}.`,
+    );
   const judge = compile(expr);
   const problems = objects.flatMap((object) => {
     // Items of a list have no kind.
     const why = judge({ ...object, apiVersion, kind });
-    return why === undefined ? [] : [`${kind} ${fullName(object)}: ${why}`];
+    if (why === undefined) return [];
+    const subject = `${kind} ${fullName(object)}`;
+    return [
+      symptom(
+        `${subject}: ${why}`,
+        why === 'false'
+          ? `The expression is false for ${subject}.`
+          : `The expression has no result for ${subject}: ${why}.`,
+      ),
+    ];
   });
   return verdict(problems, expected, `${expected} (${objects.length} checked)`);
 }

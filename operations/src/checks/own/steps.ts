@@ -2,7 +2,7 @@ import { isBroken } from '../../cluster/nodes.js';
 import { timeoutOf } from '../../runtime/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
 import { runChecks } from '../runner.js';
-import { listed, PreconditionFailed } from '../../runtime/errors.js';
+import { listed, PreconditionFailed, mismatchText } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
@@ -52,7 +52,8 @@ async function waitForOwnChecks(step: Step): Promise<void> {
       failedFor[index] = (failedFor[index] ?? 0) + seconds;
       if (failedFor[index] < (timeouts[index] ?? 0)) return [`${describe} (${result.found})`];
       const expected = `rollout.${id} (${describe}) to pass within ${timeouts[index]} s`;
-      throw new PreconditionFailed(expected, result.found, { fix: FIX_OWN_CHECK });
+      const message = `Your check rollout.${id} (${describe}) did not pass within ${timeouts[index]} s. ${mismatchText(result)}`;
+      throw new PreconditionFailed({ message, expected, found: result.found, remedy: { fix: FIX_OWN_CHECK } });
     });
     return left.length === 0 ? { done: report.summary } : { waiting: listed(left) };
   };

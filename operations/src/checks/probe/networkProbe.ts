@@ -7,6 +7,7 @@ import { fail, pass, skipped, type CheckContext, type CheckResult, type Probe } 
 import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';
+import { ended } from '../../runtime/words.js';
 
 export interface ProbeOptions {
   /** The node that it runs on; absent: a worker that is in service. */
@@ -55,7 +56,12 @@ export class NetworkProbe implements Probe {
     const image = settings.probeImage;
     if (image === undefined) return skipped('disabled (rollout.networkProbe)');
     const node = this.options.node ?? (await nodeInService(session.kubernetes));
-    if (node === undefined) return fail(EXPECTED, 'no Ready node to run the probe on');
+    if (node === undefined)
+      return fail(
+        EXPECTED,
+        'no Ready node to run the probe on',
+        'The network cannot be tested, because no node is Ready.',
+      );
     const peer = await peerOf(session.kubernetes, node);
     const seconds = Math.max(1, Math.floor(settings.healthCheckTimeout * SHARE));
     const name = `prox-ops-probe-${randomBytes(5).toString('hex')}`;
@@ -183,7 +189,11 @@ class OneProbe {
   private failed(why: string, isolated = false): CheckResult {
     const { node } = this.spec;
     const text = `probe on ${node}: ${why}`;
-    return isolated ? { ...fail(EXPECTED, text), problems: [{ key: node, text, node }] } : fail(EXPECTED, text);
+    const message = isolated
+      ? `A test pod on ${node} cannot connect through ${ended(why)}`
+      : `The network test on ${node} did not run to its end: ${ended(why)}`;
+    const result = fail(EXPECTED, text, message);
+    return isolated ? { ...result, problems: [{ key: node, text, message, node }] } : result;
   }
 }
 

@@ -3,6 +3,7 @@ import type { KubeObject, Volume } from '../../clients/kubernetesObjects.js';
 import type { LinstorPool } from '../../clients/linstor/types.js';
 import type { LinstorView } from './placement.js';
 import { sameName } from './rules.js';
+import { counted } from '../../runtime/words.js';
 
 export const LINSTOR_DRIVER = 'linstor.csi.linbit.com';
 
@@ -25,8 +26,8 @@ export async function readEvidence(kubernetes: Kubernetes, volumes: readonly Vol
 /** Why the stack file needs a `linstor` section that it does not have; undefined if it needs none. */
 export function missingSection({ volumes, satellites }: LinstorEvidence): string | undefined {
   const found = [
-    ...(volumes.length > 0 ? [`${volumes.length} PersistentVolumes of ${LINSTOR_DRIVER}`] : []),
-    ...(satellites.length > 0 ? [`${satellites.length} LinstorSatellites`] : []),
+    ...(volumes.length > 0 ? [`${counted(volumes.length, 'PersistentVolume')} of ${LINSTOR_DRIVER}`] : []),
+    ...(satellites.length > 0 ? [counted(satellites.length, 'LinstorSatellite')] : []),
   ];
   return found.length > 0 ? `${found.join(' and ')}, but no linstor section in the stack file` : undefined;
 }

@@ -7,6 +7,7 @@ import type { Evacuation, NextAbsence } from '../backend.js';
 import { gib, placementTogether, type LinstorView } from './placement.js';
 import { faults, hasFlag, isDiskful, nodeFaults, replicasToMove, sameName, sizeOf } from './rules.js';
 import { copiesSnapshots, lastSnapshots } from './snapshots.js';
+import { counted, named } from '../../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -16,6 +17,8 @@ export function unguarded(found: string): Finding {
     object: 'LINSTOR',
     expected: 'a linstor section in the stack file of a cluster that has data in LINSTOR',
     found,
+    message: `The last copy of a LINSTOR volume could be deleted with its VM, because the cluster has ${found}.`,
+    advice: 'Add the section prox-ops:linstor to the stack file.',
     remedy: 'add the section. Without it, the last copy of a volume could be deleted with its VM',
   });
 }
@@ -25,6 +28,7 @@ export function wrongController(found: string): Finding {
     object: 'LINSTOR',
     expected: 'the controller and the storage pool that hold the data of this cluster',
     found,
+    message: `prox-ops cannot protect the data in LINSTOR, because ${found}.`,
     remedy:
       'correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
       'of a PersistentVolume, delete it',
@@ -75,6 +79,7 @@ function faulty(view: LinstorView, away: readonly string[]): Found {
     object: `${found.length} LINSTOR resource(s)`,
     expected: 'no faulty resources before a node leaves',
     found: listed(found, 8),
+    message: `No node is drained while LINSTOR has ${counted(found.length, 'faulty replica')} (${listed(found, 8)}).`,
     remedy: view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
       ? `start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
       : 'wait until synchronisation ends, or repair them (linstor resource list --faulty)',
@@ -88,6 +93,7 @@ function satellites(view: LinstorView, away: string[]): Finding[] {
         object: 'LINSTOR',
         expected: 'all other satellites ONLINE and without flags',
         found,
+        message: `No node is drained until LINSTOR has all other satellites online and without flags (${found}).`,
         remedy: hasFlag(node, 'EVACUATE', 'EVICTED')
           ? removeFlags(node.name)
           : `start the machine of ${node.name}, or repair its satellite pod`,
@@ -109,6 +115,7 @@ function ownFlags(view: LinstorView, node: string): Found {
     object: `LINSTOR node ${own.name}`,
     expected: 'no flags, except those that this rollout has set',
     found: `flags ${(own.flags ?? []).join(', ')}`,
+    message: `${node} cannot be evacuated, because its LINSTOR satellite has flags that this rollout did not set: ${named(own.flags ?? [])}.`,
     remedy: removeFlags(own.name),
   });
 }
@@ -127,6 +134,8 @@ function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorVi
     object: 'LINSTOR',
     expected: `no ${AUTO_DISKFUL} while nodes are away with their data disks`,
     found: listed([...new Set(set)]),
+    message: `If a node is away for too long, LINSTOR copies its volumes to the nodes whose pods use them. ${AUTO_DISKFUL} is set to ${named([...new Set(set)])}.`,
+    advice: '',
     remedy: 'if a replacement takes longer, LINSTOR copies volumes to the nodes whose pods use them',
   });
 }
@@ -138,6 +147,7 @@ function placement(view: LinstorView, node: string, settings: Settings, apart: r
       object: `LINSTOR resource ${resource}`,
       expected: 'another node with enough space for its replica',
       found,
+      message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
       remedy: 'free space in the pool, add a node, or change the resource group',
     }),
   );
@@ -152,6 +162,8 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
         object: `LINSTOR resource ${replica.name}`,
         expected: 'more than one replica',
         found: `this node has its only copy (${gib(sizeOf(replica))})`,
+        message: `The LINSTOR resource ${replica.name} (${gib(sizeOf(replica))}) will be copied to another node before the VM of ${node} is deleted, because that node has its only replica.`,
+        advice: 'Consider a backup first.',
         remedy: 'it is copied to another node before the VM is deleted; consider a backup',
       }),
     );
@@ -165,6 +177,7 @@ function onlySnapshots(view: LinstorView, node: string): Finding[] {
       object: `LINSTOR snapshot ${snapshot}`,
       expected: 'a copy on another node',
       found: 'this node has its only copy',
+      message: `The LINSTOR snapshot ${snapshot} ${copied ? 'needs another copy' : 'would be lost'}, because only ${node} has it.`,
       remedy: copied
         ? 'it is copied to another node before the VM is deleted'
         : 'update LINSTOR to 1.33, whose evacuation copies snapshots, or delete the snapshot',

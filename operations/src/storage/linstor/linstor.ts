@@ -168,6 +168,7 @@ export class LinstorSystem implements StorageSystem {
         stayingUsers(this.claimOf(name), node, this.cluster).map((user) => ({
           object: `LINSTOR resource ${name}`,
           found: `${user} uses it, so it would still be in use after the drain`,
+          message: `The VM of ${node} could not be deleted, because ${user} would still use the LINSTOR resource ${name} there after the drain.`,
           remedy: `stop its pod on ${node} during the rollout`,
         })),
       );
@@ -178,7 +179,15 @@ export class LinstorSystem implements StorageSystem {
     return this.on(node).flatMap((replica): Obstacle[] => {
       const object = `LINSTOR resource ${replica.name}`;
       if (drained && replica.state?.in_use)
-        return [{ object, found: `still in use on ${node}`, remedy: 'wait until its pod has ended', temporary: true }];
+        return [
+          {
+            object,
+            found: `still in use on ${node}`,
+            message: `The ${object} is still in use on ${node}.`,
+            remedy: 'wait until its pod has ended',
+            temporary: true,
+          },
+        ];
       if (!last.includes(object)) return this.quorumLost(replica, others);
       const peers = this.peersOf(replica);
       if (peers.some(isDiskful))
@@ -186,6 +195,7 @@ export class LinstorSystem implements StorageSystem {
           {
             object,
             found: 'its replicas on other nodes are not UpToDate',
+            message: `${node} cannot leave yet, because the other replicas of the ${object} are not UpToDate.`,
             remedy: 'wait until LINSTOR has synchronised them (linstor resource list)',
             temporary: true,
           },
@@ -193,7 +203,8 @@ export class LinstorSystem implements StorageSystem {
       const user = peers.find(({ state }) => state?.in_use);
       if (!user) return [];
       const found = `its only replica is on ${node}, and a pod on ${user.node_name} uses it`;
-      return [{ object, found, remedy: 'stop its workload, or give it a second replica' }];
+      const message = `A pod on ${user.node_name} would lose access to the ${object}, because its only replica is on ${node}.`;
+      return [{ object, found, message, remedy: 'stop its workload, or give it a second replica' }];
     });
   }
 
@@ -202,6 +213,7 @@ export class LinstorSystem implements StorageSystem {
     return faults(this.view.resources, away).map((found) => ({
       object: 'LINSTOR resource',
       found,
+      message: `The node cannot leave while LINSTOR has a faulty replica (${found}).`,
       remedy: 'repair it (linstor resource list --faulty)',
       temporary: true,
     }));
@@ -249,6 +261,7 @@ export class LinstorSystem implements StorageSystem {
       {
         object: `LINSTOR resource ${replica.name}`,
         found: `${good} of its ${total} replicas stay connected: that is no quorum, and DRBD stops its IO`,
+        message: `DRBD would stop all reads and writes of the LINSTOR resource ${replica.name} while ${replica.node_name} is away. ${good} of its ${total} replicas would stay connected, which is no quorum.`,
         remedy: 'give it a tie breaker or another replica',
       },
     ];

@@ -25,6 +25,7 @@ export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1T
   return {
     object: `LinstorSatellite ${node}`,
     found: `the taint ${taint.key} would make Piraeus delete the satellite and ${harm} (deletionPolicy: ${policy})`,
+    message: `Piraeus would delete the satellite of ${node} and ${harm}, because the node gets the taint ${taint.key}, and the satellite has deletionPolicy: ${policy}.`,
     remedy:
       'set deletionPolicy: Retain in its LinstorSatelliteConfiguration, or tolerate the taint in the LinstorCluster',
   };
@@ -34,6 +35,11 @@ export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1T
 export async function refuseRemoval(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<void> {
   const removal = await removalBy(kubernetes, node, taint);
   if (!removal) return;
-  const next = { fix: removal.remedy, next: 'retry' } as const;
-  throw new PreconditionFailed(`${node} to keep its LINSTOR satellite`, removal.found, next);
+  const { message, found, remedy: fix } = removal;
+  throw new PreconditionFailed({
+    message,
+    expected: `${node} to keep its LINSTOR satellite`,
+    found,
+    remedy: { fix, next: 'retry' },
+  });
 }

@@ -33,6 +33,7 @@ import {
 } from './objects.js';
 import { neverDetached, neverEvicted, neverRebuilt } from './refusals.js';
 import { Replicas } from './replicas.js';
+import { named } from '../../runtime/words.js';
 
 const NAME = 'Longhorn';
 
@@ -162,11 +163,13 @@ class Longhorn implements StorageSystem {
       .map(({ metadata, spec }) => ({ ...metadata, name: spec?.volumeName ?? '' }))
       .filter(({ name }) => !this.replicas.isAttached(name) && this.replicas.good(name, [node]).length > 0);
     if (volumes.length === 0) return [];
+    const names = volumes.map((volume) => identify(volume, this.cluster).name);
     return [
       {
         object: 'detached Longhorn volumes',
         expected: 'as many replicas afterwards as before',
-        found: `one replica is deleted with the VM: ${listed(volumes.map((volume) => identify(volume, this.cluster).name))}`,
+        found: `one replica is deleted with the VM: ${listed(names)}`,
+        message: `${named(names)} will have one replica less after the VM of ${node} is deleted, because Longhorn does not rebuild a detached volume.`,
         remedy: 'Longhorn rebuilds it when a pod uses the volume again',
       },
     ];
@@ -191,6 +194,7 @@ class Longhorn implements StorageSystem {
         {
           object: `Longhorn volume ${volume}`,
           found: `a replica is missing, and only one is healthy on other nodes${this.progressOf(volume)}`,
+          message: `${node} cannot leave yet, because the Longhorn volume ${volume} would have only one healthy replica. A missing one is not rebuilt yet${this.progressOf(volume)}.`,
           remedy: 'wait until Longhorn has rebuilt it',
           temporary: true,
         },
@@ -210,6 +214,7 @@ class Longhorn implements StorageSystem {
           {
             object: `${name} (${object})`,
             found: `its replicas on other nodes are outdated, and Longhorn would use them while ${node} is away`,
+            message: `The volume ${name} could lose recent data while ${node} is away, because Longhorn would use its outdated replicas on other nodes.`,
             remedy:
               'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn',
           },
@@ -220,13 +225,17 @@ class Longhorn implements StorageSystem {
           {
             object: `${name} (${object})`,
             found: `its replicas on other nodes are not healthy yet${this.progressOf(volume)}`,
+            message: `${node} cannot leave yet, because the other replicas of the volume ${name} are not healthy yet${this.progressOf(volume)}.`,
             remedy: 'wait until Longhorn has rebuilt them',
             temporary: true,
           },
         ];
       if (user === undefined || user === '' || user === node) return [];
       const found = `its only replica is on ${node}, and a pod on ${user} uses it`;
-      return [{ object: `${name} (${object})`, found, remedy: 'stop its workload, or give it a second replica' }];
+      const message = `A pod on ${user} would lose access to the volume ${name}, because its only replica is on ${node}.`;
+      return [
+        { object: `${name} (${object})`, found, message, remedy: 'stop its workload, or give it a second replica' },
+      ];
     });
   }
 
@@ -363,7 +372,7 @@ function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterO
   return {
     ...identify({ ...metadata, name: volume }, cluster),
     object: `Longhorn volume ${volume}`,
-    why: `no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
+    why: `it has no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
     remedy:
       'give it a second replica (numberOfReplicas), and wait until Longhorn has rebuilt it, which needs a pod that uses it',
     afterLoss:

@@ -4,6 +4,7 @@ import type { Departure, Obstacle } from '../backend.js';
 import { type ClusterObjects, stayingUsers, uses } from '../../workloads/objects.js';
 import { identify, isGood, placeOfDisk, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { REBUILD_LIMIT, type Replicas } from './replicas.js';
+import { named } from '../../runtime/words.js';
 
 /** Volumes that no drain detaches. Longhorn keeps the budget of a node's instance manager while one is attached there. */
 export function neverDetached(node: string, objects: LonghornObjects, cluster: ClusterObjects): Obstacle[] {
@@ -20,6 +21,7 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
           {
             object,
             found: `${staying.join(', ')} uses it, ${stuck}`,
+            message: `The drain of ${node} would never end, because ${named(staying)} keeps the ${object} attached there.`,
             remedy: `stop its pod on ${node} during the rollout`,
           },
         ];
@@ -28,6 +30,7 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
         {
           object,
           found: `it was attached to ${node} by hand, ${stuck}`,
+          message: `The drain of ${node} would never end, because the ${object} was attached there by hand.`,
           remedy: "detach it in Longhorn's web interface",
         },
       ];
@@ -59,7 +62,14 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
   });
   const stay = `its replicas on ${node} would never be rebuilt`;
   if (failing.length > 0 && replicas.rebuildsAreOff)
-    return [{ object: 'Longhorn', found: `${REBUILD_LIMIT} is 0: ${stay}`, remedy: 'raise this setting of Longhorn' }];
+    return [
+      {
+        object: 'Longhorn',
+        found: `${REBUILD_LIMIT} is 0: ${stay}`,
+        message: `Longhorn would never rebuild the replicas of ${node}, because its setting ${REBUILD_LIMIT} is 0.`,
+        remedy: 'raise this setting of Longhorn',
+      },
+    ];
   return failing.flatMap((replica): Obstacle[] => {
     const { volumeName = '', diskPath } = replica.spec ?? {};
     // Longhorn is set to wait for a replica on a kept disk, and creates no other one.
@@ -69,6 +79,7 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
       {
         object: `Longhorn volume ${volumeName}`,
         found: `scheduling is disabled for its disk or node: ${stay}`,
+        message: `Longhorn would never rebuild the replica of ${volumeName} on ${node}, because scheduling is disabled for its disk or node.`,
         remedy: `enable scheduling for ${node} and its disks in Longhorn, or move the replica to another node`,
       },
     ];
@@ -88,6 +99,7 @@ export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
     .map((volume) => ({
       object: `Longhorn volume ${volume}`,
       found: `node-drain-policy is block-for-eviction, and no other node can take its replica: the drain would never end`,
+      message: `The drain of ${node} would never end, because Longhorn's node-drain-policy is block-for-eviction, and no other node can take the replica of ${volume}.`,
       remedy: "set Longhorn's node-drain-policy to block-if-contains-last-replica, or add a node with a disk",
     }));
 }

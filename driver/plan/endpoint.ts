@@ -1,8 +1,11 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { hostOf } from '../../config/ip';
 import { ipv6Of } from '../../config/nodeAddresses';
 import type { StackConfig } from '../../config/schema';
+
+const { blocker, warning } = findingsAbout('node');
 
 type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'>;
 
@@ -19,28 +22,29 @@ export function endpointFindings(
   });
   if (!change) return [];
   const { name: node, address, vmAddress } = change;
-  const about = { topic: 'node', node, object: `endpoint ${vmAddress}` } as const;
+  const about = { node, object: `endpoint ${vmAddress}` };
   // The other nodes get their new configuration only after the last replacement.
   if (address !== vmAddress)
     return [
-      {
+      blocker({
         ...about,
-        severity: 'blocker',
         expected: 'a control plane at the address by which the other nodes reach the Kubernetes API',
         found: address === undefined ? `${node} leaves` : `${node} moves to ${address}`,
+        message: `The other nodes would lose the Kubernetes API, because they reach it at ${vmAddress}, and ${node} ${address === undefined ? 'leaves' : `moves to ${address}`}.`,
         remedy:
           'undo this change, give the cluster another cluster.endpoint or a cluster.vip with npx prox-ops up, then repeat it',
-      },
+        advice: `Undo this change, set cluster.vip or another cluster.endpoint, and run: ${proxOps('up')}\nThen repeat the change.`,
+      }),
     ];
   // The only control plane has its own warning.
   if (Object.values(nodes).filter(({ role }) => role === 'controlplane').length === 1) return [];
   return [
-    {
+    warning({
       ...about,
-      severity: 'warning',
       expected: 'an endpoint that does not depend on one node',
       found: `kubectl and other clients get no answer while ${node} is away`,
+      message: `kubectl and other clients will get no answer while ${node} is away, because cluster.endpoint is its address.`,
       remedy: 'to avoid it, set cluster.vip instead of cluster.endpoint',
-    },
+    }),
   ];
 }

@@ -1,11 +1,13 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
 import { changesSettings } from './settings';
+
+const { blocker, warning } = findingsAbout('version');
 
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
 const RUNBOOK = `${packagePath('docs/control-planes.md')}#a-newer-etcd`;
@@ -19,29 +21,29 @@ export function etcdPathFindings(
   const versions = new EtcdVersions(view);
   return nodes.flatMap(({ name, action, to }): Finding[] => {
     const before = versions.cluster;
-    const about = { topic: 'version', node: name, object: 'etcd' } as const;
+    const about = { node: name, object: 'etcd' };
     if (LEAVES_ETCD.includes(action)) versions.leave(name);
     const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own))
       return [
-        {
+        blocker({
           ...about,
-          severity: 'blocker',
           expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
           found: `etcd ${own} with Talos ${to}`,
+          message: `etcd would not start on ${name}, because Talos ${to} has etcd ${own}, and the cluster already runs ${versions.cluster}.`,
           remedy: `give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`,
-        },
+        }),
       ];
     if (!isOlderEtcd(before, versions.cluster)) return [];
     return [
-      {
+      warning({
         ...about,
-        severity: 'warning',
         expected: 'a way back to the previous release',
         found: `etcd ${before} -> ${versions.cluster}: from this node on, no control plane can be rolled back`,
+        message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
         remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
-      },
+      }),
     ];
   });
 }

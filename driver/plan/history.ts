@@ -1,5 +1,6 @@
 import type { Replicas } from '@prox-ops/operations/storage/backend';
 import { z } from 'zod';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
 import { ALL_PHASES, type Phase } from '../run/phases';
@@ -123,7 +124,9 @@ export function expectedDuration(
   watch = 0,
 ): ExpectedDuration {
   const moving =
-    replicas && replicas.bytes > 0 ? `${replicas.count} replica(s), ${bytesText(replicas.bytes)} to move` : undefined;
+    replicas && replicas.bytes > 0
+      ? `${counted(replicas.count, 'replica')}, ${bytesText(replicas.bytes)} to move`
+      : undefined;
   const earlier = history.filter((replacement) => replacement.role === role && replacement.outcome === kind);
   if (earlier.length === 0)
     return { basis: ['no history yet', moving].filter((part) => part !== undefined).join(': ') };
@@ -137,7 +140,7 @@ export function expectedDuration(
   const fixed = Math.max(0, measuredMs - median(earlier.map((one) => one.watch ?? 0)) * 1000) + watch * 1000;
   const runs = new Set(earlier.map(({ run }) => run)).size;
   const basis = [
-    `median of ${earlier.length} ${role} ${kind === 'replaced' ? 'replacement(s)' : 'in-place update(s)'} in ${runs} run(s)`,
+    `median of ${counted(earlier.length, `${role} ${kind === 'replaced' ? 'replacement' : 'in-place update'}`)} in ${counted(runs, 'run')}`,
   ];
   if (byBytes && moving !== undefined) basis.push(`${moving} at the ${bytesText(rate)}/s measured`);
   if (watch > 0) basis.push(`with ${duration(watch * 1000)} to watch it`);

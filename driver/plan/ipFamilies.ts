@@ -1,10 +1,12 @@
 import { documentsOf, firstFamily, otherFamilyText } from '@prox-ops/operations/methods/settings/differences';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { patchLayers } from '../../config/machinePatches';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import type { StackState } from '../engine/state';
 import { appliedConfiguration } from './machines/compare';
+
+const { blocker } = findingsAbout('node');
 
 /**
  * Blocks another order of IPv4 and IPv6 than the cluster was built with. If the control planes differ among themselves,
@@ -24,5 +26,5 @@ export function ipFamilyFindings(
   if (running.length === 0 || running.includes(wanted)) return [];
   const { why, remedy } = otherFamilyText(wanted);
   const mismatch = { expected: `IPv${running[0]} first`, found: `IPv${wanted} first`, message: `${why}.` };
-  return [{ severity: 'blocker', topic: 'node', object: 'cluster.ipv6.first', ...mismatch, remedy }];
+  return [blocker({ object: 'cluster.ipv6.first', ...mismatch, remedy })];
 }

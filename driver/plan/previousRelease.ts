@@ -1,8 +1,11 @@
 import { listed } from '@prox-ops/operations/runtime/errors';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { named } from '@prox-ops/operations/runtime/words';
 import { whyNoDisk } from '../../config/images';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
+
+const { warning } = findingsAbout('version');
 
 /** Warns of replaced nodes whose previous release has no disk image. */
 export function previousDiskFindings(
@@ -15,8 +18,7 @@ export function previousDiskFindings(
     const noDisk = node && whyNoDisk(config, { slot, variant: node.variant });
     if (!noDisk || action !== 'replace' || config.releases[slot]?.talos !== from) return [];
     return [
-      {
-        severity: 'warning',
+      warning({
         topic: 'template',
         node: name,
         object: `releases.${slot}`,
@@ -24,7 +26,7 @@ export function previousDiskFindings(
         found: noDisk.because,
         message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
         remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
-      },
+      }),
     ];
   });
 }
@@ -41,12 +43,13 @@ export function previousReleaseFindings(
   const replaced = nodes.filter(({ action }) => action === 'replace');
   const lost = new Set(replaced.flatMap(({ from }) => (from === undefined || inSlots.includes(from) ? [] : [from])));
   const namesWith = (talos: string): string[] => replaced.filter(({ from }) => from === talos).map(({ name }) => name);
-  return [...lost].map((talos) => ({
-    severity: 'warning',
-    topic: 'version',
-    object: `Talos ${talos}`,
-    expected: 'it in a release slot, as the way back',
-    found: `it in none, so these nodes cannot be rolled back: ${listed(namesWith(talos))}`,
-    remedy: `write ${talos} and its Kubernetes version into releases.${releases.active === 'a' ? 'b' : 'a'}`,
-  }));
+  return [...lost].map((talos) =>
+    warning({
+      object: `Talos ${talos}`,
+      expected: 'it in a release slot, as the way back',
+      found: `it in none, so these nodes cannot be rolled back: ${listed(namesWith(talos))}`,
+      message: `${named(namesWith(talos))} cannot be rolled back, because no release slot has the previous release, Talos ${talos}.`,
+      remedy: `write ${talos} and its Kubernetes version into releases.${releases.active === 'a' ? 'b' : 'a'}`,
+    }),
+  );
 }

@@ -2,11 +2,14 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { holderId } from '@prox-ops/operations/dataDisk/holder';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { placeOf } from '../../config/placement';
 import { scratchDisksOf } from '../../config/scratchDisks';
+
+const { blocker, warning } = findingsAbout('proxmox');
 
 /** Privileges by path. 1: the privilege also applies below the path. */
 type Permissions = Record<string, Record<string, 0 | 1> | undefined>;
@@ -95,17 +98,18 @@ export function lostAccess(
   // The entries of the VM itself do not count: Proxmox deletes them with it.
   const { names } = effective({ ...granted, [`/vms/${vmId}`]: undefined }, `/vms/${vmId}`);
   if (names.includes('Permissions.Modify')) return [];
-  return (memberships.get(vmId)?.access ?? []).map(({ ugid, roleid }) => ({
-    severity: roleid === 'NoAccess' ? 'blocker' : 'warning',
-    topic: 'proxmox',
-    node: name,
-    object: `role ${roleid} of ${ugid} on VM ${vmId}`,
-    expected: 'the next VM to get it',
-    found: `the API token ${id} lacks Permissions.Modify, without which Proxmox refuses to restore most roles`,
-    remedy:
-      `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
-      `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,
-  }));
+  return (memberships.get(vmId)?.access ?? []).map(({ ugid, roleid }) =>
+    (roleid === 'NoAccess' ? blocker : warning)({
+      node: name,
+      object: `role ${roleid} of ${ugid} on VM ${vmId}`,
+      expected: 'the next VM to get it',
+      found: `the API token ${id} lacks Permissions.Modify, without which Proxmox refuses to restore most roles`,
+      message: `${ugid} may lose the role ${roleid} on the VM of ${name}, because the API token ${id} needs Permissions.Modify to restore most roles.`,
+      remedy:
+        `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
+        `pveum acl modify /vms --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE},${ROLE}Access`,
+    }),
+  );
 }
 
 /** A token's privileges, and the HA, replication and pool entries of the VMs. */
@@ -140,17 +144,18 @@ export function missingPrivileges({ id, granted }: Pick<TokenAccess, 'id' | 'gra
     const { place, names } = effective(granted, path);
     if (!names.includes(privilege)) missing.set(place, (missing.get(place) ?? new Set()).add(privilege));
   }
-  return [...missing].map(([place, names]) => ({
-    severity: 'blocker',
-    topic: 'proxmox',
-    object: `privileges of the API token ${id} on ${place}`,
-    expected: [...names].sort().join(', '),
-    found: 'a token without them',
-    remedy:
-      // A token that was created in another way may not have the role yet.
-      `on a Proxmox host: pveum role add ${ROLE} 2> /dev/null; pveum role modify ${ROLE} --append 1 --privs "${[...names].sort().join(' ')}" && ` +
-      `pveum acl modify ${place} --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE}`,
-  }));
+  return [...missing].map(([place, names]) =>
+    blocker({
+      object: `privileges of the API token ${id} on ${place}`,
+      expected: [...names].sort().join(', '),
+      found: 'a token without them',
+      message: `Proxmox would refuse requests of prox-ops, because the API token ${id} lacks ${named([...names].sort(), Infinity)} on the path ${place}.`,
+      remedy:
+        // A token that was created in another way may not have the role yet.
+        `on a Proxmox host: pveum role add ${ROLE} 2> /dev/null; pveum role modify ${ROLE} --append 1 --privs "${[...names].sort().join(' ')}" && ` +
+        `pveum acl modify ${place} --users ${id.split('!')[0] ?? ''} --tokens '${id}' --roles ${ROLE}`,
+    }),
+  );
 }
 
 /**

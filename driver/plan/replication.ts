@@ -1,7 +1,9 @@
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { withoutTarget } from '@prox-ops/operations/vm/memberships';
+
+const { blocker } = findingsAbout('proxmox');
 
 /** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */
 export function offlineTargets(
@@ -12,13 +14,14 @@ export function offlineTargets(
 ): Finding[] {
   return replication
     .filter(({ target }) => !hosts.some(({ name, online }) => name === target && online))
-    .map(({ id, target }) => ({
-      severity: 'blocker',
-      topic: 'proxmox',
-      node,
-      object: `replication job ${id}`,
-      expected: `${target} to be online, because Proxmox must delete the replicated disks there`,
-      found: 'it is not',
-      remedy: `start ${target}. ${withoutTarget(vmId)}`,
-    }));
+    .map(({ id, target }) =>
+      blocker({
+        node,
+        object: `replication job ${id}`,
+        expected: `${target} to be online, because Proxmox must delete the replicated disks there`,
+        found: 'it is not',
+        message: `The VM of ${node} cannot be deleted while ${target} is offline, because Proxmox must first delete the disks of the replication job ${id} there.`,
+        remedy: `start ${target}. ${withoutTarget(vmId)}`,
+      }),
+    );
 }

@@ -1,8 +1,9 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
 import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access';
@@ -16,6 +17,8 @@ import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/metal';
+
+const { blocker, warning } = findingsAbout('lock');
 
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
@@ -92,16 +95,19 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
   return (await readLocks(stack)).map((lock): Finding => {
     const state = backendPorts(stack).ownership(lock);
     const ends = state === 'gone' || state === 'orphaned';
-    return {
-      topic: 'lock',
+    return (ends ? warning : blocker)({
       object: "the stack's lock",
       expected: 'no other run',
-      severity: ends ? 'warning' : 'blocker',
+
       found: `held by ${describeLock(lock)}${ends ? `, ${state}` : ''}`,
+      message: `${ends ? 'A run that was killed has left its lock on the state' : 'Another run has locked the state'}: ${describeLock(lock)}.`,
       remedy: ends
         ? 'none: a roll waits for it to end, and clears the lock'
         : 'wait until that run has ended. When you are sure that it is gone: npx prox-ops unlock',
-    };
+      advice: ends
+        ? 'The next rollout waits until its processes have ended, and clears the lock.'
+        : `Wait until that run has ended. When you are sure that it is gone: ${proxOps('unlock')}`,
+    });
   });
 }
 

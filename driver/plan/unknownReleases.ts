@@ -1,4 +1,4 @@
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
 import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/images';
 import { mapping } from '../../config/reading/values';
@@ -6,6 +6,8 @@ import type { Slot, StackConfig } from '../../config/schema';
 import { extensionsOf } from '../../config/variants';
 import type { Change } from '../engine/changes';
 import type { PlannedNode } from './plan';
+
+const { blocker } = findingsAbout('template');
 
 const TIMEOUT = 10_000;
 
@@ -74,26 +76,23 @@ function neededImages({ prepare, nodes }: Plan, config: StackConfig): ImageKey[]
 }
 
 function unknownRelease(factory: string, slot: Slot, release: string): Finding {
-  return {
-    severity: 'blocker',
-    topic: 'template',
+  return blocker({
     object: `releases.${slot}`,
     expected: 'a Talos release that the image factory has',
     found: `${factory} has no Talos ${release}`,
+    message: `The images of releases.${slot} cannot be downloaded, because ${factory} has no Talos ${release}.`,
     remedy: correctRelease(slot),
-  };
+  });
 }
 
 function unknownExtension({ talos, releases }: StackConfig, { slot, variant }: ImageKey, name: string): Finding {
   const found = `${talos.imageFactory} has no extension ${name} for Talos ${releases[slot]?.talos}`;
   const orDelete = slot === releases.active ? '' : `, or delete releases.${slot} if only that release lacks it`;
-  return {
-    severity: 'blocker',
-    topic: 'template',
+  return blocker({
     object: `talos.extensions.${variant}`,
     expected: 'an extension that the image factory has',
     found,
     message: `The image of the variant ${variant} cannot be built, because ${found}.`,
     remedy: `correct its name in the stack file${orDelete}`,
-  };
+  });
 }

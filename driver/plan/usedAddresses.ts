@@ -1,7 +1,10 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { TALOS_PORT } from '@prox-ops/operations/clients/talos';
 import { acceptsConnection } from '@prox-ops/operations/clients/tcp';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+
+const { blocker } = findingsAbout('node');
 
 /** Ports on which other devices often answer, and nodes of another cluster (the last two). A new machine does not. */
 const PORTS = [22, 80, 443, 445, 6443, TALOS_PORT];
@@ -34,8 +37,17 @@ export async function usedAddresses(
     const remedy =
       `set another address for ${name} in the stack file, or give that device another one. ` +
       'If it is a node that leaves or gets another address: npx prox-ops roll --nodes NAME for that one first';
-    const about = { severity: 'blocker', topic: 'node', node: name, object: `address ${address}` } as const;
-    return [{ ...about, expected: 'no other device', found: `one that answers on port ${port}`, remedy }];
+    return [
+      blocker({
+        node: name,
+        object: `address ${address}`,
+        expected: 'no other device',
+        found: `one that answers on port ${port}`,
+        message: `${name} cannot get the address ${address}, because another device answers there on port ${port}.`,
+        remedy,
+        advice: `Set another address for ${name} in the stack file, or give that device another one. If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`,
+      }),
+    ];
   });
   return (await Promise.all(found)).flat();
 }

@@ -66,6 +66,7 @@ const finding = z.object({
   found: z.string(),
   message: z.string().exactOptional().describe('the problem as a sentence'),
   remedy: z.string().describe('how to fix it'),
+  advice: z.string().exactOptional().describe('what a person reads instead of remedy; empty: nothing to do'),
   effect: z.enum(EFFECTS).exactOptional().describe('the cost that it reports'),
 });
 

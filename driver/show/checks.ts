@@ -1,19 +1,29 @@
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
+import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
-import { textTable } from './table';
+import { adviceOf } from '@prox-ops/operations/runtime/finding';
+import { printable } from '../run/format';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
-/** Formats the results of the checks as a table. @param how adds the source of each answer. */
-export function checksText({ checks, summary }: HealthReport, how = false): string {
-  const rows = checks.map(({ id, result, how: source }) => {
-    return [MARKS[result.outcome], id, resultText(result), ...(how ? [source] : [])];
-  });
-  const table = textTable(['', 'check', 'found', ...(how ? ['source'] : [])], rows);
-  return `${table}\n${summary}`;
+/** One line for each check, and one for each further problem. @param how adds the source of each answer. */
+export function checksText(report: HealthReport & { node?: string }, how = false): string {
+  const { checks, node, summary, message } = report;
+  const width = Math.max(0, ...checks.map(({ id }) => id.length)) + 4;
+  const lines = checks.flatMap(({ id, result, how: source }) =>
+    [...resultLines(result), ...(how ? [`Source: ${source}`] : [])].map((line, index) =>
+      printable((index === 0 ? `${MARKS[result.outcome]} ${id}` : '').padEnd(width) + line),
+    ),
+  );
+  const total = message === undefined ? summary : `${node === undefined ? '' : `${node}: `}${message}`;
+  return [...lines, '', total].join('\n');
 }
 
-function resultText(result: CheckReport['result']): string {
-  if (result.outcome === 'fail') return mismatchText(result, 'check');
-  return result.outcome === 'pass' ? result.found : `skipped: ${result.why}`;
+function resultLines(result: CheckReport['result']): string[] {
+  if (result.outcome === 'pass') return [result.found];
+  if (result.outcome === 'skipped') return [`skipped: ${result.why}`];
+  const { problems = [] } = result;
+  if (problems.length === 0) return [mismatchText(result, 'check')];
+  const remedies = new Set(problems.flatMap(({ remedy }) => remedy ?? []));
+  return [...sentencesOf(problems), ...[...remedies].map((remedy) => adviceOf({ remedy }))];
 }

@@ -1,3 +1,4 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { MachineDifference } from '../plan/machines/report';
 import { groupedBy } from '../run/format';
 import { markdownTable } from './markdown';
@@ -42,5 +43,5 @@ export function differencesMarkdown(differences: MachineDifference[] = []): stri
   ]);
   if (rows.length === 0) return [];
   const table = markdownTable(['Nodes', 'Of', 'Setting', 'Now', 'Next'], rows);
-  return [`<details><summary>${rows.length} changed setting(s)</summary>\n\n${table}\n</details>\n`];
+  return [`<details><summary>${counted(rows.length, 'changed setting')}</summary>\n\n${table}\n</details>\n`];
 }

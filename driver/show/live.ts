@@ -4,8 +4,9 @@ import { createLogUpdate } from 'log-update';
 import { printable } from '../run/format';
 import type { RunLog } from '../run/runLog';
 import { PACE, Picture } from './picture';
-import { findingLines } from './plan';
+import { onlyOnce, warningLines } from './findings';
 import { eventText } from './text';
+import { say } from '../../tools/print';
 
 /** Erases the current line and moves the cursor up. */
 const ERASE_AND_UP = '\u001B[2K\u001B[1A';
@@ -18,13 +19,14 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   const picture = new Picture();
   ensureSize(out);
   const screen = new Redrawing(out);
+  const isNew = onlyOnce();
   log.listen((event) => {
     picture.add(event);
-    if (event.type !== 'preflight' || event.warnings.length === 0) return;
+    const lines = event.type === 'preflight' ? warningLines(event.warnings.filter(isNew)) : [];
+    if (lines.length === 0) return;
     // They stay above the picture, and above the question whether to begin.
     screen.clear();
-    const lines = [`${event.warnings.length} warning(s):`, ...event.warnings.flatMap(findingLines)];
-    out.write(`${lines.map(printable).join('\n')}\n\n`);
+    say(`${lines.join('\n')}\n\n`, out);
   });
   const draw = () => {
     screen.draw(picture.text({ columns: out.columns, rows: out.rows }));
@@ -125,9 +127,10 @@ export function jsonView(log: RunLog, out: NodeJS.WritableStream): View {
 
 /** Prints the time and text of each event, for logs and pipes. */
 export function plainView(log: RunLog, out: NodeJS.WritableStream): View {
+  const isNew = onlyOnce();
   log.listen((event) => {
-    const lines = eventText(event)?.split('\n') ?? [];
-    for (const line of lines) out.write(`${event.at.slice(11, 19)} ${printable(line)}\n`);
+    const lines = eventText(event, isNew)?.split('\n') ?? [];
+    for (const line of lines) say(`${event.at.slice(11, 19)} ${printable(line)}`, out);
   });
   return LINES;
 }

@@ -6,6 +6,7 @@ import { duration, fromTo, printable } from '../run/format';
 import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
 import { endText } from './text';
 import { wrapped } from './table';
+import { preflightLine } from './findings';
 
 /** Milliseconds between two updates. */
 export const PACE = 250;
@@ -60,10 +61,10 @@ export class Picture {
         this.note(`${event.subject}: ${event.message}`);
         break;
       case 'preflight':
-        this.note(`preflight: ${event.blockers.length} blocker(s), ${event.warnings.length} warning(s)`);
+        this.note(preflightLine(event));
         break;
       case 'prepare.started':
-        this.preparing = `preparing ${event.resources} template and image resources`;
+        this.preparing = 'preparing templates and images';
         break;
       case 'prepare.finished':
         this.preparing = undefined;

@@ -1,6 +1,6 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../plan/settings';
@@ -10,6 +10,7 @@ import { differenceLines, differencesMarkdown } from './differences';
 import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, resourcesText } from './resourceWords';
 import { textTable, wrapped } from './table';
+import { blockerLines, byCause, findingLines, warningLines } from './findings';
 
 /** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
@@ -68,24 +69,38 @@ export function planText(
 
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
   const lines: string[] = [];
+  const [before, after] = otherChanges(plan);
   for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
   for (const name of plan.takenBack ?? [])
     lines.push(`${name} gets its previous settings back first, because their change was interrupted.`);
-  if (plan.prepare.length > 0) lines.push(`First, before any node changes: ${resourcesText(plan.prepare)}.`);
+  if (before) lines.push(before);
   if (plan.nodes.length > 0) {
     lines.push(
       nodesTable(plan.nodes),
       ...reasonLines(plan.nodes),
-      orderText(plan.nodes, parallel),
+      ...[orderText(plan.nodes, parallel)].filter(Boolean),
       ...watchLines(plan.nodes),
       ...batchLines(report?.parallelPlan),
     );
     if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
   }
-  if (plan.inPlace.length > 0) lines.push(`Last, without replacing a node: ${resourcesText(plan.inPlace)}.`);
+  if (after) lines.push(after);
   for (const { vm, effect, why } of vmEffects(plan.inPlace)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
   for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
-  return lines;
+  return lines.length > 0 ? lines : [ONLY_RECORDS];
+}
+
+const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
+
+/** What changes before the nodes and after them. Empty if it exists only in the state. */
+function otherChanges({ nodes, prepare, inPlace }: RollPlan): [before: string, after: string] {
+  const [first, last] = [prepare, inPlace].map(resourcesText);
+  const [before, after] =
+    nodes.length > 0 ? ['Before the first node, the', 'After the last node, the'] : ['The', 'The'];
+  return [
+    first ? `${before} rollout prepares ${first}.` : '',
+    last ? `${after} rollout changes ${last}. That replaces no node.` : '',
+  ];
 }
 
 function nodesTable(nodes: PlannedNode[]): string {
@@ -107,11 +122,19 @@ function reasonLines(nodes: PlannedNode[]): string[] {
 }
 
 function orderText(nodes: PlannedNode[], parallel: number): string {
-  const inPlace = new Set(nodes.filter(keepsVm).map(({ name }) => name)).size;
-  const how =
-    inPlace === 0 ? 'A replacement cannot be undone once its VM is deleted.' : `${inPlace} node(s) keep their VM.`;
-  if (parallel < 2) return `One at a time, in this order. ${how}`;
-  return `In this order, up to ${parallel} workers at the same time when it is safe. ${how}`;
+  const namesOf = (some: PlannedNode[]): string[] => [...new Set(some.map(({ name }) => name))];
+  const withVm = nodes.filter(({ metal }) => !metal);
+  const deleted = namesOf(withVm.filter(({ action }) => ['replace', 'roll back', 'remove'].includes(action)));
+  const kept = namesOf(withVm.filter(keepsVm)).filter((name) => !deleted.includes(name));
+  const pace = parallel < 2 ? 'one at a time' : `up to ${parallel} workers at the same time when it is safe`;
+  return [
+    namesOf(nodes).length > 1 && `The nodes change in this order, ${pace}.`,
+    deleted.length > 0 &&
+      `The ${deleted.length === 1 ? 'VM' : 'VMs'} of ${named(deleted)} will be deleted, which cannot be undone.`,
+    kept.length > 0 && `${named(kept)} ${kept.length === 1 ? 'keeps its VM' : 'keep their VMs'}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 function watchLines(nodes: PlannedNode[]): string[] {
@@ -129,7 +152,12 @@ function watchLines(nodes: PlannedNode[]): string[] {
   ];
 }
 
-const VERBS: Partial<Record<PlannedNode['action'], string>> = {
+const VERBS: Record<PlannedNode['action'], string> = {
+  replace: 'replace',
+  add: 'add',
+  remove: 'remove',
+  finish: 'finish',
+  'roll back': 'roll back',
   upgrade: 'upgrade',
   kubernetes: 'change Kubernetes of',
   apply: 'apply new settings to',
@@ -139,7 +167,7 @@ const VERBS: Partial<Record<PlannedNode['action'], string>> = {
 
 /** How many nodes get each method, by its verb. A Kubernetes update has two entries for a control plane. */
 export function methodCounts(nodes: PlannedNode[]): Map<string, number> {
-  const groups = groupedBy(nodes, ({ action }) => VERBS[action] ?? 'replace');
+  const groups = groupedBy(nodes, ({ action }) => VERBS[action]);
   return new Map([...groups].map(([verb, same]) => [verb, new Set(same.map(({ name }) => name)).size]));
 }
 
@@ -155,16 +183,18 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
 function bases(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
   const groups = groupedBy([...new Set(nodes.map(({ name }) => name))], (name) => {
     const { ms, basis = '' } = expected[name] ?? {};
-    return `${ms === undefined ? 'unknown' : duration(ms)} (${basis})`;
+    return `${ms === undefined ? 'is not known' : `is about ${duration(ms)}`} (${basis})`;
   });
-  return [...groups].map(([basis, names]) => `Expected time of ${names.join(', ')}: ${basis}.`);
+  return [...groups].map(
+    ([time, names]) => `The time for ${names.length > 1 ? 'each of ' : ''}${named(names)} ${time}.`,
+  );
 }
 
 const FATES: Record<NodeStorage['fate'], string> = {
-  stays: 'stays on its disk, only changes are copied',
-  moved: 'moved to other nodes first',
-  rebuilt: 'copied again from other nodes',
-  lost: 'deleted with its VM',
+  stays: 'will stay on its disk',
+  moved: 'will be moved to other nodes first',
+  rebuilt: 'will be copied again from other nodes',
+  lost: 'will be deleted with its VM',
 };
 
 /** What each storage system keeps on the nodes, and what happens to it. */
@@ -172,31 +202,20 @@ function storageLines(nodes: PlannedNode[], { storage }: PreflightReport): strin
   return [...new Set(nodes.map(({ name }) => name))].flatMap((name) =>
     (storage[name] ?? []).map(({ system, copies, bytes, fate }) => {
       const size = bytes > 0 ? `, ${bytesText(bytes)}` : '';
-      return `Data on ${name}: ${system}, ${copies} volume(s)${size}: ${FATES[fate]}.`;
+      return `${counted(copies, 'volume')} on ${name} (${system}${size}) ${FATES[fate]}.`;
     }),
   );
 }
 
 function verdict({ blockers, warnings, window }: PreflightReport, nothing: boolean): string[] {
   const lines = window ? [window.text] : [];
-  if (warnings.length > 0) lines.push('', `${warnings.length} warning(s):`, ...warnings.flatMap(findingLines));
-  if (blockers.length > 0) lines.push('', `BLOCKED by ${blockers.length}:`, ...blockers.flatMap(findingLines));
+  if (warnings.length > 0) lines.push('', ...warningLines(warnings));
+  if (blockers.length > 0) lines.push('', ...blockerLines('The rollout', blockers));
   else if (!nothing) lines.push('', 'Ready: nothing blocks the rollout.');
   return lines;
 }
 
-/** A finding of a plan or of an event log. */
-type ShownFinding = Omit<Finding, 'node' | 'topic'> & { node?: string | undefined };
-
-/** Formats a finding in three lines: object, expected and found, remedy. */
-export function findingLines({ severity, node, object, remedy, ...wrong }: ShownFinding): string[] {
-  const mark = severity === 'blocker' ? '✗' : '!';
-  return [
-    `  ${mark} ${node === undefined ? '' : `${node}: `}${object}`,
-    `      ${mismatchText(wrong, 'check')}`,
-    `      -> ${remedy}`,
-  ];
-}
+export { findingLines };
 
 /** Formats the plan for a pull request comment and a step summary. Blockers come first. */
 export function planMarkdown(stack: string, plan: RollPlan, report: PreflightReport): string {
@@ -212,7 +231,9 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...differencesMarkdown(report.differences),
     ...(plan.components ?? []).map((component) => `Update ${markdownText(component)}.\n`),
     ...(warnings.length > 0
-      ? [`<details><summary>${warnings.length} warning(s)</summary>\n\n${findings(warnings)}\n</details>\n`]
+      ? [
+          `<details><summary>${counted(byCause(warnings).length, 'warning')}</summary>\n\n${findings(warnings)}\n</details>\n`,
+        ]
       : []),
   ];
   return shortened(parts.join('\n'), '`npx prox-ops plan`');
@@ -224,19 +245,13 @@ function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPla
     return '✅ Nothing to do: all nodes match the stack file.';
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
-  const kept = planned.filter(({ action }) => action === 'upgrade').length;
-  // A Kubernetes update has up to two entries per node. Every node has the one for the kubelet.
-  const updated = planned.filter(({ part }) => part === 'kubelet').length;
-  const replaced = planned.filter((node) => !keepsVm(node)).length;
-  const settings = planned.filter(changesSettings).length;
-  const configured = settings === 0 ? '' : `, ${settings} to get new settings`;
-  const kubernetes = updated === 0 ? '' : `, ${updated} to change Kubernetes in place`;
-  const what = `${replaced} node(s) to replace, ${kept} to upgrade in place${kubernetes}${configured}`;
+  const methods = [...methodCounts(planned)].map(([verb, count]) => `${verb} ${counted(count, 'node')}`);
+  const what = methods.length > 0 ? named(methods, Infinity) : 'no node changes';
   const long = total === undefined || planned.length === 0 ? '' : `, about ${duration(total)}`;
-  const verdict = blockers.length === 0 ? '✅ ready' : `❌ blocked by ${blockers.length}`;
+  const verdict = blockers.length === 0 ? '✅ ready' : `❌ blocked by ${counted(byCause(blockers).length, 'problem')}`;
   const { parallel } = report.parallelPlan ?? {};
   const most = parallel === undefined ? 'one at a time' : `up to ${parallel} workers at the same time`;
-  return `**${verdict}**: ${what}${long}, ${most}.`;
+  return `**${verdict}**: ${what}${long}${planned.length > 1 ? `, ${most}` : ''}.`;
 }
 
 function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
@@ -256,16 +271,15 @@ function batchTable({ parallelPlan }: PreflightReport): string[] {
   return [markdownTable(['', 'At the same time', 'Why alone'], rows)];
 }
 
-function others({ prepare, inPlace }: RollPlan): string[] {
+function others(plan: RollPlan): string[] {
   const lines = [
-    ...(prepare.length > 0 ? [`- First, before any node changes: ${markdownText(resourcesText(prepare))}.`] : []),
-    ...(inPlace.length > 0 ? [`- Last, without replacing a node: ${markdownText(resourcesText(inPlace))}.`] : []),
-    ...vmEffects(inPlace).map(({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`),
+    ...otherChanges(plan).flatMap((line) => (line === '' ? [] : `- ${markdownText(line)}`)),
+    ...vmEffects(plan.inPlace).map(({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`),
   ];
   return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];
 }
 
 function findings(list: Finding[]): string {
-  const rows = list.map(({ node, object, expected, found, remedy }) => [node ?? '', object, expected, found, remedy]);
-  return markdownTable(['Node', 'What', 'Expected', 'Found', 'What to do'], rows);
+  const rows = byCause(list).map(({ message = '', advice = '' }) => [message, advice]);
+  return markdownTable(['Problem', 'What to do'], rows);
 }

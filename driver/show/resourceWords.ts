@@ -1,3 +1,4 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import { counted } from '../../config/problem';
 import {
   BOOTSTRAP_TYPE,
@@ -30,10 +31,16 @@ function kindOf(urn: string): string | undefined {
   return KINDS[type] ?? (isInternal ? undefined : type.split(':').at(-1));
 }
 
-/** `2 Talos images, 2 VM templates` */
+/** `2 Talos images and 2 VM templates`. Empty if all of them exist only in the state. */
 export function resourcesText(resources: { urn: string }[]): string {
-  const kinds = groupedBy(resources, ({ urn }) => kindOf(urn) ?? 'stored setting');
-  return [...kinds].map(([kind, all]) => counted(all.length, kind)).join(', ');
+  const kinds = groupedBy(
+    resources.flatMap(({ urn }) => kindOf(urn) ?? []),
+    (kind) => kind,
+  );
+  return named(
+    [...kinds].map(([kind, all]) => counted(all.length, kind)),
+    Infinity,
+  );
 }
 
 const DONE: Record<string, string> = {

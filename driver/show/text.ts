@@ -1,27 +1,28 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { Recorded } from '../run/events';
-import { findingLines } from './plan';
+import { byCause, findingLines, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
 
-/** Formats an event without its time; undefined for events that only the live view shows. */
-export function eventText(event: Recorded): string | undefined {
+/**
+ * Formats an event without its time; undefined for events that only the live view shows.
+ * @param isNew false for a warning that was already shown.
+ */
+export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boolean = () => true): string | undefined {
   switch (event.type) {
     case 'run.opened':
       return `${event.command} ${event.stack} by ${event.actor.name}, run ${event.run}${because(event.reason)}`;
     case 'run.started':
-      return `${event.command} ${event.stack}: ${event.nodes.length} node(s)${parallelText(event.parallel)}`;
+      return `${event.command} ${event.stack}: ${counted(event.nodes.length, 'node')}${parallelText(event.parallel)}`;
     case 'run.reconciled':
       return `reconciled: ${event.what}`;
     case 'run.interrupted':
       return event.message;
     case 'preflight':
       // Leaves out blockers: the error that follows lists them.
-      return [
-        `preflight: ${event.blockers.length} blocker(s), ${event.warnings.length} warning(s)`,
-        ...event.warnings.flatMap(findingLines),
-      ].join('\n');
+      return [preflightLine(event), ...byCause(event.warnings.filter(isNew)).flatMap(findingLines)].join('\n');
     case 'prepare.started':
-      return `prepare: ${event.resources} template(s), image(s) and other resources`;
+      return 'prepare: creating the templates and images that the nodes need';
     case 'prepare.finished':
       return `prepare: done in ${duration(event.ms)}`;
     case 'batch.started':

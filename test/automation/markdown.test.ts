@@ -40,10 +40,7 @@ describe('the plan as a comment', () => {
       ...OUTLOOK,
       expected: { ...OUTLOOK.expected, w2: { ms: 30_000, basis: 'x' } },
     });
-    assert.match(
-      text,
-      /^### Plan: prod\n\n\*\*✅ ready\*\*: 1 node\(s\) to replace, 1 to upgrade in place, about 2m00s/,
-    );
+    assert.match(text, /^### Plan: prod\n\n\*\*✅ ready\*\*: replace 1 node and upgrade 1 node, about 2m00s/);
     assert.match(text, /\| 1 \| k8s-work-1 \| worker \| 8004 \| v1\.11\.3 -> v1\.12\.4 \| replace \| .* \| 1m30s \|/);
   });
 
@@ -55,17 +52,15 @@ describe('the plan as a comment', () => {
       object: 'web/api | budget',
       expected: 'one disruption allowed',
       found: 'none',
+      message: 'The drain of k8s-work-1 waits for web/api | budget.',
       remedy: 'raise its replicas',
     };
     const blocked = { ...OUTLOOK, blockers: [finding], warnings: [{ ...finding, severity: 'warning' as const }] };
     const text = planMarkdown('prod', planned([node]), blocked);
-    assert.match(text, /^### Plan: prod\n\n\*\*❌ blocked by 1\*\*/);
+    assert.match(text, /^### Plan: prod\n\n\*\*❌ blocked by 1 problem\*\*/);
     assert.ok(text.indexOf('#### Blockers') < text.indexOf('| 1 | k8s-work-1'));
-    assert.match(
-      text,
-      /\| k8s-work-1 \| web\/api \\\| budget \| one disruption allowed \| none \| raise its replicas \|/,
-    );
-    assert.match(text, /<details><summary>1 warning\(s\)<\/summary>/);
+    assert.match(text, /\| The drain of k8s-work-1 waits for web\/api \\\| budget\. \| Raise its replicas\. \|/);
+    assert.match(text, /<details><summary>1 warning<\/summary>/);
   });
 
   it('reports that nothing is to do, without an unknown duration', () => {

@@ -312,7 +312,11 @@ export class SimulatedSite implements Site {
         checkTakenBack(this.world);
         process.kill();
         // A run that could not ask the API does not know whether an earlier one left Flux suspended.
-        if (![...notices, this.message, text].some((notice) => /suspended|✗ the Kubernetes API/.test(notice)))
+        if (
+          ![...notices, this.message, text].some((notice) =>
+            /suspended|✗ The Kubernetes API (does not answer|refuses)/.test(notice),
+          )
+        )
           this.world.truth.checkFluxAfter(process);
         return text;
       });

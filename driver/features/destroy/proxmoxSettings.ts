@@ -6,7 +6,7 @@ import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, on, type TokenAccess } from '../../plan/privileges';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
-import { findingLines } from '../../show/plan';
+import { findingLines } from '../../show/findings';
 
 /** @throws CommandError with every privilege that the API token lacks to delete these VMs. */
 export function refuseUndeletable(token: TokenAccess, vmIds: number[]): void {

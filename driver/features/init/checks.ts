@@ -2,7 +2,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import semver from 'semver';
 import { missingPrivileges, on, readTokenAccess } from '../../plan/privileges';
-import { findingLines } from '../../show/plan';
+import { findingLines } from '../../show/findings';
 import { Refused } from './dialog';
 
 /** The first release that downloads disk images to a storage with the content type `import`. */

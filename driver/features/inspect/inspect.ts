@@ -116,8 +116,8 @@ function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
 function apiOutage(nodes: InspectedNode[]): Outage[] {
   const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
   if (!only || others.length > 0) return [];
-  const reasons = ['this is the only control plane'];
-  return [{ workload: 'the Kubernetes API', node: only.name, until: 'the node is back', reasons }];
+  const cause = 'this is the only control plane';
+  return [{ workload: 'the Kubernetes API', node: only.name, until: 'the node is back', reasons: [cause], cause }];
 }
 
 function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Finding[]): Gap[] {

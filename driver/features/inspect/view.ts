@@ -1,13 +1,11 @@
 import type { Outage } from '@prox-ops/operations/preflight/costs';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
-import { mismatchText } from '@prox-ops/operations/runtime/errors';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, adviceOf } from '@prox-ops/operations/runtime/finding';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { groupedBy, printable } from '../../run/format';
 import { wrapped } from '../../show/table';
 import type { Inspection, Outlook } from './inspect';
-
-/** One problem, with all nodes that have it. */
-type Shared = Finding & { nodes: string[] };
+import { byCause, findingLines, type ShownFinding } from '../../show/findings';
 
 /** Longer lines are hard to read, also in a wide terminal. */
 const WIDEST = 110;
@@ -40,7 +38,7 @@ export function inspectionText(context: string, found: Inspection): string {
     ...section('RESULT', result(found)),
   ];
   const width = process.stdout.isTTY ? Math.min(process.stdout.columns || 80, WIDEST) : Infinity;
-  return lines.map((line) => wrapped(printable(line), width, /^ *([✗!?-] |-> )?/.exec(line)?.[0].length)).join('\n');
+  return lines.map((line) => wrapped(printable(line), width, /^ *([✗!?-] )?/.exec(line)?.[0].length)).join('\n');
 }
 
 function heading(context: string, { nodes, target }: Inspection): string[] {
@@ -48,7 +46,7 @@ function heading(context: string, { nodes, target }: Inspection): string[] {
   const releases = (part: 'talos' | 'kubernetes'): string =>
     [...new Set(nodes.map((node) => node[part] || 'unknown'))].join(' and ') +
     (target[part] === undefined ? '' : ` -> ${target[part]}`);
-  const size = `${count(withRole('controlplane'), 'control plane')}, ${count(withRole('worker'), 'worker')}`;
+  const size = `${counted(withRole('controlplane'), 'control plane')}, ${counted(withRole('worker'), 'worker')}`;
   return [
     `${context}: ${size}, Talos ${releases('talos')}, Kubernetes ${releases('kubernetes')}`,
     '',
@@ -72,24 +70,17 @@ function indented(lines: string[]): string[] {
 }
 
 /** Losses and downtime have their own sections. */
-function shared(findings: Finding[]): Shared[] {
-  const others = findings.filter(({ effect }) => effect === undefined);
-  return [...groupedBy(others, (one) => `${problemOf(one)} ${one.remedy}`).values()].map((same) => ({
-    ...same[0]!,
-    nodes: [...new Set(same.flatMap(({ node }) => node ?? []))],
-  }));
-}
-
-/** The remedy of one problem may depend on the way. */
-function problemOf(finding: Finding): string {
-  return `${finding.object} ${mismatchText(finding)}`;
+function shared(findings: Finding[]): ShownFinding[] {
+  return byCause(findings.filter(({ effect }) => effect === undefined));
 }
 
 function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplacement: string[] = []): string[] {
   const [inPlace, replacement] = [found.inPlace[list], found.replacement[list]];
   const lines = (own: Finding[], others: Finding[], inBoth: boolean): string[] => {
-    const keys = new Set(others.map((one) => `${one.node} ${problemOf(one)}`));
-    return shared(own.filter((one) => keys.has(`${one.node} ${problemOf(one)}`) === inBoth)).flatMap(findingLines);
+    const keys = new Set(others.map((one) => one.message));
+    const found = shared(own.filter((one) => keys.has(one.message) === inBoth));
+    // The section indents them.
+    return found.flatMap(findingLines).map((line) => line.slice(2));
   };
   return [
     ...under(WAYS.both, lines(inPlace, replacement, true)),
@@ -98,17 +89,9 @@ function byWay(found: Inspection, list: 'blockers' | 'warnings', moreOfReplaceme
   ];
 }
 
-function findingLines({ severity, object, nodes, remedy, ...wrong }: Shared): string[] {
-  return [
-    `${severity === 'blocker' ? '✗' : '!'} ${object}${nodes.length > 0 ? `, on ${nodes.join(', ')}` : ''}`,
-    `    ${sentence(mismatchText(wrong, 'check'))}`,
-    `    -> ${remedy}`,
-  ];
-}
-
 function blockerLines(found: Inspection): string[] {
   const volumes = lostVolumes(found.replacement);
-  const losses = `✗ ${count(volumes, 'volume')} would be lost: see DATA AT RISK.`;
+  const losses = `✗ ${counted(volumes, 'volume')} would be lost: see DATA AT RISK.`;
   return byWay(found, 'blockers', volumes > 0 ? [losses] : []);
 }
 
@@ -124,7 +107,7 @@ function dataLines({ emptyDirs, replacement }: Inspection, none: string): string
     ...explained(
       names(true).map((name) => `! ${name}`),
       'A drain deletes emptyDir volumes, and these seem to hold data.',
-      '-> if you need the data, copy it or give the workload a PersistentVolume first',
+      'If you need the data, copy it or give the workload a PersistentVolume first.',
     ),
     ...explained(
       unclear === '' ? [] : [`! ${unclear}`],
@@ -142,7 +125,7 @@ function dataLines({ emptyDirs, replacement }: Inspection, none: string): string
 }
 
 function explained(items: string[], ...explanation: string[]): string[] {
-  return items.length > 0 ? [...items, ...explanation.map((line) => `    ${line}`)] : [];
+  return items.length > 0 ? [...items, ...explanation.map((line) => `  ${line}`)] : [];
 }
 
 /** Each volume once. A reason and a remedy follow all volumes that they are for. */
@@ -164,7 +147,7 @@ function lossLines({ lost }: Outlook): string[] {
         reason,
       ),
     );
-    return [...lines, `-> ${remedy}`];
+    return [...lines, `  ${adviceOf({ remedy })}`];
   });
 }
 
@@ -186,8 +169,8 @@ function outageLines(outages: Outage[]): string[] {
     ...[...groupedBy(long, ({ node }) => node)].flatMap(([node, here]) =>
       under(
         `Until ${node} is back, because no other node can run them:`,
-        [...groupedBy(here, ({ reasons }) => reasons.join('; '))].map(
-          ([why, same]) => `! ${names(same)}${why === '' ? '' : ` (${why})`}`,
+        [...groupedBy(here, ({ cause }) => cause)].map(
+          ([cause, same]) => `! ${names(same)}${cause ? ` (${cause})` : ''}`,
         ),
       ),
     ),
@@ -205,7 +188,7 @@ function isIncomplete({ notChecked }: Inspection): boolean {
 function result(found: Inspection): string[] {
   const verdict = (outlook: Outlook): string => {
     const blockers = shared(outlook.blockers).length + lostVolumes(outlook);
-    if (blockers > 0) return `blocked by ${count(blockers, 'problem')}.`;
+    if (blockers > 0) return `blocked by ${counted(blockers, 'problem')}.`;
     return isIncomplete(found) ? 'not known, because the checks marked with ? could not run.' : 'nothing blocks it.';
   };
   return [
@@ -218,13 +201,6 @@ function result(found: Inspection): string[] {
 
 function sentence(text: string): string {
   // Names keep their case.
-  const start = text.replace(
-    /^(expected|its?|the|no|a|only|this|all)\b/,
-    (word) => word[0]!.toUpperCase() + word.slice(1),
-  );
+  const start = text.replace(/^(its?|the|no|a|only|this|all)\b/, (word) => word[0]!.toUpperCase() + word.slice(1));
   return start.endsWith('.') ? start : `${start}.`;
-}
-
-function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -43,7 +43,17 @@ function hasDecrypted(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.values(value).some(hasDecrypted);
 }
 
+/** Settings that prox-ops writes from a key of the stack file. A patch would fix the value of one node for good. */
+const OWN_KEYS: [setting: RegExp, key: string][] = [
+  [/^machine\.network\.nameservers$/, 'cluster.nameservers'],
+  [/^machine\.time\.servers$/, 'cluster.timeServers'],
+];
+
 function toKeep(node: string, change: SettingChange, isEncrypted: boolean): string {
+  const { name, live, path } = change;
+  const own = OWN_KEYS.find(([setting]) => setting.test(name));
+  if (own && live !== undefined && !isEncrypted)
+    return `set ${name.replace(...own)}: ${oneLine(withoutSecrets(live, path))}`;
   const edits = editsFor(change).map(({ value, ...place }) => ({
     ...place,
     value: isEncrypted && value !== undefined ? HIDDEN : withoutSecrets(value, place.path),

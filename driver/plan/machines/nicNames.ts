@@ -7,7 +7,7 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { listed, onError } from '@prox-ops/operations/runtime/errors';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/remedy';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
@@ -21,6 +21,8 @@ import type { StackConfig } from '../../../config/schema';
 import { VM_TYPE, type StackState } from '../../engine/state';
 import { macsOf } from './compare';
 import { mainDocument } from './documents';
+
+const { blocker, warning } = findingsAbout('node');
 
 export interface NicSources {
   config: StackConfig;
@@ -62,9 +64,7 @@ export async function renamedNics(sources: NicSources, node: NodePlan, change: N
     const subject = subjectOn(node.name, name);
     const isAccepted = sources.config.rollout.acceptMissing.includes(subject);
     return [
-      {
-        severity: isAccepted ? 'warning' : 'blocker',
-        topic: 'node',
+      (isAccepted ? warning : blocker)({
         node: node.name,
         object: `NIC ${name}`,
         expected: 'the NIC to keep its name',
@@ -73,7 +73,7 @@ export async function renamedNics(sources: NicSources, node: NodePlan, change: N
         remedy: isAccepted
           ? 'nothing to do: rollout.acceptMissing lets it go'
           : `to keep the name, ${toKeep}. To let it go: ${howToAccept([subject])}`,
-      },
+      }),
     ];
   });
 }

@@ -1,5 +1,5 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { planCluster } from '../../../config/plan';
@@ -105,15 +105,14 @@ function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
 /** No blocker: a replacement is the cure for a machine that does not answer. */
 function unread(node: string, found: string): Finding {
   const remedy = 'if you changed it with talosctl, add these changes to the stack file first';
-  return {
-    severity: 'warning',
-    topic: 'node',
+  return findingsAbout('node').warning({
     node,
     object: 'machine configuration',
     expected: 'to read it',
     found,
+    message: `${node} would lose settings that were made outside of prox-ops, because its machine configuration could not be read (${found}).`,
     remedy,
-  };
+  });
 }
 
 async function sourcesOf(

@@ -1,3 +1,4 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import { isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
 import { duration, fromTo, groupedBy } from '../../run/format';
@@ -32,7 +33,7 @@ export function messageFor(event: Recorded, run: RunSoFar): Message | undefined 
   const { at } = event;
   switch (event.type) {
     case 'run.started': {
-      const title = `${event.stack}: ${event.command} of ${event.nodes.length} node(s) started${parallelText(event.parallel)}`;
+      const title = `${event.stack}: ${event.command} of ${counted(event.nodes.length, 'node')} started${parallelText(event.parallel)}`;
       const changes = [...groupedBy(event.nodes, versionsText)].map(
         ([versions, same]) => `${versions}: ${namesOf(same)}`,
       );
@@ -81,7 +82,7 @@ function estimateText(nodes: RunNode[]): string | undefined {
   const known = nodes.flatMap(({ expectedMs }) => expectedMs ?? []);
   if (known.length === 0) return 'Expected time: unknown, no earlier run to compare with';
   const unknown = nodes.length - known.length;
-  const rest = unknown > 0 ? `, and ${unknown} node(s) without an estimate` : '';
+  const rest = unknown > 0 ? `, and ${counted(unknown, 'node')} without an estimate` : '';
   return `Expected time: about ${duration(known.reduce((sum, ms) => sum + ms))}${rest}`;
 }
 
@@ -109,10 +110,10 @@ function headline({ outcome, ms, exitCode }: Finished, nodes: NodeReport[]): str
   if (outcome === 'paused')
     return nodes.length === 0
       ? 'the rollout waits for more time'
-      : `paused after ${changed.length} of ${nodes.length} node(s), in ${duration(ms)}`;
+      : `paused after ${changed.length} of ${counted(nodes.length, 'node')}, in ${duration(ms)}`;
   const [release, ...others] = new Set(changed.map(newVersions));
   return outcome === 'done' && release && others.length === 0
-    ? `${changed.length} node(s) now run ${release}, done in ${duration(ms)}`
+    ? `${counted(changed.length, 'node now runs', 'nodes now run')} ${release}, done in ${duration(ms)}`
     : `${outcome} in ${duration(ms)}, exit code ${exitCode}`;
 }
 

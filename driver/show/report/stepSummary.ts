@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { isGood, type Recorded } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { duration, fromTo } from '../../run/format';
@@ -53,7 +54,7 @@ export function stepSummary(events: readonly Recorded[]): string {
 
 function headline({ nodes, outcome, ms, exitCode, run, parallel }: RunReport): string {
   const finished = nodes.filter((node) => node.outcome !== 'not started' && node.outcome !== 'under way').length;
-  const far = nodes.length === 0 ? '' : ` ${finished} of ${nodes.length} nodes,`;
+  const far = nodes.length === 0 ? '' : ` ${finished} of ${counted(nodes.length, 'node')},`;
   const state =
     outcome === 'cut off' ? 'under way' : `${outcome}${exitCode === undefined ? '' : `, exit code ${exitCode}`}`;
   return `**${state}**,${far} ${duration(ms)}, run \`${run}\`${parallelText(parallel)}.`;

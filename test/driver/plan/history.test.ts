@@ -41,7 +41,7 @@ describe('driver/plan/history: how long a replacement will take', () => {
   it('has no estimate without an earlier run, only the data to move', async () => {
     const history = await readHistory(project, 'prod');
     assert.deepEqual(expectedDuration('worker', { count: 3, bytes: 2 ** 31 }, history), {
-      basis: 'no history yet: 3 replica(s), 2.0 GiB to move',
+      basis: 'no history yet: 3 replicas, 2.0 GiB to move',
     });
     assert.deepEqual(expectedDuration('worker', undefined, history), { basis: 'no history yet' });
   });
@@ -65,7 +65,7 @@ describe('driver/plan/history: how long a replacement will take', () => {
     assert.equal(expected.ms, 20_000 + 10_000);
     assert.equal(
       expected.basis,
-      'median of 2 worker replacement(s) in 2 run(s); 1 replica(s), 50 MiB to move at the 5.0 MiB/s measured',
+      'median of 2 worker replacements in 2 runs; 1 replica, 50 MiB to move at the 5.0 MiB/s measured',
     );
     assert.equal(expectedDuration('worker', undefined, history).ms, 20_000 + 20_000);
     assert.match(expectedDuration('controlplane', undefined, history).basis, /^no history yet/);
@@ -76,7 +76,7 @@ describe('driver/plan/history: how long a replacement will take', () => {
     write('20260102T000000-b', log('b', 'prod', 2_000, 'upgraded'));
     const history = await readHistory(project, 'prod');
     const inPlace = expectedDuration('worker', undefined, history, 'upgraded');
-    assert.deepEqual(inPlace, { ms: 22_000, basis: 'median of 1 worker in-place update(s) in 1 run(s)' });
+    assert.deepEqual(inPlace, { ms: 22_000, basis: 'median of 1 worker in-place update in 1 run' });
     assert.equal(expectedDuration('worker', undefined, history).ms, 30_000);
   });
 });

@@ -17,7 +17,7 @@ function outputFor(size: { columns: number; rows: number }, warnings: Finding[] 
     const screen = Object.assign(new PassThrough(), size, { isTTY: true });
     const view = liveView(log, screen as unknown as NodeJS.WriteStream);
     log.emit(OPENED);
-    log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+    for (let plans = 0; plans < 2; plans++) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
     log.emit(started(nodesOf(3)));
     view.close();
     return stripVTControlCharacters(String(screen.read()));
@@ -32,10 +32,12 @@ describe('driver/show/live', () => {
     assert.match(outputFor({ columns: 12, rows: 30 }), /· k8s-ctrl…/);
   });
 
-  it('prints the warnings of the preflight above the picture', () => {
+  it('prints the warnings of the preflight above the picture, and only once if the run plans again', () => {
     const texts = { object: 'pod a/db-0', expected: 'a volume', found: 'an emptyDir', remedy: 'copy it' };
-    const output = outputFor({ columns: 100, rows: 30 }, [{ severity: 'warning', topic: 'pod', ...texts }]);
-    assert.match(output, /! pod a\/db-0\n.*found an emptyDir\n.*copy it[^]*k8s-ctrl-1/);
+    const message = 'The drain deletes the data of a/db-0.';
+    const output = outputFor({ columns: 100, rows: 30 }, [{ severity: 'warning', topic: 'pod', message, ...texts }]);
+    assert.match(output, /1 warning:\n {2}! The drain deletes the data of a\/db-0\.\n {4}Copy it\.\n[^]*k8s-ctrl-1/);
+    assert.equal(output.split(message).length, 2);
   });
 
   it('assumes a usual size if the terminal reports none, such as a serial console', () => {

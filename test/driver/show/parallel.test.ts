@@ -46,7 +46,7 @@ describe('driver: several workers at the same time', () => {
   it('are not mentioned in the plan without --parallel', () => {
     assert.match(
       planText(PLAN, PREFLIGHT),
-      /^One at a time, in this order\. A replacement cannot be undone once its VM is deleted\.$/m,
+      /^The nodes change in this order, one at a time\. The VMs of w1, w2 and w3 will be deleted, which cannot be undone\.$/m,
     );
     assert.match(planMarkdown('lab', PLAN, PREFLIGHT), /, one at a time\.\*\*|, one at a time\./);
     assert.ok(!('batches' in planJson('lab', PLAN, PREFLIGHT)) && !('parallel' in planJson('lab', PLAN, PREFLIGHT)));
@@ -54,7 +54,7 @@ describe('driver: several workers at the same time', () => {
 
   it('are listed in batches in the plan, with the reason if a node is replaced alone', () => {
     const text = planText(PLAN, WITH_BATCHES);
-    assert.match(text, /In this order, up to 2 workers at the same time when it is safe/);
+    assert.match(text, /in this order, up to 2 workers at the same time when it is safe/);
     assert.match(text, /^ {2}1\. w1, w2: at the same time$/m);
     assert.match(text, /^ {2}2\. w3 alone: no other worker is left$/m);
     const { parallel, batches } = planJson('lab', PLAN, WITH_BATCHES) as { parallel: number; batches: unknown };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Command, Option } from 'commander';
 import { acceptSpellings, seconds } from '../../../driver/cli/typedOptions';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
-import type { PlannedNode } from '../../../driver/plan/plan';
+import type { PlannedNode, RollPlan } from '../../../driver/plan/plan';
 import { withStrategy } from '../../../driver/rollout/strategy';
 import { planText } from '../../../driver/show/plan';
 import { resourcesText, stepText } from '../../../driver/show/resourceWords';
@@ -65,6 +65,21 @@ describe('the terminal', () => {
     assert.match(text, /k8s-work-14: Talos v1.12.10 -> v1.13.10; a new VM, because only patch/);
   });
 
+  it('says which VMs are deleted, and does not count what exists only in the state', () => {
+    const node = (name: string, action: string) =>
+      ({ name, role: 'worker', vmId: 1, to: 'v1', action, why: [] }) as unknown as PlannedNode;
+    const inPlace = [
+      { urn: urn(`prox-ops:node:TalosNode$${HEALTH_GATE_TYPE}`, 'w1-turn'), ops: ['update'] },
+    ] as RollPlan['inPlace'];
+    const text = (...nodes: PlannedNode[]) => planText({ nodes, prepare: [], inPlace }).split('\n').at(-1);
+    assert.equal(text(), 'Nothing changes in the cluster: prox-ops only updates its own records.');
+    assert.equal(text(node('w1', 'remove')), 'The VM of w1 will be deleted, which cannot be undone.');
+    assert.equal(
+      text(node('w1', 'add'), node('w2', 'upgrade')),
+      'The nodes change in this order, one at a time. w2 keeps its VM.',
+    );
+  });
+
   it("names resources in an operator's words, and leaves out those of the engine", () => {
     const created = (type: string, name: string): string | undefined =>
       stepText({ op: 'create', urn: urn(`prox-ops:node:TalosNode$${type}`, name) });
@@ -75,7 +90,7 @@ describe('the terminal', () => {
     const types = [VM_TYPE, VM_TYPE, 'proxmoxve:download/file:File'];
     assert.equal(
       resourcesText(types.map((type) => ({ urn: urn(`prox-ops:template:NodeTemplates$${type}`, 'a') }))),
-      '2 VM templates, 1 Talos image',
+      '2 VM templates and 1 Talos image',
     );
   });
 

@@ -128,8 +128,8 @@ describe('driver/show', () => {
     assert.match(lines[6] ?? '', /^ {4}create VM .*: waiting for k8s-work-1$/);
     const small = shown(events, { rows: 6 }, START + 9000).join('\n');
     assert.match(small, /▶ k8s-ctrl-2[^]*▶ k8s-work-1/);
-    const text = events.map(eventText).join('\n');
-    assert.match(text, /4 node\(s\), up to 2 workers at the same time/);
+    const text = events.map((event) => eventText(event)).join('\n');
+    assert.match(text, /4 nodes, up to 2 workers at the same time/);
     assert.match(text, /k8s-ctrl-2, k8s-work-1: replaced at the same time \(up to 2 workers\)/);
   });
 

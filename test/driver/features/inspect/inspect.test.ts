@@ -63,11 +63,11 @@ describe('prox-ops inspect', () => {
     world.pod('debug', 'w2', { metadata: { ownerReferences: [] } });
     const shown = await text();
     for (const part of [
-      /BLOCKERS In place and in a replacement: .*✗ PodDisruptionBudget default\/web, on w2 The drain would never end/,
+      /BLOCKERS In place and in a replacement: .*✗ The drain of w2 would never end, because the PodDisruptionBudget default\/web never/,
       /Only in a replacement: ✗ 2 volumes would be lost: see DATA AT RISK/,
       /DATA AT RISK In place and in a replacement: ! StatefulSet default\/redis A drain deletes emptyDir/,
       /in place keeps this data\): ✗ default\/photos, used by Deployment default\/immich Its only copy is on the disk of w1/,
-      /Until w1 is back.*Deployment default\/immich \(volume of claim photos is on another node\)/,
+      /Until w1 is back.*Deployment default\/immich \(the volume of its claim photos cannot be used on the other nodes\)/,
       /Briefly.*from w3: StatefulSet default\/redis/,
       /In place: blocked by 2 problems. Replacement: blocked by 4 problems/,
     ])
@@ -109,13 +109,16 @@ describe('prox-ops inspect', () => {
 
   it('does not excuse a broken node because its name comes first', async () => {
     world.ready('c1', false);
-    assert.match(await text(), /✗ node c1 No healthy node is drained while c1 is not Ready: kubelet is down/);
+    assert.match(await text(), /✗ No healthy node is drained while c1 is not Ready: kubelet is down/);
     assert.doesNotMatch(await text(), /Only in place/);
   });
 
   it('checks the path to the releases that are named', async () => {
     assert.deepEqual(await verdicts({ talos: 'v1.14.0' }), [true, true]);
-    assert.match(await text({ talos: 'v1.15.0' }), /✗ Talos, on c1, c2, c3, w1, w2, w3 .*Install v1.14 first/);
+    assert.match(
+      await text({ talos: 'v1.15.0' }),
+      /✗ c1 cannot go .* applies to c2, c3, w1, w2 and w3\. Install v1.14 first/,
+    );
     assert.match(await text({ kubernetes: 'v1.37.0' }), /Talos v1.13.0 does not support Kubernetes v1.37.0/);
   });
 

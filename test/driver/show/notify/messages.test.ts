@@ -47,7 +47,7 @@ describe('the text of notifications', () => {
     assert.equal(first, `good\nlab: w1 replaced in 5m00s (1/2)\n${VERSIONS}`);
     assert.equal(
       end,
-      `good\nlab: 2 node(s) now run Talos v1.13.0 and Kubernetes v1.35.0, done in 11m00s\nw1, w2: replaced, ${VERSIONS}`,
+      `good\nlab: 2 nodes now run Talos v1.13.0 and Kubernetes v1.35.0, done in 11m00s\nw1, w2: replaced, ${VERSIONS}`,
     );
   });
 
@@ -75,7 +75,7 @@ describe('the text of notifications', () => {
     const paused: RunEvent = { type: 'run.finished', outcome: 'paused', ms: 6 * MINUTE, exitCode: 0, message: 'later' };
     assert.equal(
       (await texts(started(NODES), replaced('w1'), paused)).at(-1),
-      `news\nlab: paused after 1 of 2 node(s), in 6m00s\nlater\nw1: replaced, ${VERSIONS}\nw2: not started`,
+      `news\nlab: paused after 1 of 2 nodes, in 6m00s\nlater\nw1: replaced, ${VERSIONS}\nw2: not started`,
     );
     assert.deepEqual(await texts(paused), ['warning\nlab: the rollout waits for more time\nlater']);
   });

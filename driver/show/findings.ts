@@ -1,0 +1,76 @@
+import { mismatchText } from '@prox-ops/operations/runtime/errors';
+import { adviceOf, type Finding, hasTextToPaste } from '@prox-ops/operations/runtime/finding';
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import { groupedBy, printable } from '../run/format';
+
+/** A finding of a plan or of an event log. */
+export type ShownFinding = Omit<Finding, 'node' | 'topic'> & { node?: string | undefined };
+
+/** Each cause once. Findings that differ only in their node become one, whose message names the other nodes. */
+export function byCause(findings: readonly ShownFinding[]): ShownFinding[] {
+  const groups = groupedBy(findings, (one) => `${one.severity} ${forAnyNode(problemText(one), one)}`);
+  return [...groups.values()].map((same) => {
+    const first = same[0]!;
+    const others = same.filter((one) => problemText(one) !== problemText(first)).flatMap(({ node }) => node ?? []);
+    const also = others.length > 0 ? ` The same applies to ${named([...new Set(others)], Infinity)}.` : '';
+    // Each node keeps its own command, so that it can be pasted.
+    const lines = same.flatMap((one) =>
+      adviceOf(one)
+        .split('\n')
+        .map((line) => ({ line, key: hasTextToPaste(line) ? line : forAnyNode(line, one) })),
+    );
+    const advice = [...groupedBy(lines, ({ key }) => key).values()].map((alike) => alike[0]!.line).join('\n');
+    return { ...first, message: `${problemText(first)}${also}`, advice };
+  });
+}
+
+function forAnyNode(text: string, { node }: ShownFinding): string {
+  return text.replaceAll(/[\w-]+(\.[\w-]+)*/g, (word) => (word === node ? 'NODE' : word));
+}
+
+/** The findings in the event log of an earlier release have no sentence. */
+function problemText(finding: ShownFinding): string {
+  const { node, object, message } = finding;
+  return message ?? `${node === undefined ? '' : `${node}: `}${object}: ${mismatchText(finding, 'check')}`;
+}
+
+/** The consequence and its cause, and below it what to do. */
+export function findingLines(finding: ShownFinding): string[] {
+  const advice = adviceOf(finding)
+    .split('\n')
+    .filter((line) => line !== '');
+  const mark = finding.severity === 'blocker' ? '✗' : '!';
+  return [`  ${mark} ${problemText(finding)}`, ...advice.map((line) => `    ${line}`)].map(printable);
+}
+
+/** `2 warnings:` and their lines. Empty without warnings. */
+export function warningLines(warnings: readonly ShownFinding[]): string[] {
+  const causes = byCause(warnings);
+  return causes.length === 0 ? [] : [`${counted(causes.length, 'warning')}:`, ...causes.flatMap(findingLines)];
+}
+
+/** @param what is blocked, as the subject of a sentence. */
+export function blockerLines(what: string, blockers: readonly ShownFinding[]): string[] {
+  const causes = byCause(blockers);
+  return [`${what} is blocked by ${counted(causes.length, 'problem')}:`, ...causes.flatMap(findingLines)];
+}
+
+/** The error of a command that stops before its first change. */
+export function refusalText(blockers: readonly ShownFinding[]): string {
+  const causes = byCause(blockers);
+  const title = `Nothing was changed, because of ${counted(causes.length, 'blocker')}:`;
+  return [title, ...causes.flatMap(findingLines)].join('\n');
+}
+
+/** `preflight: no blockers, 4 warnings` */
+export function preflightLine(found: Record<'blockers' | 'warnings', readonly ShownFinding[]>): string {
+  const count = (findings: readonly ShownFinding[], what: string): string =>
+    findings.length === 0 ? `no ${what}s` : counted(byCause(findings).length, what);
+  return `preflight: ${count(found.blockers, 'blocker')}, ${count(found.warnings, 'warning')}`;
+}
+
+/** A run may plan several times. @returns a filter that lets each warning through once. */
+export function onlyOnce(): (finding: ShownFinding) => boolean {
+  const shown = new Set<string>();
+  return (finding) => !shown.has(problemText(finding)) && Boolean(shown.add(problemText(finding)));
+}

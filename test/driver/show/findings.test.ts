@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { adviceOf } from '@prox-ops/operations/runtime/finding';
+import { blockerLines, byCause, findingLines, preflightLine } from '../../../driver/show/findings';
+import type { Finding, NodeChange } from '../../../operations/src/index';
+import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
+import { deploy } from '../../operations/support/controllers';
+
+describe('the findings that a person reads', () => {
+  let home: LivedIn;
+
+  beforeEach(() => void (home = new LivedIn()));
+
+  const shown = async (nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<string[]> =>
+    byCause(await home.findings(nodes, how)).flatMap(findingLines);
+
+  it('say once that an application with a volume on the data disk will be down', async () => {
+    home.world.machine('w1').userVolumes = ['data'];
+    home.volume('notes', { local: { path: '/var/mnt/data/notes' }, ...admitting('w1') });
+    deploy(home.world, 'Deployment', 'notes', ['w1'], claiming('notes'));
+    assert.deepEqual(await shown(['w1'], { keepsDataDisk: true }), [
+      '  ! Deployment default/notes will be down until w1 is back, because the volume of its claim notes cannot be used on the other nodes.',
+    ]);
+  });
+
+  it('name what keeps a pod off each other worker, but neither the drained node nor control planes', async () => {
+    const node = (name: string) => home.world.kubernetes.at(`/api/v1/nodes/${name}`);
+    node('w2').spec = { taints: [{ key: 'gpu', effect: 'NoSchedule' }] };
+    const matchExpressions = [{ key: HOST, operator: 'NotIn', values: ['w3'] }];
+    const required = { nodeSelectorTerms: [{ matchExpressions }] };
+    const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: required } };
+    deploy(home.world, 'Deployment', 'web', ['w1'], { affinity });
+    assert.deepEqual(await shown(), [
+      '  ! Deployment default/web will be down until w1 is back, because it does not tolerate the taint gpu:NoSchedule on w2, and its node selector or affinity excludes w3.',
+    ]);
+  });
+
+  it('have one cause once for all nodes, and count it once', async () => {
+    const blockers = await home.findings(['w1', 'w2', 'w3'], { cpuType: 'kvm64' });
+    assert.equal(blockers.length, 3);
+    assert.deepEqual(blockerLines('The rollout', blockers), [
+      'The rollout is blocked by 1 problem:',
+      '  ✗ w1 would not boot on a new VM, because Talos does not run on the CPU type kvm64. The same applies to w2 and w3.',
+      '    Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.',
+    ]);
+    assert.equal(preflightLine({ blockers, warnings: [] }), 'preflight: 1 blocker, no warnings');
+  });
+
+  it('report a silent etcd member once, with a command that names it', async () => {
+    home.world.machine('c2').reachable = false;
+    const [problem = '', ...rest] = await shown();
+    assert.match(
+      problem,
+      /✗ No node is drained while etcd member c2 is not healthy: it does not answer at 10\.0\.0\.2/,
+    );
+    assert.deepEqual(rest, ['    Fix that control plane, or replace it first: npx prox-ops roll --replace c2']);
+  });
+
+  const gone = (node: string): Finding => ({
+    ...{ severity: 'blocker', topic: 'proxmox', node, object: 'VM', expected: 'a VM', found: 'none' },
+    remedy: `recreate it: npx prox-ops roll --replace ${node}`,
+  });
+
+  it('keep the command of each node that has the same cause', () => {
+    const findings = ['w1', 'w10'].map((node) => ({ ...gone(node), message: `${node} has no VM.` }));
+    assert.deepEqual(byCause(findings).flatMap(findingLines), [
+      '  ✗ w1 has no VM. The same applies to w10.',
+      '    Recreate it: npx prox-ops roll --replace w1',
+      '    Recreate it: npx prox-ops roll --replace w10',
+    ]);
+  });
+
+  it('name the node and the object of a finding that an earlier release has logged without a sentence', () => {
+    assert.equal(findingLines(gone('w1'))[0], '  ✗ w1: VM: expected a VM; found none');
+  });
+
+  it('end a remedy with a full stop, unless that would be pasted with a command or a setting', () => {
+    const lastOf = (remedy: string): string | undefined => adviceOf({ remedy }).at(-1);
+    const prose = ['raise rollout.drainTimeout', 'repair it (ceph health detail)', 'run npx prox-ops up. Then wait'];
+    assert.deepEqual(prose.map(lastOf), ['.', '.', '.']);
+    const pasted = ['run: kubectl uncordon w1', 'set nodes.w1.hardware.cores: 4', "add safeDrivers: ['x']"];
+    assert.deepEqual(pasted.map(lastOf), ['1', '4', ']']);
+  });
+});

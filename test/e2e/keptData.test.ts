@@ -98,7 +98,7 @@ describe('a replacement that would lose data', () => {
     for (const volume of [...expendable, 'longhorn-system/pvc-single']) engine.lab.monitor.allowLoss(volume);
     const stopped = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
     assert.equal(stopped.code, 2, stopped.output);
-    assert.match(stopped.output, /default\/pvc-single[^]*lost volume exists/);
+    assert.match(stopped.output, /while the lost volume default\/pvc-single .* exists/);
     await deleteLonghornVolume(engine, 'pvc-single');
     await finishes(engine, 'k8s-work-1');
   });

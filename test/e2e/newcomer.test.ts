@@ -46,7 +46,7 @@ describe('a newcomer with a patch file and a terminal of 80 columns', function (
     assert.doesNotMatch(text, /^│.{80}/m);
     assert.match(
       text.replaceAll(/\s+/g, ' '),
-      /the Kubernetes API.*only control plane keeps its VM.*k8s-work-1: .*a patch that needs a reboot.*Type 'yes' or 'no'/,
+      /The Kubernetes API will be down.*only control plane keeps its VM.*k8s-work-1: .*a patch that needs a reboot.*Type 'yes' or 'no'/,
     );
   });
 });

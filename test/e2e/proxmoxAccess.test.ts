@@ -30,7 +30,7 @@ describe('Proxmox privileges and memberships', () => {
     for (const command of [['config', 'check', '--online'], ['up']]) {
       const { code, output } = await engine.proxOps(...command);
       assert.equal(code, 2, output);
-      assert.match(output, /prox-ops@pve!lab on \/vms\n.*expected VM\.Config\.CDROM;/);
+      assert.match(output, /prox-ops@pve!lab lacks VM\.Config\.CDROM on the path \/vms\./);
       assert.match(
         output,
         /pveum role modify ProxOps --append 1 --privs "VM\.Config\.CDROM" && pveum acl modify \/vms /,

@@ -89,14 +89,14 @@ describe('a cluster with Cilium that gets older', function () {
     await release(engine, 'v1.14.8');
     const output = await proxOps(0, 'roll', '--yes');
     assert.match(output, /client certificates.*renewed\. Update/);
-    assert.match(output, /etcd 3\.6 -> 3\.7/);
+    assert.match(output, /cannot be rolled back, because etcd then goes from 3\.6 to 3\.7/);
     assert.equal(talosVersions(engine)[NODE], 'v1.14.8');
     assert.equal(nearExpiry(await outputs()), undefined);
   });
 
   it('refuses the way back to the older etcd', async () => {
     const before = generations(engine);
-    assert.match(await proxOps(2, 'rollback', NODE, '--yes'), /expected etcd 3\.7 or newer/);
+    assert.match(await proxOps(2, 'rollback', NODE, '--yes'), /etcd would not start .* already runs 3\.7/);
     assert.deepEqual(generations(engine), before);
   });
 });

@@ -122,7 +122,7 @@ describe('unattended rollouts', function () {
     const { code, output } = await engine.proxOps(...ROLL, '--max-nodes', '1');
     assert.equal(code, 0, output);
     assert.equal(output.match(/Alertmanager: silences not updated/g)?.length, 1, output);
-    assert.match(messages.at(-1)?.title ?? '', /^lab: 1 node\(s\) now run Talos v1\.12\.4/);
+    assert.match(messages.at(-1)?.title ?? '', /^lab: 1 node now runs Talos v1\.12\.4/);
     await assertInvariants(engine);
   });
 

@@ -43,11 +43,11 @@ export function testVerify(cluster: () => EngineLab): void {
     const { code, output } = await engine.proxOps('verify');
     assert.equal(code, 0, output);
     assert.match(output, /checks passed/);
-    assert.match(output, /versions +│ 6 nodes: Talos v1\.11\.3/);
-    assert.match(output, /links +│ 12 NICs up, 12 with their address/);
-    assert.match(output, /vlans +│ VLANs 62, 81 on 6 VMs/);
-    assert.match(output, /volsync +│ source data\/db synced/);
-    assert.match(output, /ingress +│ 1 reachable/);
+    assert.match(output, /versions +6 nodes: Talos v1\.11\.3/);
+    assert.match(output, /links +12 NICs up, 12 with their address/);
+    assert.match(output, /vlans +VLANs 62, 81 on 6 VMs/);
+    assert.match(output, /volsync +source data\/db synced/);
+    assert.match(output, /ingress +1 reachable/);
     assert.match(output, /talosctl time of every node/);
     const { checks } = reported(await engine.proxOps('verify', '--json'));
     assert.deepEqual(

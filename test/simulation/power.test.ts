@@ -79,7 +79,7 @@ describe('a drained host', () => {
     const site = await drained();
     await wait(site, 600_000);
     await site.expect(2, site.roll());
-    assert.match(site.story, /preflight: 1 blocker\(s\), 0 warning\(s\)/);
+    assert.match(site.story, /preflight: 1 blocker, no warnings/);
     assert.match(site.story, /prox-ops host resume loki/);
     assert.doesNotMatch(site.story, /prox-ops abort/);
   });
@@ -120,7 +120,7 @@ describe('the drain of a host', () => {
   const REFUSED: [string, Partial<RollRequest>, RegExp][] = [
     ['the majority of etcd', { nodes: ['c1', 'c2'] }, /2 of its 3 member.*\n.*prox-ops shutdown/],
     ['the only control plane', { nodes: ['c1'], oneControlPlane: true }, /prox-ops shutdown/],
-    ['the quorum of a volume', { nodes: ['w1', 'w3'] }, /that is no quorum/],
+    ['the quorum of a volume', { nodes: ['w1', 'w3'] }, /which is no quorum/],
     ['two nodes of Ceph', { nodes: ['w1', 'w4'], rook: true }, /Rook drains one node at a time/],
   ];
   for (const [what, request, message] of REFUSED)

@@ -11,7 +11,8 @@ const { planUp } = product('build/driver/rollout/withoutDrain');
 
 const NODES = ['w1', 'w2'];
 const THEIRS = "max-pods: '200'";
-const LOST = /machine\.kubelet\.extraArgs\.max-pods[^]*200.? on the machine, and none in the stack file/;
+const LOST =
+  /machine\.kubelet\.extraArgs\.max-pods, because the machine has .?200.?, and the stack file does not have it/;
 
 describe('a folder that lacks a machine setting of another folder', () => {
   let site: Scenario;
@@ -42,7 +43,7 @@ describe('a folder that lacks a machine setting of another folder', () => {
     site.file.edit(/^ +kubelet: .*\n/m, '');
     const { blockers, warnings, differences } = await emptyPlan();
     assert.deepEqual([blockers, differences, warnings.map(({ node }) => node)], [[], [], NODES]);
-    assert.match(`${warnings[0]?.object} ${warnings[0]?.found}`, LOST);
+    assert.match(warnings[0]?.message ?? '', LOST);
   });
 
   it('does not take it from the nodes when it changes another setting', async () => {

@@ -8,19 +8,13 @@ import { loadBalancerLabel } from './patches/loadBalancerLabel';
 import { overwrittenSettings } from './patches/overwritten';
 import { missingKernelArguments } from './patches/kernelArguments';
 import { installersWithoutDigest } from './imageAdvice';
-import { Advice, Problem } from './problem';
+import { Problem } from './problem';
 import { volumesWithoutDisk } from './rules/dataDisks';
 import { nodesOf } from './rules/rule';
 import type { StackConfig } from './schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from './conditions';
 import { extensionsOf, hasNvidiaGpu } from './variants';
 import { onlyVms } from './metal';
-
-/**
- * Seconds for a node to stop with its host. Through the guest agent, Talos first waits up to a minute for its cordon, and
- * drains for up to five. Proxmox cuts the power after three, unless `startup.downDelay` is set.
- */
-export const SHUTDOWN_SECONDS = 600;
 
 /** Warnings about a valid configuration. */
 export function adviceFor(config: StackConfig): Problem[] {
@@ -34,7 +28,6 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...installersWithoutDigest(config),
     ...loadBalancerLabel(config),
     ...missingDns(config),
-    ...shutdownTime(onlyVms(config)),
     ...tooFewDriverHosts(config),
     ...unconfiguredExtensions(config),
     ...volumesWithoutDisk(onlyVms(config)),
@@ -65,21 +58,6 @@ function controlPlaneSpread(config: StackConfig): Problem[] {
     const others = before.map(([other]) => other).join(', ');
     return [new Problem(['nodes', name, 'host'], 'a host with fewer control planes', `${host}, which has ${others}`)];
   });
-}
-
-/** Without the agent, Proxmox presses the power button, and Talos stops without a drain. */
-function shutdownTime(config: StackConfig): Problem[] {
-  const names = nodesOf(config)
-    .filter(([, { startup }]) => startup.downDelay === undefined)
-    .filter(([, { variant }]) => extensionsOf(config, variant).includes('siderolabs/qemu-guest-agent'))
-    .map(([name]) => name);
-  if (names.length === 0) return [];
-  const found = `none for ${names.join(', ')}: when its host shuts down, Proxmox may cut the power of a node that still drains`;
-  const key = `startup: { downDelay: ${SHUTDOWN_SECONDS} }`;
-  const text =
-    `When a host shuts down, Proxmox may cut the power of ${names.join(', ')} during the drain. ` +
-    `Give each of these nodes \`${key}\`, which restarts nothing.`;
-  return [new Advice(['nodes'], `${key}, which restarts no node`, found, text)];
 }
 
 /** The name of a mapping does not show the maker of its card. */

@@ -10,7 +10,7 @@ import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './
 import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
 import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './placement';
 import type { VmArguments } from './shapes/vm';
-import { hasGpu, hasNvidiaGpu, templateId } from './variants';
+import { hasGpu, hasGuestAgent, hasNvidiaGpu, templateId } from './variants';
 import { vmArgumentsOf } from './vmArguments';
 
 /**
@@ -223,7 +223,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     hardware,
     satellite: isSatellite(config, node),
     bios: node.bios,
-    startup: planStartup(node),
+    startup: planStartup(node, !found && hasGuestAgent(config, node.variant)),
     onBoot: node.onBoot,
     tags: [...new Set([...ownTags(config, node), ...(hasGpu(config, node) ? ['gpu'] : []), ...node.tags])].sort(),
     labels: node.labels,
@@ -246,9 +246,19 @@ export function reservedTags(...of: Parameters<typeof ownTags>): string[] {
   return [...ownTags(...of), 'template', 'controlplane', 'worker', 'standard', 'gpu'];
 }
 
-/** Control planes start first, because workers need their API. */
-function planStartup({ role, startup }: NodeConfig): StartupPlan {
-  const { order = role === 'controlplane' ? 1 : 2, upDelay, downDelay } = startup;
+/**
+ * Seconds for a node to stop with its host. Through the guest agent, Talos first waits up to a minute for its cordon, and
+ * then drains for up to five minutes. Proxmox would cut the power after three. Without the agent, Talos does not drain.
+ */
+const SHUTDOWN_SECONDS = 600;
+
+/**
+ * Control planes start first, because workers need their API.
+ * @param getsTimeToDrain false for a VM without a guest agent, and for an adopted VM, which stays as it was found.
+ */
+function planStartup({ role, startup }: NodeConfig, getsTimeToDrain: boolean): StartupPlan {
+  const { order = role === 'controlplane' ? 1 : 2, upDelay } = startup;
+  const downDelay = startup.downDelay ?? (getsTimeToDrain ? SHUTDOWN_SECONDS : undefined);
   return { order, ...(upDelay !== undefined && { upDelay }), ...(downDelay !== undefined && { downDelay }) };
 }
 

@@ -13,6 +13,10 @@ export function extensionsOf({ talos: { extensions } }: Talos, variant: Variant)
   return (Object.hasOwn(extensions, variant) ? extensions[variant] : undefined) ?? [];
 }
 
+export function hasGuestAgent(config: Talos, variant: Variant): boolean {
+  return extensionsOf(config, variant).includes('siderolabs/qemu-guest-agent');
+}
+
 /** Extensions are sorted, so that their order in the stack file does not change the schematic. */
 export function schematicText(config: Talos, variant: Variant): string {
   const officialExtensions = extensionsOf(config, variant)

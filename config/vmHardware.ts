@@ -6,7 +6,7 @@ import type { DataDiskPlan } from './placement';
 import type { NicPlan, NodePlan } from './plan';
 import type { StackConfig } from './schema';
 import { SCRATCH, scratchDisksOf } from './scratchDisks';
-import { extensionsOf } from './variants';
+import { hasGuestAgent } from './variants';
 import { systemDiskSlot } from './vmArguments';
 
 export type VmHardware = Partial<Unwrap<VmLegacyArgs>>;
@@ -28,7 +28,7 @@ export function vmHardware(config: StackConfig, node: NodePlan, volumes: string[
   const { agent, efiDisk, tpmState, usbs, watchdog, ...vm } = node.vm;
   const datastoreId = node.storage;
   // Without the extension in its schematic, each shutdown would wait for an agent that does not exist.
-  const hasAgent = extensionsOf(config, node.variant).includes('siderolabs/qemu-guest-agent');
+  const hasAgent = hasGuestAgent(config, node.variant);
   return {
     machine: 'q35',
     scsiHardware: 'virtio-scsi-single',

@@ -74,7 +74,9 @@ export const roles = z
 const startup = z.strictObject({
   order: whole(0).optional().describe('Lower starts first. Default: 1 control planes, 2 workers.'),
   upDelay: whole(0).optional().describe('Seconds to wait after this VM has started.'),
-  downDelay: whole(0).optional().describe('Seconds to wait for this VM to shut down.'),
+  downDelay: whole(0)
+    .optional()
+    .describe('Seconds that Proxmox waits for this VM to shut down. Default: 600 with the QEMU guest agent.'),
 });
 
 const trunk = z.strictObject({

@@ -16,7 +16,7 @@ export interface VmChange {
 /** They follow from the release and the patches, which are compared on their own. */
 const OF_RELEASE = /^(description|clone)\b/;
 /** The machine does not notice them. A larger disk is noticed at the next boot. */
-const HARMLESS = /^(tags|onBoot|startup|poolId)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
+const HARMLESS = /^(tags|onBoot|poolId)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
 /** The real provider powers a VM off for these, and a node keeps its VM. */
 const WHILE_OFF = [
   /^(agent|audioDevice|cpu|hostpcis|initialization|keyboardLayout|machine|memory|numas|operatingSystem)\b/,
@@ -49,6 +49,8 @@ export function vmChangeOf(vm: Change | undefined): VmChange {
   const needOf = (path: string): keyof VmChange | undefined => {
     const identity = IDENTITY[propertyOf(path)];
     if (OF_RELEASE.test(path)) return undefined;
+    // An adopted VM gets the default downDelay with its next release. That must not cost it its VM.
+    if (propertyOf(path) === 'startup') return undefined;
     if (isForeign || (isReplaced && identity && !isDeepStrictEqual(identity(before), identity(after))))
       return 'replace';
     if (HARMLESS.test(path)) return isReplaced && systemDiskGrowth(vm) < 0 ? 'replace' : undefined;

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
 import { EarlierCluster, SAVED, WORKERS } from './earlierCluster';
 import type { Release } from './releases';
@@ -15,6 +16,20 @@ const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
 /** The earlier release must still read the stack file. */
 const NO_WATCH = ['--set', 'rollout.watchTime=0', '--set', 'rollout.firstWatchTime=0'];
 const FAST = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
+
+interface PreviewStep {
+  op: string;
+  urn: string;
+  diffReasons?: string[];
+  oldState?: { inputs: { startup?: object } };
+  newState?: { inputs: { startup?: object } };
+}
+
+/** Proxmox takes the default downDelay while the VM runs. */
+function isHarmless(key: string, { oldState, newState }: PreviewStep): boolean {
+  if (!key.startsWith('startup')) return ONLY_IN_STATE.includes(key);
+  return isDeepStrictEqual(newState?.inputs.startup, { downDelay: 600, ...oldState?.inputs.startup });
+}
 
 /** Tests on one cluster that an earlier release builds. Each continues where the one before has ended. */
 export function testUpdateFrom(release: Release): void {
@@ -71,13 +86,13 @@ export function testUpdateFrom(release: Release): void {
 
   it('has a plan that restarts, replaces and configures no node', assertPlansNothing);
 
-  it('has a preview that replaces nothing, and changes no VM, image or machine configuration', async () => {
+  it('has a preview that replaces nothing, and changes no image, no machine configuration and no VM but for its downDelay', async () => {
     const { code, stdout, output } = await cluster.pulumi('preview', '--json');
     assert.equal(code, 0, output);
     const { steps = [], changeSummary } = JSON.parse(stdout);
-    const changes = (steps as { op: string; urn: string; diffReasons?: string[] }[])
+    const changes = (steps as PreviewStep[])
       .filter(({ op, urn }) => op.includes('replace') || (op !== 'same' && /\$(proxmoxve|talos):/.test(urn)))
-      .filter(({ op, diffReasons }) => op !== 'update' || !diffReasons?.every((key) => ONLY_IN_STATE.includes(key)))
+      .filter((step) => step.op !== 'update' || !step.diffReasons?.every((key) => isHarmless(key, step)))
       .map(({ op, urn, diffReasons = [] }) => `${op} ${urn.split('::').at(-1)} ${diffReasons.join()}`);
     assert.deepEqual(changes, []);
     assert.ok(changeSummary.same > 0);

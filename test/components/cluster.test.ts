@@ -166,7 +166,7 @@ describe('the resources of the production cluster', () => {
       assert.equal(inputs.disks.length, 1);
       assert.equal(inputs.bios, 'ovmf');
       assert.deepEqual(inputs.efiDisk, { datastoreId: 'vms-ceph', type: '4m', preEnrolledKeys: false });
-      assert.deepEqual(inputs.startup, { order: 7, upDelay: 30 });
+      assert.deepEqual(inputs.startup, { order: 7, upDelay: 30, downDelay: 600 });
       assert.equal(inputs.onBoot, false);
       assert.ok(inputs.tags.includes('rack-2'));
       assert.equal(inputs.networkDevices.at(-1).trunks, '62;81');

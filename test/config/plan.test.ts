@@ -117,9 +117,9 @@ describe('config/plan', () => {
     it('has its own firmware, startup and tags', () => {
       assert.equal(node?.bios, 'ovmf');
       assert.equal(node?.onBoot, false);
-      assert.deepEqual(node?.startup, { order: 2, upDelay: 30 });
+      assert.deepEqual(node?.startup, { order: 2, upDelay: 30, downDelay: 600 });
       assert.deepEqual(node?.tags, ['prox-ops', 'standard', 'storage-free', 'worker']);
-      assert.deepEqual(planned('k8s-ctrl-1')?.startup, { order: 1 });
+      assert.deepEqual(planned('k8s-ctrl-1')?.startup, { order: 1, downDelay: 600 });
     });
 
     it('has its NICs in the order of their VLANs, not of the keys in the stack file', () => {

@@ -101,22 +101,12 @@ describe('config/validate', () => {
 });
 
 describe('config/advice', () => {
-  function withDownDelay() {
-    const config = production();
-    for (const node of Object.values(config.nodes)) node.startup.downDelay = 600;
-    return config;
-  }
-
-  it('advises a downDelay for nodes with a guest agent', () => {
-    assert.match(adviceFor(production())[0]?.message ?? '', /^When a host .* of k8s-ctrl-1, .*downDelay: 600/);
-  });
-
-  it('has no other advice for the production cluster', () => {
-    assert.deepEqual(adviceFor(withDownDelay()), []);
+  it('has no advice for the production cluster', () => {
+    assert.deepEqual(adviceFor(production()), []);
   });
 
   it('advises against control planes that share a host while another has none', () => {
-    const config = withDownDelay();
+    const config = production();
     Object.assign(config.nodes['k8s-ctrl-2'] ?? {}, { host: 'baldar' });
     const [advice, ...rest] = adviceFor(config);
     assert.equal(advice?.path, 'nodes.k8s-ctrl-2.host');
@@ -125,7 +115,7 @@ describe('config/advice', () => {
   });
 
   it('accepts control planes that share a host when there are too few hosts', () => {
-    const config = withDownDelay();
+    const config = production();
     config.proxmox.hosts = config.proxmox.hosts.slice(0, 2);
     for (const node of Object.values(config.nodes)) if (node.host !== 'baldar') node.host = 'heimdall';
     assert.deepEqual(adviceFor(config), []);

@@ -1,5 +1,4 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { SHUTDOWN_SECONDS } from '../../../config/advice';
 import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
@@ -82,7 +81,6 @@ ${imageFactory === undefined ? '' : `    imageFactory: ${imageFactory}\n`}    im
     controlplane: { cores: ${placement.controlPlaneCores}, memory: ${CONTROL_PLANE_MEMORY}, disk: ${disk} }
     worker: { cores: ${placement.workerCores}, memory: ${placement.workerMemory}, disk: ${disk} }
   # To add a node, add a line, and run \`npx prox-ops up\`.
-  # downDelay: seconds for a node to drain when its host shuts down.
   prox-ops:nodes:
 ${nodeLines(stack, ids.first, addresses).join('\n')}
 `;
@@ -132,7 +130,7 @@ function nodeLines({ name, placement }: NewStack, firstId: number, addresses: st
     hosts.map((host, index) => ({ name: `${name}-${short}-${index + 1}`, role, host }));
   return [...named(placement.controlPlanes, 'controlplane', 'ctrl'), ...named(placement.workers, 'worker', 'work')].map(
     ({ name: node, role, host }, index) =>
-      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${scalar(host)}, address: ${addresses[index]}, startup: { downDelay: ${SHUTDOWN_SECONDS} } }`,
+      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${scalar(host)}, address: ${addresses[index]} }`,
   );
 }
 

@@ -20,9 +20,7 @@ describe('prox-ops config', () => {
     project = mkdtempSync(join(tmpdir(), 'prox-ops-config-'));
     writeFileSync(join(project, 'Pulumi.yaml'), 'name: prox-ops\nruntime: nodejs\n');
     copyFileSync(join(REPOSITORY, 'cilium.yaml'), join(project, 'cilium.yaml'));
-    // With the agent, there is advice on a downDelay.
-    const prod = readFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), 'utf8').replace(/.*qemu-guest-agent\n/g, '');
-    writeFileSync(join(project, 'Pulumi.prod.yaml'), prod);
+    copyFileSync(join(REPOSITORY, 'Pulumi.prod.yaml'), join(project, 'Pulumi.prod.yaml'));
     writeFileSync(join(project, 'Pulumi.wrong.yaml'), invalidStack('vm-id-twice'));
   });
 
@@ -74,7 +72,7 @@ describe('prox-ops config', () => {
     assert.equal(stderr, '');
     assert.match(
       stdout,
-      /Pulumi\.wrong\.yaml: 1 problem:\n {2}line 22, prox-ops:nodes\.work-1\.vmId: expected a unique VM id, found 101, already used by ctrl-1\n$/,
+      /Pulumi\.wrong\.yaml: 1 problem:\n {2}line 22, prox-ops:nodes\.work-1\.vmId: 101 is already used by ctrl-1\. Each VM id may be used only once\.\n$/,
     );
   });
 
@@ -89,6 +87,7 @@ describe('prox-ops config', () => {
         path: 'prox-ops:nodes.work-1.vmId',
         expected: 'a unique VM id',
         found: '101, already used by ctrl-1',
+        message: '101 is already used by ctrl-1. Each VM id may be used only once.',
       },
     ]);
     assert.deepEqual(hosts, []);

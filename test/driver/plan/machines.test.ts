@@ -40,7 +40,7 @@ function builtVm({ hardware, nics: [nic], storage, uuid, tags, vmId }: NodePlan)
       cpu: 'cputype=host',
       name: 'c1',
     },
-    ...{ machine: 'q35', ostype: 'l26', scsihw: 'virtio-scsi-single', serial0: 'socket', startup: 'order=1' },
+    ...{ machine: 'q35', ostype: 'l26', scsihw: 'virtio-scsi-single', serial0: 'socket', startup: 'order=1,down=600' },
     ...{ boot: 'order=scsi0;ide3', digest: 'f00', meta: 'creation-qemu=10.0.2', vmgenid: uuid, tags: tags.join(';') },
     agent: 'enabled=1,fstrim_cloned_disks=1,type=virtio',
     description: 'Talos v1.12.4, schematic abc, Kubernetes v1.34.1\n',

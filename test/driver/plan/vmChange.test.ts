@@ -42,6 +42,11 @@ describe('what it takes to change a VM', () => {
     assert.deepEqual(needs('memory.dedicated', {}, { ...adopted, ops: ['update'] }), ['restart']);
   });
 
+  it('is nothing for the time to shut down, also on an adopted VM that gets another release', () => {
+    const adopted = { before: { ...before, description: 'made by hand' } };
+    assert.deepEqual([needs('startup.downDelay'), needs('startup.downDelay', {}, adopted)], [[], []]);
+  });
+
   it('is a health gate for a further NIC, and nothing for a tag or a larger disk', () => {
     assert.deepEqual(needs('networkDevices[1].vlanId'), ['live']);
     assert.deepEqual([needs('tags[2]'), needs('disks[0].size', { disks: [{ size: 30 }] })], [[], []]);

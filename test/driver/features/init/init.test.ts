@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ProxmoxClient } from '@prox-ops/operations';
 import { newestContract } from '../../../../config/contract';
+import { planCluster } from '../../../../config/plan';
 import { checkProxmox } from '../../../../driver/features/init/checks';
 import { originOf } from '../../../../driver/features/init/access';
 import { propose, type Answers, type Proposal } from '../../../../driver/features/init/init';
@@ -94,7 +95,7 @@ describe('prox-ops init', () => {
     await start();
     const { config } = await init({}, usual());
     assert.equal(questions.length, 5, questions.join('\n'));
-    assert.ok(Object.values(config.nodes).every(({ startup }) => startup.downDelay === 600));
+    assert.ok(planCluster(config).nodes.every(({ startup }) => startup.downDelay === 600));
     assert.deepEqual(
       Object.entries(config.nodes).map(([name, { role, host }]) => `${name} ${role} ${host}`),
       [

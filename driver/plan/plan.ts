@@ -13,10 +13,12 @@ import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
 import { isKnown } from './planDigest';
+import { refuseRenamedNodes } from './renamedNodes';
 import { propertyOf, vmChangeOf } from './vmChange';
 import { STEP_TYPES } from '../run/phases';
 import { isUsersResource } from '../run/urn';
-import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, IDENTITY_TYPE, VM_TYPE } from '../engine/state';
+import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, IDENTITY_TYPE, readState, VM_TYPE } from '../engine/state';
+import { stackConfig } from '../stack/stackFile';
 
 /** What changes on a node apart from its release, if it keeps its VM. */
 export interface PlannedSettings {
@@ -116,6 +118,7 @@ export async function planRoll(
   policyPacks: string[] = [],
   forced: string[] = [],
 ): Promise<RollPlan> {
+  refuseRenamedNodes(await stackConfig(stack), await readState(stack));
   const changes = new ChangeSet();
   const policies = new FindingCollector();
   try {

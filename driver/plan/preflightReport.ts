@@ -14,6 +14,7 @@ import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
 import { firewallNeeds } from './firewall';
 import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
+import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
@@ -87,6 +88,7 @@ export async function preflightReport(
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await admission(stack, request, context)),
     ...machines.findings,
+    ...leftDisks(plan, context),
     ...(await keptDisks(stack, request, context)),
     ...(await ofDeletedVms(stack, request, context)),
     ...(await usedAddresses(
@@ -137,6 +139,12 @@ async function staleState(
     ({ severity, node, object }) =>
       severity === 'blocker' || !compared.some((other) => other.node === node && other.object === object),
   );
+}
+
+function leftDisks({ nodes }: Pick<RollPlan, 'nodes'>, context: RolloutContext): Finding[] {
+  const { snapshot } = context;
+  if ('unbuilt' in snapshot || 'trouble' in snapshot.proxmox) return [];
+  return leftDiskFindings(nodes, context, snapshot.proxmox.value.storages);
 }
 
 function etcdPath({ nodes }: Pick<RollPlan, 'nodes'>, { snapshot, config }: RolloutContext): Finding[] {

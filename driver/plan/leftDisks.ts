@@ -1,0 +1,40 @@
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { planCluster } from '../../config/plan';
+import type { StackConfig } from '../../config/schema';
+import type { StackState } from '../engine/state';
+import type { PlannedNode } from './plan';
+import { recordedNodes } from './renamedNodes';
+
+const { warning } = findingsAbout('storage');
+
+/**
+ * Says what happens to the data disk of a node that is removed, or that moves to another host. Volumes that would be
+ * lost by that have their own blockers.
+ */
+export function leftDiskFindings(
+  nodes: Pick<PlannedNode, 'name' | 'action'>[],
+  { config, state }: { config: StackConfig; state: StackState },
+  storages: ProxmoxSite['storages'],
+): Finding[] {
+  const owners = recordedNodes(state).filter(({ keepsDataDisk, metal }) => keepsDataDisk && !metal);
+  return owners.flatMap(({ name, host }): Finding[] => {
+    const left = (message: string): Finding[] => {
+      const remedy = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
+      const about = { node: name, object: 'data disk', expected: 'a node that uses it', found: `it stays on ${host}` };
+      return [warning({ ...about, message, remedy, advice: remedy })];
+    };
+    const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
+    if (actions.includes('remove'))
+      return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
+    const next = actions.includes('replace') && planCluster(config).nodes.find((node) => node.name === name);
+    if (!next || next.host === host) return [];
+    const local = next.dataDisks.find(({ storage }) => !storages.some((one) => one.name === storage && one.shared));
+    if (!local) return [];
+    return left(
+      `${name} gets an empty data disk on ${next.host}, because the hosts do not share the storage ${local.storage}. ` +
+        `Its current one stays on ${host}.`,
+    );
+  });
+}

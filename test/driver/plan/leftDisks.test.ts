@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import type { ProxmoxSite } from '@prox-ops/operations';
+import { IDENTITY_TYPE, StackState } from '../../../driver/engine/state';
+import { leftDiskFindings } from '../../../driver/plan/leftDisks';
+import type { PlannedNode } from '../../../driver/plan/plan';
+import { StackFile } from '../../simulation/stackFile';
+
+describe('the data disk of a node that leaves its host', () => {
+  /** The stack file has w1 on odin, with its data disk on the storage `local`. */
+  const { config } = new StackFile({ nodes: [] }).read();
+
+  function messages(action: PlannedNode['action'], host: string, { shared = false, keepsDataDisk = true } = {}) {
+    const resources = [{ urn: '', type: IDENTITY_TYPE, inputs: { node: { name: 'w1', host, keepsDataDisk } } }];
+    const state = new StackState({ version: 3, deployment: { resources } });
+    const storages = [{ name: 'local', shared }] as ProxmoxSite['storages'];
+    return leftDiskFindings([{ name: 'w1', action }], { config, state }, storages).map(({ message }) => message);
+  }
+
+  it('stays when the node is removed', () => {
+    assert.deepEqual(messages('remove', 'odin'), [
+      'The data disk of w1 is not deleted with the node. It stays on odin, and no VM uses it.',
+    ]);
+  });
+
+  it('stays behind on local storage when the node moves', () => {
+    assert.deepEqual(messages('replace', 'thor'), [
+      'w1 gets an empty data disk on odin, because the hosts do not share the storage local. Its current one stays on thor.',
+    ]);
+  });
+
+  it('is not mentioned if it follows the node, or if the VM owns it', () => {
+    assert.deepEqual(messages('replace', 'thor', { shared: true }), []);
+    assert.deepEqual(messages('replace', 'odin'), []);
+    assert.deepEqual(messages('remove', 'odin', { keepsDataDisk: false }), []);
+  });
+});

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { Scenario } from './scenario';
+
+describe('a node that gets another name in the stack file', () => {
+  async function refusalFor(node: string): Promise<string> {
+    const site = await Scenario.start({ nodes: ['w1'], keepsDisks: true });
+    site.file.edit(` ${node}: {`, ' media: {');
+    const message = await site.world.clock.run(site.roll().result, 3_600_000);
+    assert.doesNotMatch(site.story, /cordoned|deletes VM/);
+    return message;
+  }
+
+  it('is refused with the steps, and with what happens to its data disk', async () => {
+    assert.equal(
+      await refusalFor('w2'),
+      [
+        'w2 cannot be renamed to media, because Kubernetes and its storage know a node by its name. Nothing was changed.',
+        'To keep the node, call it w2 again. To get a new node with the name media instead:',
+        '  1. Delete media from the stack file, and leave w2 out.',
+        '  2. Drain and remove w2: npx prox-ops roll',
+        '  3. Add media to the stack file again, and create it: npx prox-ops up',
+        'media gets an empty data disk. The one of w2 stays in Proxmox, and the rollout refuses to remove w2 while that has ' +
+          'the only copy of a volume.',
+      ].join('\n'),
+    );
+  });
+
+  it('gets its successor first if it is a control plane', async () => {
+    assert.match(await refusalFor('c3'), /a free vmId and a free address[^]*roll --nodes media\n.*Remove the old one/);
+  });
+});

@@ -198,9 +198,10 @@ export async function forgetAdopted(path: string, node: string): Promise<void> {
 }
 
 /** An undefined value removes the key. */
-type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
+export type Edit = [at: [section: keyof StackConfig, ...keys: string[]], value: unknown];
 
-async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
+/** Keeps comments and order. @throws CommandError if the result would be invalid; the file is not changed then. */
+export async function writeIfValid(path: string, edits: Edit[]): Promise<void> {
   const before = current(path);
   if (!before.config) requireValid(before, path);
   const edited = edits.reduce(

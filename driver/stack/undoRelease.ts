@@ -1,0 +1,71 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import semver from 'semver';
+import type { Release, Slot } from '../../config/schema';
+import { Blocked } from '../run/exit';
+import { type Edit, readStackFile, writeIfValid } from './stackFile';
+
+const PARTS = ['talos', 'kubernetes'] as const;
+
+export function releaseText({ talos, kubernetes }: Release): string {
+  return `Talos ${talos} and Kubernetes ${kubernetes}`;
+}
+
+/**
+ * Takes back a release that no node runs: deletes its slot, and activates the other one. Left in its slot, a mistyped
+ * release would stop every run, because each downloads the images of both slots.
+ * @param running the release of each node in the cluster. @returns both releases.
+ * @throws CommandError with the steps if that is not possible. The file is not changed then.
+ */
+export async function undoRelease(
+  path: string,
+  running: Record<string, Release>,
+): Promise<{ kept: Release; dropped: Release }> {
+  const { releases, nodes } = await readStackFile(path);
+  const other: Slot = releases.active === 'a' ? 'b' : 'a';
+  const [active, inactive] = [releases[releases.active], releases[other]];
+  if (!active || !inactive)
+    throw new Blocked('There is no release to take back, because the stack file has only one. Nothing was changed.');
+  const names = Object.keys(running);
+  const runners = (release: Release): string[] =>
+    names.filter((name) => PARTS.every((part) => running[name]?.[part] === release[part]));
+  // `release` with the earlier version has made that one active again, and has left the mistake in the other slot.
+  const isLeftOver = names.length > 0 && runners(inactive).length === 0 && isNewer(inactive, active);
+  const [slot, dropped, keptSlot, kept] = isLeftOver
+    ? ([other, inactive, releases.active, active] as const)
+    : ([releases.active, active, other, inactive] as const);
+  refuseUsedRelease(dropped, runners(dropped), names, kept);
+  const strangers = names.filter((name) => !runners(kept).includes(name));
+  if (strangers.length > 0)
+    throw new Blocked(
+      `The release cannot be taken back, because no slot has the release of ${named(strangers)} any more. Nothing was ` +
+        `changed. Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
+    );
+  // With one slot left, a node cannot be kept on another one.
+  const pinned = Object.keys(nodes).filter((name) => nodes[name]?.release !== undefined);
+  await writeIfValid(path, [
+    [['releases', 'active'], keptSlot],
+    [['releases', slot], undefined],
+    ...pinned.map((name): Edit => [['nodes', name, 'release'], undefined]),
+  ]);
+  return { kept, dropped };
+}
+
+function isNewer(release: Release, than: Release): boolean {
+  return PARTS.some((part) => semver.gt(release[part], than[part]));
+}
+
+function refuseUsedRelease(release: Release, users: string[], all: string[], previous: Release): void {
+  const [first] = users;
+  if (first === undefined) return;
+  const refusal = `${releaseText(release)} cannot be taken back, because`;
+  if (users.length < all.length)
+    throw new Blocked(
+      `${refusal} they already run on ${named(users)}. Nothing was changed. Roll back every node that has them, and then ` +
+        `run this command again. Begin with: ${proxOps(`rollback ${first}`)}`,
+    );
+  const setPrevious = proxOps(`release ${previous.talos} --kubernetes ${previous.kubernetes}`);
+  throw new Blocked(
+    `${refusal} they already run on all nodes. Nothing was changed. To plan a downgrade: ${setPrevious} && ${proxOps('plan')}`,
+  );
+}

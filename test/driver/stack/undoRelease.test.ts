@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readStackFile, setNodeSlot, setRelease } from '../../../driver/stack/stackFile';
+import { undoRelease } from '../../../driver/stack/undoRelease';
+import { REPOSITORY } from '../../support/stack-files';
+
+const OLD = { talos: 'v1.12.4', kubernetes: 'v1.34.1' };
+const NEW = { ...OLD, talos: 'v1.12.99' };
+
+describe('taking a release back', () => {
+  let folder: string;
+  let file: string;
+
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'prox-ops-undo-'));
+    file = join(folder, 'Pulumi.home.yaml');
+    writeFileSync(file, readFileSync(join(REPOSITORY, 'test/simulation/stack.yaml')));
+    await setRelease(file, NEW);
+  });
+
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  async function assertUndone(): Promise<void> {
+    assert.deepEqual(await undoRelease(file, { c1: OLD, w1: OLD }), { kept: OLD, dropped: NEW });
+    assert.deepEqual((await readStackFile(file)).releases, { active: 'a', a: OLD });
+  }
+
+  async function assertRefused(running: Record<string, typeof OLD>, message: RegExp): Promise<void> {
+    const before = readFileSync(file, 'utf8');
+    await assert.rejects(undoRelease(file, running), message);
+    assert.equal(readFileSync(file, 'utf8'), before);
+  }
+
+  it('deletes its slot, so that no run downloads its images', assertUndone);
+
+  it('also works after the earlier release was set again', async () => {
+    await setRelease(file, OLD);
+    await assertUndone();
+  });
+
+  it('lets a node that was rolled back follow the active release again', async () => {
+    await setNodeSlot(file, 'w1', 'a');
+    await assertUndone();
+    assert.equal((await readStackFile(file)).nodes['w1']?.release, undefined);
+  });
+
+  it('names the rollback of a node that already runs it', () =>
+    assertRefused({ c1: NEW, w1: OLD }, /already run on c1\..*npx prox-ops rollback c1$/));
+
+  it('keeps the way back after a finished rollout', () =>
+    assertRefused({ c1: NEW, w1: NEW }, /on all nodes\..*npx prox-ops release v1\.12\.4 --kubernetes v1\.34\.1 &&/));
+
+  it('is refused if a second release has overwritten the one that the nodes run', async () => {
+    await setRelease(file, { talos: 'v1.12.5' });
+    await assertRefused({ c1: OLD }, /no slot has the release of c1 any more.*from Git/);
+  });
+
+  it('is refused if the stack file has only one release', async () => {
+    await assertUndone();
+    await assertRefused({ c1: OLD }, /has only one/);
+  });
+});

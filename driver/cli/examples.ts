@@ -13,15 +13,16 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   release: [
     ['release', 'use the pinned releases of Talos and Kubernetes'],
     ['release v1.14.8 --kubernetes v1.36.3', 'name the releases yourself'],
+    ['release --undo', 'take back a release that no node runs yet'],
   ],
   adopt: [['adopt --dry-run', 'show the stack file of an existing cluster']],
   'config check': [['config check --online', 'also check the privileges of the API token']],
   'config schema': [['config schema > stack.schema.json', 'save the schema for your editor']],
   roll: [
-    ['roll', 'replace all outdated nodes'],
-    ['roll --nodes k8s-work-1', 'replace one node, if it is outdated'],
+    ['roll', 'change all outdated nodes'],
+    ['roll --nodes k8s-work-1', 'change one node, if it is outdated'],
     ['roll --replace k8s-work-1', 'replace one node that is broken'],
-    ['roll --role worker --yes', 'replace outdated workers without asking'],
+    ['roll --role worker --yes', 'change outdated workers without asking'],
   ],
   upgrade: [
     ['upgrade k8s-work-1', 'upgrade one node'],
@@ -101,7 +102,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   ],
   'ci init': [
     ['ci init', 'set up upgrades by pull request'],
-    ['ci init --public', 'the same for a public repository'],
+    ['ci init --public', 'set them up in a public repository'],
   ],
   'ci guard': [['ci guard production', 'check the settings of the repository in a workflow']],
   'ci release': [['ci release 1a2b3c4', 'compare with this commit of the target branch']],

@@ -1,7 +1,10 @@
 import { shareStop } from '@prox-ops/operations/runtime/stopNote';
 import { resolve } from 'node:path';
 import { teardownLeftBehind } from '@prox-ops/operations/runtime/teardown';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { say, warn } from '../../tools/print';
 import type { Project } from '../engine/project';
 import { learnSecrets } from '../engine/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
@@ -24,6 +27,8 @@ import { closingText } from '../show/report/table';
 import { stackConfig } from '../stack/stackFile';
 import { confirmed } from './ask';
 import type { RunOptions } from './commands/options';
+import { checkSituation } from './situation/check';
+import { REACTIONS } from './situation/table';
 import type { UnattendedRun } from './unattended';
 
 /** A command that changes something, with its arguments and options. */
@@ -35,6 +40,9 @@ export interface Invocation {
   options: RunOptions;
   unattended?: UnattendedRun | undefined;
 }
+
+/** An exit code, or the sentences with which a successful run ends. */
+type Ending = ExitCode | { done: string };
 
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
@@ -49,10 +57,7 @@ const NOTIFIER_TIMEOUT = 10_000;
  * Runs a command that changes something, with an event log, a view, notifications and, however it ends, reports.
  * After the first Ctrl-C, the current node is finished or restored and the run stops. The second one stops it at once.
  */
-export async function inSession(
-  invocation: Invocation,
-  act: (session: Session) => Promise<ExitCode>,
-): Promise<ExitCode> {
+export async function inSession(invocation: Invocation, act: (session: Session) => Promise<Ending>): Promise<ExitCode> {
   const { project, stack, options, unattended } = invocation;
   // The Pulumi program refuses this switch as well, but only after minutes of work.
   const problem = invocation.command === 'destroy' ? undefined : teardownLeftBehind();
@@ -76,6 +81,9 @@ export async function inSession(
     try {
       return await withFinishedEvent(log, async () => {
         if (!WITHOUT_RENEWAL.includes(invocation.command)) await renewIfDue(stack, session);
+        const { command } = invocation;
+        const note = (message: string): void => log.emit({ type: 'notice', subject: 'cluster', message });
+        if (REACTIONS[command]?.inRun) await checkSituation(stack, command, options, note);
         return act(session);
       });
     } finally {
@@ -86,7 +94,7 @@ export async function inSession(
     const files = writeReports(log, options);
     interrupt.close();
     view.close();
-    if (options.json !== true) process.stdout.write(closingText(log.events, files));
+    if (options.json !== true) say(closingText(log.events, files));
   }
 }
 
@@ -115,7 +123,7 @@ function logOpened(log: RunLog, invocation: Invocation): void {
 }
 
 /** Logs how the run ended, also after an unexpected error. */
-async function withFinishedEvent(log: RunLog, act: () => Promise<ExitCode>): Promise<ExitCode> {
+async function withFinishedEvent(log: RunLog, act: () => Promise<Ending>): Promise<ExitCode> {
   const started = Date.now();
   const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string) => {
     if (log.events.some((event) => event.type === 'run.finished')) return;
@@ -123,8 +131,9 @@ async function withFinishedEvent(log: RunLog, act: () => Promise<ExitCode>): Pro
     log.emit({ type: 'run.finished', outcome, ms, exitCode, message });
   };
   try {
-    const exitCode = await act();
-    finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode);
+    const ending = await act();
+    const [exitCode, message] = typeof ending === 'number' ? [ending] : [ExitCode.ok, ending.done];
+    finish(exitCode === ExitCode.ok ? 'done' : 'stopped', exitCode, message);
     return exitCode;
   } catch (error) {
     const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
@@ -139,15 +148,15 @@ function handleInterrupts(log: RunLog, view: View, json: boolean): Interrupts {
   };
   const first = () => {
     const message =
-      'Stopping: restoring the current node, or finishing it if its VM was already deleted. Press Ctrl-C again to stop now.';
+      'Stopping. A node that is being changed is first restored, or finished if that is no longer possible. Press Ctrl-C again to stop now.';
     report(message);
-    if (json) process.stderr.write(`\n${message}\n`);
+    if (json) warn(`\n${message}`);
   };
   const second = () => {
     const message = stoppedText(log.events);
     report(message);
     view.close();
-    process.stderr.write(`\n${message}\n`);
+    warn(`\n${message}`);
     process.exit(ExitCode.interrupted);
   };
   return watchInterrupts(first, second);
@@ -158,14 +167,18 @@ export function stoppedText(events: readonly Recorded[]): string {
   const steps = currentSteps(events);
   if (steps.size > 1) return interruptedText([...steps]);
   const last = events.findLast((event) => event.type === 'phase.started' || event.type === 'node.finished');
-  if (last?.type !== 'phase.started') return 'Stopped. No node is half replaced. Next: npx prox-ops roll';
+  if (last?.type !== 'phase.started')
+    return 'Stopped. No node is half replaced. To continue, run the same command again.';
   return interruptedText([[last.node, last.phase]]);
 }
 
 function interruptedText(steps: [node: string, phase: string][]): string {
-  const where = steps.map(([node, phase]) => `${node} is at the step '${phase}', which the engine may still finish. `);
-  const aborts = steps.map(([node]) => `npx prox-ops abort ${node}`).join(', ');
-  return `Stopped at once. ${where.join('')}Next: npx prox-ops roll, or, while the VM still exists: ${aborts}`;
+  const where = steps.map(([node, phase]) => `${node} is at the step '${phase}', which Pulumi may still finish.`);
+  return [
+    `Stopped at once. ${where.join(' ')}`,
+    `To continue: ${proxOps('roll')}`,
+    ...steps.map(([node]) => `To return ${node} to service while it still has its VM: ${proxOps(`abort ${node}`)}`),
+  ].join('\n');
 }
 
 /** The last step of each node whose replacement has started and not finished. */
@@ -198,10 +211,13 @@ export async function reconcileFirst(stack: Stack, session: Session, yes = false
   const run = { stack, ...session };
   const halfMade = await reconcile({ ...run, keepHalfMade: true });
   if (halfMade.length === 0) return refuseStaleState(stack);
-  const names = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`).join(', ');
-  const question = `Remove ${names}, which an earlier run left half made?`;
+  const names = named(
+    halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`),
+    Infinity,
+  );
+  const question = `Delete ${names}, which an earlier run left half made?`;
   if (!(await session.aside(() => confirmed(question, 'yes', yes))))
-    throw new CommandError('Not confirmed. Nothing was changed.', ExitCode.interrupted);
+    throw new CommandError('Nothing was changed, because you did not confirm.', ExitCode.interrupted);
   await reconcile(run);
   await refuseStaleState(stack);
 }

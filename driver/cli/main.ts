@@ -1,7 +1,8 @@
 import { formatProblem } from '@prox-ops/operations/migrations/events';
 import { version } from '../package.json';
-import { CommandError } from '../run/exit';
-import { fail, buildProgram } from './program';
+import { CommandError, ExitCode } from '../run/exit';
+import { fail } from './action';
+import { buildProgram } from './program';
 import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
 import { acceptSpellings } from './typedOptions';
@@ -19,4 +20,6 @@ async function main(): Promise<void> {
   else process.exitCode = await runExternal(external, rest);
 }
 
+// Node would print the stack trace of an error that no command has caught, with any secret in it.
+process.on('uncaughtException', (error) => void fail(error).finally(() => process.exit(ExitCode.error)));
 main().catch(fail);

@@ -1,8 +1,8 @@
-import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
-import { CommandError, EXIT_CODES, ExitCode, shownText } from '../run/exit';
+import { EXIT_CODES, ExitCode } from '../run/exit';
+import { run } from './action';
 import { showExamples } from './examples';
 import {
   audited,
@@ -18,40 +18,6 @@ import {
   withStrategy,
 } from './options';
 import { seconds } from './typedOptions';
-
-/** Takes a command's arguments and options, resolves with its exit code. */
-type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
-
-/** Loads a command's code only when it runs, so that `--help` and `--version` are fast. */
-function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknown[]) => Promise<void> {
-  return async (...args) => {
-    try {
-      const act = await load();
-      // The last argument is the Command object of commander.
-      announce(args.at(-1) as Command);
-      process.exitCode = await act(...(args.slice(0, -1) as A));
-    } catch (error) {
-      await fail(error);
-    }
-  };
-}
-
-/** Remedies are worded for the running command, in this process and in the engines that it starts. */
-function announce(command: Command): void {
-  const { parent } = command;
-  const stackFlags = Object.entries(command.opts<Record<string, string>>())
-    .filter(([key]) => key === 'stack' || key === 'cwd')
-    .map(([key, value]) => `--${key} ${/^[\w./-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`}`);
-  const name = parent?.parent ? `${parent.name()} ${command.name()}` : command.name();
-  Object.assign(process.env, runEnvironment({ command: { name, stackFlags } }));
-}
-
-/** Prints the message of an expected error, and the stack trace of any other. */
-export async function fail(error: unknown): Promise<void> {
-  const { secrets } = await import('../run/secretFilter.js');
-  process.stderr.write(`prox-ops: ${secrets.clean(shownText(error))}\n`);
-  process.exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
-}
 
 export function buildProgram(version: string): Command {
   const exitCodes = Object.entries(EXIT_CODES).map(([code, meaning]) => `  ${code.padEnd(4)} ${meaning}`);
@@ -85,7 +51,7 @@ export function buildProgram(version: string): Command {
 function build(program: Command): void {
   program
     .command('init')
-    .description('describe a new cluster: reads Proxmox, asks up to five questions, writes the stack file')
+    .description('write the stack file of a new cluster, from what Proxmox has and up to five questions')
     .option('-C, --cwd <directory>', 'project directory (default: the working directory or a parent of it)')
     .option('-s, --stack <name>', 'name of the cluster and its stack (default: PULUMI_STACK, or home)')
     .option('--proxmox <url>', 'address of Proxmox (default: PROXMOX_VE_ENDPOINT)')
@@ -93,7 +59,7 @@ function build(program: Command): void {
     .option('--fingerprint <sha256>', 'trust the certificate of Proxmox if it has this fingerprint')
     .option('--control-planes <n>', 'number of control planes: 1 or 3 (default: what fits)', positive)
     .option('--workers <n>', 'number of workers (default: what fits)', wholeNumber)
-    .option('--address <ip>', 'first of the addresses for the cluster (default: free ones)')
+    .option('--address <ip>', 'first IP address of the cluster; the others follow it (default: free addresses)')
     .option('--storage <name>', 'storage for the disks (default: local or Ceph, with the most space)')
     .option('--talos <version>', 'Talos release (default: the pinned one)')
     .option('--kubernetes <version>', 'Kubernetes version (default: the pinned one)')
@@ -101,17 +67,22 @@ function build(program: Command): void {
     .option('--repository <url>', 'Git repository with your applications, which the first build installs')
     .option('--repository-path <folder>', 'folder in that repository (default: clusters/STACK)')
     .option('--repository-token <file>', 'file with a token for a private repository')
-    .addOption(new Option('--gitops <tool>', 'what installs them').choices(['flux', 'argocd']).default('flux'))
+    .addOption(
+      new Option('--gitops <tool>', 'GitOps tool that installs the applications')
+        .choices(['flux', 'argocd'])
+        .default('flux'),
+    )
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--project-only', 'write only Pulumi.yaml, index.ts and .gitignore, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(run(async () => (await import('./commands/init.js')).initCommand));
   confirmable(withPolicies(audited(program.command('up'))))
-    .description('build the cluster, or apply changes that replace no node')
+    .description('build the cluster, or apply changes that drain no node')
     .action(run(async () => (await import('./commands/up.js')).upCommand));
   neverAsks(common(program.command('release [talos]')))
-    .description('set the Talos release to run in the stack file (default: the pinned one)')
+    .description('write a Talos release into the stack file, for the next roll (default: the one that prox-ops pins)')
     .option('--kubernetes <version>', 'Kubernetes version (default: unchanged, or the pinned one)')
+    .addOption(new Option('--undo', 'take back a release that no node runs yet').conflicts('kubernetes'))
     .action(run(async () => (await import('./commands/release.js')).releaseCommand));
   common(program.command('adopt'))
     .description('import an existing cluster without changing it')
@@ -123,11 +94,11 @@ function build(program: Command): void {
     .option('--secrets <file>', 'secrets.yaml of the cluster (default: read from a control plane)')
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--linstor-url <url>', 'LINSTOR controller (default: found in the cluster)')
-    .option('--dry-run', 'show the stack file and the differences; write nothing')
+    .option('--dry-run', 'only show the stack file, and what it cannot describe')
     .option('--overwrite', 'replace an existing stack file and the state of its stack')
-    .option('-y, --yes', 'ask nothing')
+    .option('-y, --yes', 'do not ask any question')
     .action(run(async () => (await import('./commands/adopt.js')).adoptCommand));
-  const config = program.command('config').description('check the stack file, print its JSON Schema');
+  const config = program.command('config').description('check the stack file, or print its JSON Schema');
   common(config.command('check'))
     .description('check the stack file and summarize the planned cluster')
     .option('--online', 'also ask Proxmox which privileges the API token lacks')
@@ -135,30 +106,30 @@ function build(program: Command): void {
   config
     .command('schema')
     .description('print a JSON Schema')
-    .addArgument(new Argument('[of]', 'file').choices(SCHEMA_NAMES).default('stack'))
+    .addArgument(new Argument('[of]', 'the stack file, or versions.yaml').choices(SCHEMA_NAMES).default('stack'))
     .action(run(async () => (await import('./commands/config.js')).configSchemaCommand));
 }
 
 function rollouts(program: Command): void {
   confirmable(withStrategy(withDeadline(withPolicies(audited(program.command('roll').alias('resume'))))))
-    .description('replace every node that needs it, one by one; continues an interrupted rollout')
-    .option('--nodes <names...>', 'only these nodes', names)
+    .description('change every node that differs from the stack file, one at a time, or finish an interrupted rollout')
+    .option('--nodes <names...>', 'change only these nodes', names)
     .addOption(
-      new Option('--replace <names...>', 'only these nodes, even if they are up to date, e.g. after a disk failure')
+      new Option('--replace <names...>', 'give these nodes a new VM even if they are up to date, and change no others')
         .argParser(names)
         .conflicts(['nodes', 'role', 'strategy', 'parallel']),
     )
-    .addOption(new Option('--role <role>', 'only nodes of this role').choices(['controlplane', 'worker']))
+    .addOption(new Option('--role <role>', 'change only nodes of this role').choices(['controlplane', 'worker']))
     .option('--max-nodes <n>', 'stop after N nodes', positive)
     .option('--parallel <n>', 'replace up to N workers at once, when it is safe', positive)
     .option('--on-node <name>', `node that this command runs on; it is not replaced by this run (default: ${OWN_NODE})`)
-    .option('--suspend-flux <names...>', 'Kustomizations to suspend, as NAME or NAMESPACE/NAME')
-    .option('--set <key=value>', 'setting for this run, e.g. linstor.settleTimeout=45m; can be repeated', repeated)
+    .option('--suspend-flux <names...>', 'Flux Kustomizations to suspend during the rollout, as NAME or NAMESPACE/NAME')
+    .option('--set <key=value>', 'override a setting, like linstor.settleTimeout=45m; can be repeated', repeated)
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/roll.js')).rollCommand));
   confirmable(withPolicies(audited(program.command('upgrade [nodes...]'))))
-    .description('install the Talos release of the stack file in place; VMs are kept')
-    .option('--all', 'every node that needs it')
+    .description('install the Talos release of the stack file on nodes, which keep their VMs')
+    .option('--all', 'upgrade every node that runs another release')
     .option('--max-nodes <n>', 'stop after N nodes', positive)
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/upgrade.js')).upgradeCommand));
@@ -166,22 +137,26 @@ function rollouts(program: Command): void {
     .description('drain a node, reboot it through Talos and uncordon it')
     .addOption(new Option('--guarded', 'has no effect: a reboot always has its guards').hideHelp())
     .addOption(new Option('--mode <mode>', 'reboot mode of talosctl').choices(REBOOT_MODES).default('default'))
-    .option('--timeout <seconds>', 'wait for the node to be Ready (default: rollout.nodeReadyTimeout)', seconds)
+    .option(
+      '--timeout <seconds>',
+      'how long to wait until the node is Ready (default: rollout.nodeReadyTimeout)',
+      seconds,
+    )
     .action(run(async () => (await import('./commands/reboot.js')).rebootCommand));
   neverAsks(common(program.command('pause')))
-    .description('stop a rollout after its current node, wherever it runs, and let no unattended one start')
-    .option('--reason <text>', 'why, for others to read')
+    .description('stop a rollout on any machine after its current node, and keep unattended ones from starting')
+    .option('--reason <text>', 'reason for the pause, which status shows')
     .option('--clear', 'end the pause')
     .action(run(async () => (await import('./commands/pause.js')).pauseCommand));
   confirmable(audited(program.command('abort [node]')))
-    .description('restore a node that was drained but not yet replaced')
+    .description('return a node to service that an interrupted run has drained but not yet changed')
     .action(run(async () => (await import('./commands/abort.js')).abortCommand));
   confirmable(withPolicies(audited(program.command('rollback <node>'))))
-    .description('replace a node with its previous release and keep it there')
+    .description('give a node its previous release, and keep it on that release')
     .option('--clear', 'let the node follow the active release again; changes only the stack file')
     .action(run(async () => (await import('./commands/rollback.js')).rollbackCommand));
   confirmable(common(program.command('unlock')))
-    .description("show who holds the stack's lock; remove it if that run has ended")
+    .description('show which run has locked the state, and remove the lock if that run has ended')
     .option('--owner <user@host>', 'owner of a lock that was taken on another machine')
     .action(run(async () => (await import('./commands/unlock.js')).unlockCommand));
 }
@@ -189,28 +164,28 @@ function rollouts(program: Command): void {
 function inspect(program: Command): void {
   program
     .command('inspect')
-    .description('show blockers, data at risk and downtime of an upgrade of any Talos cluster; needs no project')
-    .option('--kubeconfig <file>', 'one that may only read is enough (default: KUBECONFIG, or ~/.kube/config)')
+    .description('show what an upgrade of any Talos cluster would block, lose or interrupt; needs no project')
+    .option('--kubeconfig <file>', 'kubeconfig; read access is enough (default: KUBECONFIG, or ~/.kube/config)')
     .option('--context <name>', 'context of the kubeconfig (default: its current one)')
     .option('--talosconfig <file>', 'talosconfig of that cluster (default: TALOSCONFIG, or ~/.talos/config)')
     .option('--talos-context <name>', 'context of the talosconfig (default: its current one)')
     .option('--talos <version>', 'also check the path to this Talos release')
     .option('--kubernetes <version>', 'also check the path to this Kubernetes version')
-    .option('--json', 'machine-readable output')
+    .option('--json', 'print JSON instead of text')
     .action(run(async () => (await import('./commands/inspect.js')).inspectCommand));
   withStrategy(common(program.command('plan')))
     .description('show what roll would do, how long it takes and what blocks it')
-    .option('--nodes <names...>', 'only these nodes', names)
+    .option('--nodes <names...>', 'change only these nodes', names)
     .option('--parallel <n>', 'show which workers could be replaced at once', positive)
     .option('--out <files...>', 'write the plan to files: .txt, .json, .md')
     .action(run(async () => (await import('./commands/plan.js')).planCommand));
   common(program.command('status'))
-    .description('show nodes, their releases and the rollout lease')
+    .description('show whether the cluster runs, the release of each node, and a rollout in progress')
     .action(run(async () => (await import('./commands/status.js')).statusCommand));
   common(program.command('health'))
-    .description('run the health checks; exit code 2 if one fails')
+    .description('run the health checks; the exit code is 2 if one fails')
     .argument('[node]', 'check only this node, and show the last log lines of what fails there')
-    .option('--wait', 'wait until they pass, at most rollout.healthTimeout')
+    .option('--wait', 'repeat the checks until they pass, for at most rollout.healthTimeout')
     .action(run(async () => (await import('./commands/health.js')).healthCommand));
   common(program.command('verify'))
     .description('compare machines, network, storage, Flux and certificates with the stack file')
@@ -218,7 +193,7 @@ function inspect(program: Command): void {
   common(program.command('versions'))
     .description('show pinned, configured and running versions, and possible upgrades')
     .option('--offline', 'do not ask the cluster')
-    .option('--check', 'exit code 2 if anything differs from versions.yaml')
+    .option('--check', 'end with exit code 2 if anything differs from versions.yaml')
     .action(run(async () => (await import('./commands/versions.js')).versionsCommand));
   withPolicies(common(program.command('check')))
     .description('run all policies on the pending changes')
@@ -227,7 +202,7 @@ function inspect(program: Command): void {
     .action(run(async () => (await import('./commands/check.js')).checkCommand));
   common(program.command('report [run]'))
     .description('show a run from its event log (default: the latest)')
-    .addOption(new Option('-f, --format <format>', 'format').choices(REPORT_FORMATS).default('text'))
+    .addOption(new Option('-f, --format <format>', 'format of the report').choices(REPORT_FORMATS).default('text'))
     .option('-o, --output <file>', 'write to a file (default: standard output)')
     .option('--list', 'list all runs')
     .action(run(async () => (await import('./commands/report.js')).reportCommand));
@@ -237,48 +212,48 @@ function backups(program: Command): void {
   const passphrase = (instead: string) =>
     new Option('--passphrase-file <file>', "file with the archive's passphrase; -: standard input").conflicts(instead);
   common(program.command('backup'))
-    .description('save stack file, state, access, Talos secrets and etcd in one encrypted archive')
+    .description('save the stack file, the state, all credentials and etcd in one encrypted archive')
     .argument('[file]', 'a new file, a folder or an S3 address (default: backup.destination)')
     .option('--recipient <age>', 'encrypt for an age recipient (default: backup.recipients); can be repeated', repeated)
     .addOption(passphrase('recipient'))
     .action(run(async () => (await import('./commands/backup.js')).backupCommand));
   neverAsks(common(program.command('restore')))
-    .description('get control of a cluster back from an archive; changes no machine')
+    .description('let this folder manage the cluster of an archive; changes no machine')
     .argument('<file>', 'a file or an S3 address; for a folder, its newest archive')
     .option('--identity <file>', 'age identity that the archive was encrypted for')
     .addOption(passphrase('identity'))
     .option('--check', 'only check that the archive opens')
     .action(run(async () => (await import('./commands/restore.js')).restoreCommand));
   neverAsks(audited(program.command('catch-up')))
-    .description('read what another folder has changed in the VMs into this state; changes no machine')
+    .description('update the state of this folder after another folder has changed the VMs; changes no machine')
     .action(run(async () => (await import('./commands/catchUp.js')).catchUpCommand));
   confirmable(audited(program.command('restore-disk <node>')))
     .description('give a node its data disks from a backup that Proxmox has restored')
     .requiredOption('--from <vmid>', 'id of the restored VM', positive)
-    .option('--disk <slot>', 'only this disk, e.g. scsi2 (default: all)')
+    .option('--disk <slot>', 'restore only this disk, like scsi2 (default: all)')
     .action(run(async () => (await import('./commands/restoreDisk.js')).restoreDiskCommand));
 }
 
 function power(program: Command): void {
   const settable = (command: Command) =>
-    audited(command).option('--set <key=value>', 'setting for this run, as for roll; can be repeated', repeated);
+    audited(command).option('--set <key=value>', 'override a setting, as for roll; can be repeated', repeated);
   const host = program.command('host').description('take a Proxmox host out of service, and return it');
   confirmable(settable(host.command('drain <host>')))
     .description('drain and shut down all nodes of a host, so that you can reboot it')
-    .option('--dry-run', 'only show the plan; exit code 2 if something blocks it')
+    .option('--dry-run', 'only show the plan; the exit code is 2 if something blocks it')
     .action(run(async () => (await import('./commands/host.js')).hostDrainCommand));
   neverAsks(settable(host.command('resume <host>')))
     .description('start the nodes of a drained host, uncordon them and run the health checks')
-    .option('--give-up', 'end the drain without its nodes, so that they can be replaced')
+    .option('--give-up', 'end the drain although the nodes do not return, so that you can replace them')
     .action(run(async () => (await import('./commands/host.js')).hostResumeCommand));
   const withoutState = (command: Command) =>
     common(command)
-      .option('--reason <text>', 'why, for the audit log')
-      .option('--talosconfig <file>', 'use it, and not the state (default: the state, TALOSCONFIG, ~/.talos/config)');
+      .option('--reason <text>', 'reason for this run, which the event log records')
+      .option('--talosconfig <file>', 'talosconfig (default: that of the state, TALOSCONFIG, or ~/.talos/config)');
   confirmable(withoutState(program.command('shutdown')))
-    .description('stop the whole cluster in order, without drains; for a UPS')
+    .description('shut down the workers and then the control planes without a drain, as in a power cut')
     .addOption(
-      new Option('--deadline <time>', 'then cut the power of nodes that still run')
+      new Option('--deadline <time>', 'time after which Proxmox cuts the power of nodes that still run')
         .argParser(seconds)
         .default(180, '3m'),
     )
@@ -293,21 +268,21 @@ function wholeCluster(program: Command): void {
     .description('save an etcd snapshot and verify it')
     .action(run(async () => (await import('./commands/snapshot.js')).snapshotCommand));
   confirmable(audited(program.command('destroy')))
-    .description('delete the whole cluster; the Talos secrets are kept')
+    .description('delete the whole cluster, but keep its Talos secrets')
     .option('--secrets-copy <file>', 'where to save a copy of the Talos secrets (default: .prox-ops/secrets)')
     .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', repeated)
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
     .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
     .action(run(async () => (await import('./commands/destroy.js')).destroyCommand));
   confirmable(withPolicies(audited(program.command('rebuild'))))
-    .description('rebuild a destroyed cluster with the same identity')
-    .option('--secrets-copy <file>', 'compare with this copy of the Talos secrets first')
+    .description('build a destroyed cluster again, so that its old credentials stay valid')
+    .option('--secrets-copy <file>', 'first check that the state has the Talos secrets of this copy')
     .option('--snapshot <file>', 'restore etcd from this snapshot')
     .option('--identity <file>', 'age identity, for an encrypted copy')
     .action(run(async () => (await import('./commands/rebuild.js')).rebuildCommand));
   confirmable(audited(program.command('orphans')))
-    .description('list leftovers of this stack that no VM uses')
-    .option('--delete', 'delete those that provably belong to this stack and are unused')
+    .description('list disks, VMs and other leftovers that the cluster no longer uses')
+    .option('--delete', 'delete the leftovers that certainly belong to this cluster and are unused')
     .option('--exclusive <storages...>', 'shared storages that no other Proxmox cluster uses; others are left alone')
     .action(run(async () => (await import('./commands/orphans.js')).orphansCommand));
 }
@@ -328,17 +303,17 @@ function clientConfigs(program: Command): void {
 }
 
 function secretsCommands(program: Command): void {
-  const talos = program.command('secrets').description('show ages of the Talos secrets; rotate, export, check, import');
+  const talos = program.command('secrets').description('list, renew, export and import the secrets of the cluster');
   const identity = (command: Command) => command.option('--identity <file>', 'age identity, for an encrypted copy');
   common(talos.command('ages', { isDefault: true }))
     .description('list secrets, their age and how to renew them; never shows a secret')
     .action(run(async () => (await import('./commands/secrets.js')).secretsCommand));
   neverAsks(audited(talos.command('export <file>')))
-    .description('save a verified copy with mode 0600')
+    .description('save a copy of the Talos secrets in a file that only you can read')
     .option('--recipient <age>', 'encrypt for an age recipient (age1...); can be repeated', repeated)
     .action(run(async () => (await import('./commands/secrets.js')).secretsExportCommand));
   identity(common(talos.command('check <file>')))
-    .description('check that a copy is complete and belongs to this stack')
+    .description('check that a copy of the Talos secrets is complete and belongs to this cluster')
     .action(run(async () => (await import('./commands/secrets.js')).secretsCheckCommand));
   neverAsks(common(talos.command('set')))
     .description('store a secret of the stack file, encrypted')
@@ -350,7 +325,7 @@ function secretsCommands(program: Command): void {
     .option('--proxmox-token <file>', 'file with a new API token (-: standard input)')
     .action(run(async () => (await import('./commands/secretsRotate.js')).secretsRotateCommand));
   neverAsks(identity(audited(talos.command('import <file>'))))
-    .description('restore the secrets of a stack whose state was lost')
+    .description('restore the Talos secrets from a copy after the state was lost')
     .action(run(async () => (await import('./commands/secrets.js')).secretsImportCommand));
 }
 
@@ -379,7 +354,7 @@ function automation(program: Command): void {
     .description('print Kubernetes manifests: the desired machines, and the trigger for a management cluster')
     .option('--namespace <name>', 'namespace (default: automation.trigger.namespace, or argo)')
     .action(run(async () => (await import('./commands/templates.js')).templatesCommand));
-  const ci = program.command('ci').description('commands for the GitHub workflows');
+  const ci = program.command('ci').description('set up GitHub workflows, and run their steps');
   common(ci.command('init'))
     .description('write the workflows and a Renovate preset for this stack; show what to set up')
     .option('--overwrite', 'replace files that were edited, or written for another stack')
@@ -399,19 +374,19 @@ function automation(program: Command): void {
     .description('check health, versions and ages of secrets; write the results to a file')
     .action(run(async () => (await import('./commands/ci.js')).ciChecksCommand));
   ci.command('issues [file]')
-    .description('open an issue for each failed check of that file, close those that pass')
-    .option('--job <name=result>', 'the same for a job and its result; can be repeated', repeated)
+    .description('open an issue for each failed check of that file, and close those of checks that pass')
+    .option('--job <name=result>', 'also open or close an issue for this job and its result; can be repeated', repeated)
     .action(run(async () => (await import('./commands/ci.js')).ciIssuesCommand));
   common(ci.command('decide <commit>'))
     .description('decide whether the changes since a commit start a rollout')
     .action(run(async () => (await import('./commands/ci.js')).ciDecideCommand));
   common(ci.command('take <directory>'))
-    .description('plan with the stack file and versions of a pull request')
+    .description('copy the stack file and versions.yaml of a pull request here, so that plan uses them')
     .action(run(async () => (await import('./commands/ci.js')).ciTakeCommand));
   audited(ci.command('roll'))
     .description('start a rollout with the inputs of the job (ROLL_* variables)')
     .action(run(async () => (await import('./commands/ci.js')).ciRollCommand));
   audited(ci.command('stopped'))
-    .description('after a cancelled job: restore a drained node and show how to continue')
+    .description('restore a node that a cancelled job has left drained, and show how to continue')
     .action(run(async () => (await import('./commands/ci.js')).ciStoppedCommand));
 }

@@ -1,6 +1,10 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { clusterState, type ClusterState } from '@prox-ops/operations/node/status';
 import { installedSchematics, type Schematics } from '@prox-ops/operations/preflight/installed';
+import { LinstorError, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { clusterAccess } from '../engine/access';
 import type { ReadableStack } from '../engine/directRead';
@@ -17,6 +21,8 @@ export interface StackStatus {
   stale: Staleness;
   /** Nodes whose VM does not run, and what to do. */
   stopped: string[];
+  /** Why LINSTOR could not be asked. */
+  linstorTrouble?: string | undefined;
 }
 
 /** Reads the cluster and its machines. Changes nothing. */
@@ -26,8 +32,15 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
   const { nodes } = planCluster(config);
   const access = await clusterAccess(stack, config);
   const addresses = Object.fromEntries(nodes.map(({ name, address }) => [name, address]));
+  let linstorTrouble: string | undefined;
+  const withoutLinstor = ({ message }: Error): Promise<ClusterState> => {
+    linstorTrouble = message;
+    const others = { ...access };
+    delete others.linstor;
+    return clusterState(others, config.rollout);
+  };
   const [state, reported] = await Promise.all([
-    clusterState(access, config.rollout),
+    clusterState(access, config.rollout).catch(onError([LinstorUnreachable, LinstorError], withoutLinstor)),
     installedSchematics(access, addresses),
   ]);
   const installed = { ...reported, ...recordedInstallers(resources, nodes) };
@@ -36,7 +49,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
   const known = Object.fromEntries(Object.entries(installed).filter(([name]) => !drained.includes(name)));
   const stale = stalenessOf(nodes, state, known, wantedSchematics(resources));
   const proxmox = new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken);
-  return { nodes, state, installed, stale, stopped: await stoppedVms(nodes, state, proxmox) };
+  return { nodes, state, installed, stale, stopped: await stoppedVms(nodes, state, proxmox), linstorTrouble };
 }
 
 /** Leaves out nodes of a rollout in progress, and those that are not in the cluster yet. */
@@ -54,11 +67,17 @@ export async function stoppedVms(
   if (silent.length === 0) return [];
   const vms = await proxmox.list().catch((error: unknown) => messageOf(error));
   if (typeof vms === 'string')
-    return [`VMs of nodes that are not Ready: unknown, because Proxmox does not answer: ${vms}`];
+    return [`Proxmox cannot be asked whether the VMs of the nodes that are not Ready run: ${ended(vms)}`];
   return silent.flatMap(({ name, vmId }) => {
     const vm = vms.find(({ vmid }) => vmid === vmId);
-    if (!vm) return [`${name}: VM ${vmId} does not exist. Next: npx prox-ops roll --replace ${name}`];
-    if (vm.status === undefined) return [`${name}: its host ${vm.node} is offline. Next: start it`];
-    return vm.status === 'running' ? [] : [`${name}: VM ${vmId} is ${vm.status}. Next: start it in Proxmox`];
+    if (!vm)
+      return [
+        `${name} is down, because its VM ${vmId} does not exist. To create it again: ${proxOps(`roll --replace ${name}`)}`,
+      ];
+    if (vm.status === undefined)
+      return [`${name} is down, because its host ${vm.node} is offline. Switch that host on.`];
+    if (vm.status === 'running') return [];
+    const next = vm.status === 'stopped' ? `To start it: ${proxOps('start')}` : 'Resume it in Proxmox.';
+    return [`${name} is down, because its VM ${vmId} is ${vm.status}. ${next}`];
   });
 }

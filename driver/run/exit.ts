@@ -1,4 +1,7 @@
 import { messageOf, onError, type ErrorClass } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { Environment } from '@prox-ops/operations/runtime/runContext';
+import { ended } from '@prox-ops/operations/runtime/words';
 
 export { messageOf };
 
@@ -18,17 +21,17 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /** What `--help` and docs/commands.md say about them. */
 export const EXIT_CODES: Record<ExitCode, string> = {
-  [ExitCode.ok]: 'done, nothing to do, or paused because no time is left for the next node',
-  [ExitCode.error]: 'wrong usage, invalid stack file, missing tool or unexpected error',
-  [ExitCode.blocked]: 'blocked: no further node was changed',
-  [ExitCode.restored]: 'a node could not be replaced; it was restored and is in service',
+  [ExitCode.ok]: 'it succeeded, had nothing to do, or paused because no time is left for the next node',
+  [ExitCode.error]: 'the usage or the stack file is wrong, a tool or the cluster is missing, or another error occurred',
+  [ExitCode.blocked]: 'something blocks the command, and no further node was changed',
+  [ExitCode.restored]: 'a node could not be changed, but it was restored and is in service',
   [ExitCode.outOfService]: 'a node is not finished, and no other one is touched; the message shows how to continue',
   [ExitCode.held]: 'another run holds the stack or the rollout lease; nothing was changed',
-  [ExitCode.handedOver]: 'the next node is the one this run runs on; continue from another node',
-  [ExitCode.interrupted]: 'stopped by Ctrl-C',
+  [ExitCode.handedOver]: 'the next node is the one that runs this command, so continue on another one',
+  [ExitCode.interrupted]: 'it was stopped with Ctrl-C, or not confirmed',
 };
 
-/** An error that the user can fix. Its message is printed without a stack trace. */
+/** An error that the user can fix. Its message is printed as it is. */
 export class CommandError extends Error {
   constructor(
     message: string,
@@ -46,27 +49,45 @@ export class Blocked extends CommandError {
   }
 }
 
-/** For `catch`: an error of these kinds ends the command with this text, and without a stack trace. */
+/** For `catch`: an error of these kinds ends the command with this text and this exit code. */
 export function failAs(kinds: ErrorClass[], exitCode: ExitCode, text = (why: string) => why) {
   return onError(kinds, ({ message }): never => {
     throw exitCode === ExitCode.blocked ? new Blocked(text(message)) : new CommandError(text(message), exitCode);
   });
 }
 
-/** What to do if a file cannot be written or read. */
-const FILE_PROBLEMS: Record<string, string> = {
-  ENOSPC: 'free some space on this disk',
-  EDQUOT: 'free some space on this disk',
-  EROFS: 'make this file system writable',
-  EACCES: 'give this user access to the file',
-  EPERM: 'give this user access to the file',
+/** Why a file cannot be written or read, and what to do. */
+const FILE_PROBLEMS: Record<string, [cause: string, remedy: string]> = {
+  ENOSPC: ['its disk is full', 'Free some space'],
+  EDQUOT: ['the disk quota is used up', 'Free some space'],
+  EROFS: ['its file system is read-only', 'Make it writable'],
+  EACCES: ['this user has no access to it', 'Change its permissions'],
+  EPERM: ['this user has no access to it', 'Change its permissions'],
 };
 
-/** What the terminal shows of an error that ends a command: the stack trace only of an unexpected one. */
-export function shownText(error: unknown): string {
+/** Errors that only a fault in prox-ops itself throws. Their messages mean nothing to a user. */
+const DEFECTS = [TypeError, RangeError, ReferenceError];
+
+/** What the terminal shows of an error that ends a command. It has a stack trace only with PROX_OPS_DEBUG=1. */
+export function shownText(error: unknown, env: Environment = process.env): string {
   if (!(error instanceof Error)) return String(error);
+  const text = sentenceOf(error);
+  return env.PROX_OPS_DEBUG === '1' && error.stack ? `${text}\n${error.stack}` : text;
+}
+
+function sentenceOf(error: Error): string {
+  if (error instanceof CommandError) return error.message;
   const { code = '', path } = error as NodeJS.ErrnoException;
-  const next = path === undefined ? undefined : FILE_PROBLEMS[code];
-  if (next !== undefined) return `${error.message}. Next: ${next}, then run the same command again`;
-  return error instanceof CommandError ? error.message : (error.stack ?? error.message);
+  const problem = path === undefined ? undefined : FILE_PROBLEMS[code];
+  if (problem)
+    return `${path} cannot be used, because ${problem[0]} (${code}). ${problem[1]}, and run the same command again.`;
+  // By its name: `--help` must not load the clients.
+  if (error.name === 'KubernetesUnreachable')
+    return `The Kubernetes API does not answer (${error.message}). To find out why: ${proxOps('status')}`;
+  // `fetch` throws a TypeError with a cause when the network fails.
+  if (error.cause !== undefined || !DEFECTS.some((kind) => error instanceof kind)) return messageOf(error);
+  return (
+    `The command stopped because of a bug in prox-ops: ${ended(error.message)} ` +
+    'For a report of it, run the command again with PROX_OPS_DEBUG=1, which prints the stack trace.'
+  );
 }

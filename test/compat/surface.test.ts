@@ -10,8 +10,8 @@ const WITHDRAWN = [
   ...variables('ADOPTING BATCH BEFORE_KUBERNETES IMPORT_SECRETS KUBELETS_KEPT ONLY_NODES PLAN PUT_BACK'),
   ...variables('RELEASE_OVERRIDES RUN_ID RUN_SETTINGS SETTINGS TOGETHER UPGRADED_IN_PLACE'),
   ...['BATCH_NODES', 'RUN_SETTINGS', 'TOGETHER'].map((name) => `export @prox-ops/operations ${name}`),
-  // They switched on full stack traces, which are always on.
-  ...variables('DEBUG SOURCE_MAPS'),
+  // PROX_OPS_DEBUG=1 prints a stack trace.
+  ...variables('SOURCE_MAPS'),
 ];
 
 /** The entry as it is printed with PROX_OPS_FORMAT=1. */

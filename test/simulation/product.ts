@@ -10,6 +10,7 @@ interface Product {
   'build/config/marks': typeof import('../../config/marks');
   'build/config/overrides': typeof import('../../config/overrides');
   'build/driver/cli/commands/health': typeof import('../../driver/cli/commands/health');
+  'build/driver/cli/program': typeof import('../../driver/cli/program');
   'build/driver/plan/preflightReport': typeof import('../../driver/plan/preflightReport');
   'build/driver/plan/rolloutContext': typeof import('../../driver/plan/rolloutContext');
   'build/driver/rollout/withoutDrain': typeof import('../../driver/rollout/withoutDrain');

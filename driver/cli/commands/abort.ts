@@ -15,6 +15,7 @@ export async function abortCommand(
   return inSession(
     { project, stack, command: 'abort', arguments: node === undefined ? [] : [node], options },
     async (session) => {
+      // The situation is not recognised while the API servers are slow to answer.
       refuseDrainedHost(await tryReadLease(stack));
       await reconcileFirst(stack, session, options.yes);
       await abortRollout({ stack, ...session }, node);

@@ -10,6 +10,7 @@ import { secrets } from '../../run/secretFilter';
 import { jsonView, plainView } from '../../show/live';
 import { stackConfig } from '../../stack/stackFile';
 import { confirmed } from '../ask';
+import { checkSituation, Refused } from '../situation/check';
 import { projectFrom, type CommonOptions } from './options';
 
 export interface PowerCommandOptions extends CommonOptions {
@@ -25,7 +26,9 @@ const LAST_OUTPUT = 2_000;
 export async function shutdownCommand(options: PowerCommandOptions & { deadline: number }): Promise<ExitCode> {
   const { stackName } = projectFrom(options);
   if (ownNode() !== undefined)
-    throw new Blocked(`This command runs on the node ${ownNode()}. Nothing was changed. Run it outside the cluster.`);
+    throw new Blocked(
+      `The cluster cannot be shut down from here, because this command runs on its node ${ownNode()}. Run it outside the cluster.`,
+    );
   if (!(await confirmed(`Shut down all nodes of ${stackName}?`, 'yes', options.yes === true)))
     return ExitCode.interrupted;
   const asked = performance.now();
@@ -60,8 +63,18 @@ async function logged(
     const tool =
       command === 'start'
         ? provideTalosctl()
-        : inTime(provideTalosctl()).catch((error: unknown) => log.progress(`talosctl: ${messageOf(error)}`));
-    const [access] = await Promise.all([powerAccess(stack, config, options.talosconfig, log.progress), tool]);
+        : inTime(provideTalosctl()).catch((error: unknown) =>
+            log.progress(`Continuing without talosctl: ${messageOf(error)}`),
+          );
+    const [access] = await Promise.all([
+      powerAccess(stack, config, options.talosconfig, log.progress),
+      tool,
+      // With --talosconfig, the state has no say. One that is late has none either.
+      options.talosconfig === undefined &&
+        inTime(checkSituation(stack, command, options, log.progress)).catch((error: unknown) => {
+          if (error instanceof Refused) throw error;
+        }),
+    ]);
     const exitCode = await act({ stack, access, log, runId, holder: holder() });
     log.emit({ type: 'run.finished', outcome: 'done', ms: Date.now() - started, exitCode });
     return exitCode;

@@ -1,34 +1,51 @@
 import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
-import type { Schematics } from '@prox-ops/operations/preflight/installed';
 import { listed } from '@prox-ops/operations/runtime/errors';
-import type { NodePlan } from '../../../config/plan';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended, named } from '@prox-ops/operations/runtime/words';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import { say } from '../../../tools/print';
 import { lastBackup, lastBackupText } from '../../features/backup/lastBackup';
 import { ExitCode } from '../../run/exit';
+import type { ReadableStack } from '../../engine/directRead';
 import { readableStack } from '../../engine/project';
-import { stackStatus } from '../../plan/stackStatus';
+import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import type { Staleness } from '../../plan/staleness';
 import { pauseText, readPause } from '../../rollout/pause';
+import { stackConfig } from '../../stack/stackFile';
+import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { groupedBy } from '../../run/format';
 
-/** `prox-ops status`: shows each node's current and wanted release, and who holds the rollout lease. */
+/** `prox-ops status`: shows the situation of the cluster, and each node's current and wanted release. */
 export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
-  const { nodes, state, installed, stale, stopped } = await stackStatus(stack);
-  const backup = await lastBackup(project).read();
-  const pause = await readPause(project);
-  const notes = [...(pause ? [pauseText(pause)] : []), lastBackupText(backup)];
-  const text = () => [statusText(nodes, state, stale, stopped), ...notes].join('\n');
-  const json = () => JSON.stringify({ ...statusJson(nodes, state, installed, stale), stopped, backup, pause }, null, 2);
-  process.stdout.write(`${options.json === true ? json() : text()}\n`);
-  return ExitCode.ok;
+  const situation = await readSituation(stack);
+  const status = situation && !situation.answers ? undefined : await stackStatus(stack);
+  const [backup, pause] = [await lastBackup(project).read(), await readPause(project)];
+  const shown = situation && { kind: situation.kind, message: situationText(situation) };
+  if (options.json === true) {
+    const json = { ...statusJson(status ?? (await withoutAnswer(stack))), backup, pause, situation: shown };
+    process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
+  } else {
+    // Without a cluster that answers, the advice to save a backup could not be followed.
+    const notes = [...(pause ? [pauseText(pause)] : []), ...(status || backup ? [lastBackupText(backup)] : [])];
+    const lines = status ? [statusText(status, situation), ...notes] : [...notes, shown?.message];
+    say(lines.join('\n'));
+  }
+  return status ? ExitCode.ok : ExitCode.error;
 }
 
-function statusJson(planned: NodePlan[], state: ClusterState, installed: Schematics, stale: Staleness): object {
+/** The nodes of the stack file, for a cluster that cannot be asked. */
+async function withoutAnswer(stack: ReadableStack): Promise<StackStatus> {
+  const { nodes } = planCluster(await stackConfig(stack, { runsSops: false }));
+  return { nodes, state: { nodes: [] }, installed: {}, stale: {}, stopped: [] };
+}
+
+function statusJson({ nodes: planned, state, installed, stale, stopped, linstorTrouble }: StackStatus): object {
   const nodes = planned.map((node) => {
     const schematic = installed[node.name];
     const differs = stale[node.name] ?? [];
@@ -41,24 +58,25 @@ function statusJson(planned: NodePlan[], state: ClusterState, installed: Schemat
       differs,
     };
   });
-  return { ...state, nodes, lease: state.lease && withOpenNodes(state.lease) };
+  return { ...state, nodes, lease: state.lease && withOpenNodes(state.lease), stopped, linstorTrouble };
 }
 
 function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nodes'][number] | undefined {
   return state.nodes.find((node) => node.name === name);
 }
 
-function statusText(planned: NodePlan[], state: ClusterState, stale: Staleness, stopped: string[]): string {
-  const rows = planned.map((node) => {
+export function statusText(status: StackStatus, situation: Situation | undefined): string {
+  const { nodes, state, stale, stopped } = status;
+  const rows = nodes.map((node) => {
     const current = currentNode(node, state);
     const { name, role, release } = node;
     return [name, role, nodeText(current), current?.talos ?? '', release.talos, current?.kubelet ?? ''];
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
-  const { faulty } = state;
-  const storage =
-    faulty === undefined ? [] : [`LINSTOR: ${faulty.length === 0 ? 'nothing faulty' : listed(faulty, 4)}`];
-  return [table, ...stopped, ...staleLines(stale), leaseText(state), ...storage].join('\n');
+  const isIdle = !situation && !state.lease?.holder && stopped.length === 0;
+  const next = isIdle && Object.keys(stale).length > 0 ? [`To update them: ${proxOps('roll')}`] : [];
+  const rollout = situation ? situationText(situation) : leaseText(state);
+  return [table, ...stopped, ...staleLines(stale), ...next, rollout, ...storageLines(status)].join('\n');
 }
 
 /** Lists outdated nodes, then what differs, grouped by difference. */
@@ -66,8 +84,13 @@ function staleLines(stale: Staleness): string[] {
   const names = Object.keys(stale);
   if (names.length === 0) return ['All nodes are up to date.'];
   const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));
-  const details = [...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`);
-  return [`Outdated: ${names.join(', ')}.`, ...details];
+  return ['These nodes differ from the stack file:', ...[...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`)];
+}
+
+function storageLines({ state: { faulty }, linstorTrouble }: StackStatus): string[] {
+  if (linstorTrouble !== undefined) return [`The controller of LINSTOR does not answer: ${ended(linstorTrouble)}`];
+  if (faulty === undefined) return [];
+  return [faulty.length === 0 ? 'LINSTOR reports no fault.' : `LINSTOR reports faults: ${ended(listed(faulty, 4))}`];
 }
 
 function nodeText(node: ClusterState['nodes'][number] | undefined): string {
@@ -75,19 +98,11 @@ function nodeText(node: ClusterState['nodes'][number] | undefined): string {
   return `${node.ready ? 'Ready' : 'NotReady'}${node.schedulable ? '' : ', cordoned'}`;
 }
 
-/** Describes the rollout lease. */
-export function leaseText({ lease }: Pick<ClusterState, 'lease'>): string {
-  if (!lease || (lease.holder === '' && lease.inProgress.length === 0)) return 'Rollout: none in progress.';
-  if (lease.host !== undefined) return hostText(lease.host, lease);
-  const who = lease.holder === '' ? 'interrupted' : `held by ${lease.holder} (run ${lease.run})`;
-  const out = lease.inProgress.map(({ node, step }) => `; node ${node} is out of service, last step: ${step}`);
-  return `Rollout: ${who}${out.join('')}.`;
-}
-
-function hostText(host: string, { inProgress }: RolloutLease): string {
-  const next = `No rollout starts. Next: npx prox-ops host resume ${host}`;
-  if (inProgress.every(({ step }) => step === 'shutdown'))
-    return `Host ${host} is drained: ${inProgress.map(({ node }) => node).join(', ')}. ${next}`;
-  const nodes = inProgress.map(({ node, step }) => `${node} (last step: ${step})`).join(', ');
-  return `Host ${host} is partly drained: ${nodes}. ${next}, or npx prox-ops host drain ${host}`;
+/** Says who holds the rollout lease, and which nodes it has out of service. */
+export function leaseText({ lease }: { lease?: RolloutLease | undefined }): string {
+  if (!lease || (lease.holder === '' && lease.inProgress.length === 0)) return 'No rollout is in progress.';
+  const who =
+    lease.holder === '' ? 'A rollout was interrupted.' : `${lease.holder} holds the rollout lease (run ${lease.run}).`;
+  const out = lease.inProgress.map(({ node, step }) => `${node} (last step: ${step})`);
+  return out.length === 0 ? who : `${who} ${named(out)} ${out.length === 1 ? 'is' : 'are'} out of service.`;
 }

@@ -1,12 +1,15 @@
-import { clusterState } from '@prox-ops/operations/node/status';
+import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { clusterAccess } from '../../engine/access';
+import { sayResult } from '../../../tools/print';
+import { connectKubernetes } from '../../engine/access';
 import { confirmed } from '../ask';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { describeLock, ownerOf, ownership, type Ownership } from '../../engine/locks/owner';
 import { lockStore, type StackLock } from '../../engine/locks/store';
 import { openToChange } from '../../engine/project';
 import { stackConfig } from '../../stack/stackFile';
+import { readSituation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
 import { leaseText } from './status';
 
@@ -29,7 +32,7 @@ interface Verdict {
  */
 export async function unlockCommand(options: UnlockCommandOptions): Promise<ExitCode> {
   if (options.yes === true && options.owner === undefined)
-    throw new CommandError('--yes needs --owner USER@HOST: the owner of the lock to remove.');
+    throw new CommandError('--yes needs --owner USER@HOST, which names the owner of the lock to remove.');
   const stack = await openToChange(projectFrom(options));
   const store = await lockStore(stack);
   const rollout = await rolloutText(stack);
@@ -39,16 +42,22 @@ export async function unlockCommand(options: UnlockCommandOptions): Promise<Exit
     if (verdict.cleared) await store.remove(lock);
     verdicts.push(verdict);
   }
-  process.stdout.write(options.json === true ? json(verdicts, rollout) : text(verdicts, rollout));
+  sayResult(options, json(verdicts, rollout), text(verdicts, rollout));
   return verdicts.every(({ cleared }) => cleared) ? ExitCode.ok : ExitCode.held;
 }
 
 async function checkLock(lock: StackLock, options: UnlockCommandOptions): Promise<Verdict> {
   const owner = ownership(lock);
-  if (owner === 'gone') return { lock, owner, cleared: true, why: 'its run has ended: removed' };
-  if (owner === 'at work') return { lock, owner, cleared: false, why: 'its run is still active: kept' };
+  if (owner === 'gone') return { lock, owner, cleared: true, why: 'The lock was removed, because its run has ended.' };
+  if (owner === 'at work')
+    return { lock, owner, cleared: false, why: 'The lock stays, because its run is still active.' };
   if (owner === 'orphaned')
-    return { lock, owner, cleared: false, why: 'prox-ops was killed, but Pulumi is still finishing its steps: kept' };
+    return {
+      lock,
+      owner,
+      cleared: false,
+      why: 'The lock stays: prox-ops was killed, but Pulumi is still finishing its steps.',
+    };
   return checkRemoteLock(lock, options);
 }
 
@@ -56,34 +65,45 @@ async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): 
   const wanted = ownerOf(lock);
   const refused = (why: string): Verdict => ({ lock, owner: 'elsewhere', cleared: false, why });
   if (options.owner !== undefined && options.owner !== wanted)
-    return refused(`taken on another machine; expected --owner ${wanted}, found ${options.owner}: kept`);
+    return refused(`The lock stays, because its owner is ${wanted}, not ${options.owner}.`);
   const unasked = options.yes !== true && (options.json === true || !process.stdin.isTTY);
   if (unasked)
-    return refused(`taken on another machine. If that run has ended: npx prox-ops unlock --yes --owner ${wanted}`);
-  const question = `Locked by ${describeLock(lock)}. This machine cannot check whether that run has ended. Has it?`;
-  if (!(await confirmed(question, wanted, options.yes === true))) return refused('not confirmed: kept');
-  return { lock, owner: 'elsewhere', cleared: true, why: 'confirmed that its run has ended: removed' };
+    return refused(
+      `The lock stays, because it was taken on another machine. If that run has ended: ${proxOps(`unlock --yes --owner ${wanted}`)}`,
+    );
+  const question = `The state is locked by ${describeLock(lock)}. This machine cannot check whether that run has ended. Has it?`;
+  if (!(await confirmed(question, wanted, options.yes === true)))
+    return refused('The lock stays, because you did not confirm.');
+  return {
+    lock,
+    owner: 'elsewhere',
+    cleared: true,
+    why: 'The lock was removed, because you confirmed that its run has ended.',
+  };
 }
 
 /** Only shown: the next run takes over the lease of a run that has ended. */
 async function rolloutText(stack: Stack): Promise<string> {
   try {
+    const situation = await readSituation(stack);
+    if (situation) return situationText(situation);
     const config = await stackConfig(stack);
-    return leaseText(await clusterState(await clusterAccess(stack, config), config.rollout));
+    const kubernetes = await connectKubernetes(stack, config);
+    return leaseText({ lease: await readLeaseRecord(kubernetes, config.rollout.leaseNamespace) });
   } catch (error) {
     const [first = ''] = messageOf(error).split('\n');
-    return `Rollout: unknown, the cluster does not answer (${first}).`;
+    return `It is not known whether a rollout is in progress: ${first}`;
   }
 }
 
 function text(verdicts: Verdict[], rollout: string): string {
-  const locks = verdicts.map(({ lock, why }) => `Stack lock: ${describeLock(lock)}; ${why}.`);
-  const lines = [...(locks.length > 0 ? locks : ['Stack lock: none.']), rollout];
-  if (verdicts.some(({ cleared }) => cleared)) lines.push('Next: npx prox-ops roll');
+  const locks = verdicts.map(({ lock, why }) => `The state was locked by ${describeLock(lock)}. ${why}`);
+  const lines = [...(locks.length > 0 ? locks : ['The state is not locked.']), rollout];
+  if (verdicts.some(({ cleared }) => cleared)) lines.push('You can now run the interrupted command again.');
   return `${lines.join('\n')}\n`;
 }
 
-function json(verdicts: Verdict[], rollout: string): string {
+function json(verdicts: Verdict[], rollout: string): object {
   const locks = verdicts.map(({ lock, owner, cleared, why }) => ({
     user: lock.user,
     host: lock.host,
@@ -93,5 +113,5 @@ function json(verdicts: Verdict[], rollout: string): string {
     cleared,
     why,
   }));
-  return `${JSON.stringify({ locks, rollout }, null, 2)}\n`;
+  return { locks, rollout };
 }

@@ -2,12 +2,14 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { typeToken } from '@prox-ops/operations/runtime/table';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { RunBackups } from '../../features/backup/automatic';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
-import { Blocked, ExitCode } from '../../run/exit';
+import { Blocked, type ExitCode } from '../../run/exit';
+import { shellWord } from '../../run/shellWord';
 import { contextOf } from '../../rollout/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
@@ -21,6 +23,7 @@ import { importEncryptedSecrets } from '../../features/secrets/importing';
 import { inSession, reconcileFirst } from '../inSession';
 import type { Session } from '../../run/session';
 import { readState } from '../../engine/state';
+import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { stepText } from '../../show/resourceWords';
@@ -50,12 +53,13 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     let withoutNetwork = false;
     let installsGitOps = false;
     let hasSkippedEntry = false;
+    let hasChanged = changes.length > 0;
     await update(
       stack,
       {
         run: contextOf(session),
         onEvent: (event) => {
-          logProgress(session, event);
+          hasChanged = logProgress(session, event) || hasChanged;
           withoutNetwork ||= awaitsCni(event);
           installsGitOps ||= isGitOps(event);
           hasSkippedEntry ||= skipsEntry(event);
@@ -68,35 +72,53 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     );
     await new RunBackups(project, stack, session.log).after();
     for (const { name } of changes.filter(({ settings }) => settings?.grows))
-      session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT} ${name}` });
+      session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}` });
     // The GitOps tool is only installed once a node is Ready.
     if (withoutNetwork && !installsGitOps)
       session.log.emit({
         type: 'notice',
         subject: 'cluster',
-        message: config.bootstrap?.length ? NEXT_HEALTH : NEXT_CNI,
+        message: config.bootstrap?.length ? nextWithOwnCni() : nextWithoutCni(),
       });
-    else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: NEXT_USE });
+    else if (isNew) session.log.emit({ type: 'notice', subject: config.cluster.name, message: nextUse() });
     if (hasSkippedEntry) session.log.emit({ type: 'notice', subject: 'prox-ops:bootstrap', message: NOT_INSTALLED });
     if (installsGitOps && config.gitops)
       session.log.emit({ type: 'notice', subject: 'applications', message: NEXT_APPLICATIONS[config.gitops.tool] });
-    return ExitCode.ok;
+    // The update has succeeded, whatever this read finds.
+    const situation = await readSituation(stack).catch(() => undefined);
+    return { done: upText(config.cluster.name, { isNew, hasChanged }, situation) };
   });
 }
 
-const NEXT_REBOOT = 'its disk is larger now, but Talos uses the new space only after a boot: npx prox-ops reboot';
-const NEXT_USE =
-  'the cluster is ready. To use it: npx prox-ops kubeconfig --merge, then kubectl get nodes. ' +
-  'Save a backup on another machine: npx prox-ops backup FILE';
+/** What `up` has done, and why the cluster does not run as usual, if that is so. */
+export function upText(
+  cluster: string,
+  { isNew, hasChanged }: Record<'isNew' | 'hasChanged', boolean>,
+  situation: Situation | undefined,
+): string {
+  const result = hasChanged
+    ? `The changes of the stack file were applied to the cluster ${cluster}.`
+    : `Nothing had to be changed in the cluster ${cluster}.`;
+  return [isNew ? `The cluster ${cluster} is built.` : result, ...(situation ? [situationText(situation)] : [])].join(
+    ' ',
+  );
+}
+
+const NEXT_REBOOT = 'Its disk is larger now, but Talos uses the new space only after a reboot';
+const nextUse = (): string =>
+  `The cluster is ready. To use it with kubectl: ${proxOps('kubeconfig --merge')}\n` +
+  `Save a backup on another machine: ${proxOps('backup FILE')}`;
 /** How to see that the applications of a GitOps tool arrive. */
 const NEXT_APPLICATIONS = {
-  flux: 'Flux now installs them: kubectl get kustomizations --all-namespaces',
-  argocd: 'Argo CD now installs them: kubectl get applications --namespace argocd',
+  flux: 'Flux now installs them. To watch it: kubectl get kustomizations --all-namespaces',
+  argocd: 'Argo CD now installs them. To watch it: kubectl get applications --namespace argocd',
 };
-const NEXT_CNI = `${AWAITS_CNI}: no node is Ready without one. Install it (${packagePath('docs/gitops.md#the-pod-network')}), then run: npx prox-ops health`;
+const nextWithoutCni = (): string =>
+  `No node is Ready until you install a CNI, as ${packagePath('docs/gitops.md#the-pod-network')} describes. Then check the cluster: ${proxOps('health')}`;
 const NOT_INSTALLED =
-  'the new entries were not installed, because the cluster already exists. A rebuild installs them.';
-const NEXT_HEALTH = 'no node is Ready until a CNI runs. If prox-ops:bootstrap has yours: npx prox-ops health --wait';
+  'The new entries were not installed, because the cluster already exists. A rebuild installs them.';
+const nextWithOwnCni = (): string =>
+  `No node is Ready until a CNI runs. If prox-ops:bootstrap has installed yours, wait for it: ${proxOps('health --wait')}`;
 
 /** Whether a node has joined without a network, which `cluster.cni: none` allows in a first build. */
 function awaitsCni({ resOutputsEvent }: EngineEvent): boolean {
@@ -120,16 +142,17 @@ function skipsEntry({ resOutputsEvent }: EngineEvent): boolean {
 function refuseEmptyEtcd(snapshot: string | undefined): void {
   if (snapshot === undefined) return;
   throw new Blocked(
-    `An unfinished rebuild restores etcd from ${snapshot}. Nothing was changed. Next: ` +
-      `npx prox-ops rebuild --snapshot ${snapshot}`,
+    `Nothing was changed, because an unfinished rebuild must restore etcd from ${snapshot}. To finish it: ` +
+      proxOps(`rebuild --snapshot ${shellWord(snapshot)}`),
   );
 }
 
-/** Logs each resource that was changed, and a wait for the lock of a VM. */
-function logProgress(session: Session, event: EngineEvent): void {
+/** Logs each resource that was changed, and a wait for the lock of a VM. @returns whether the event is such a change. */
+function logProgress(session: Session, event: EngineEvent): boolean {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
   if (text !== undefined) session.log.progress(text);
   const [lock] = /A Proxmox .* has locked VM .* to end\./.exec(event.diagnosticEvent?.message ?? '') ?? [];
   if (lock !== undefined) session.log.progress(lock);
+  return text !== undefined;
 }

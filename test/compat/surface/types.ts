@@ -49,8 +49,9 @@ function entryPoints(checkout: string): Map<string, string> {
   return library === undefined ? found : found.set('prox-ops', join(checkout, library));
 }
 
-/** Each value in `JSON.stringify(value, null, 2)`. */
+/** Each value in `JSON.stringify(value, null, 2)` and in `sayResult(options, value, text)`. */
 function printed(node: ts.Node): ts.Node[] {
+  if (ts.isCallExpression(node) && node.expression.getText() === 'sayResult') return node.arguments.slice(1, 2);
   if (ts.isCallExpression(node) && node.expression.getText() === 'JSON.stringify' && node.arguments.length === 3)
     return node.arguments.slice(0, 1).filter((value) => !FOREIGN.test(value.getText()));
   return node.getChildren().flatMap(printed);

@@ -29,6 +29,6 @@ describe('prox-ops completion', () => {
   it('quotes descriptions for fish', () => {
     const line = /^complete .*-l proxmox-token .*$/m.exec(completionScript(program, 'fish'))?.[0];
     assert.match(line ?? '', /= "secrets rotate"' -l proxmox-token -d 'file with a new API token/);
-    assert.match(completionScript(program, 'fish'), /show who holds the stack\\'s lock/);
+    assert.match(completionScript(program, 'fish'), /file with the archive\\'s passphrase/);
   });
 });

@@ -10,16 +10,16 @@ describe('driver/plan/stackStatus', () => {
     const nodes = planned.slice(0, -1).map(({ name }) => node(name, false));
     const list = () => Promise.resolve([vm(101, 'running'), vm(102, 'stopped'), vm(104)]);
     assert.deepEqual(await stoppedVms(planned, { nodes }, { list }), [
-      'off: VM 102 is stopped. Next: start it in Proxmox',
-      'deleted: VM 103 does not exist. Next: npx prox-ops roll --replace deleted',
-      'lost: its host odin is offline. Next: start it',
+      'off is down, because its VM 102 is stopped. To start it: npx prox-ops start',
+      'deleted is down, because its VM 103 does not exist. To create it again: npx prox-ops roll --replace deleted',
+      'lost is down, because its host odin is offline. Switch that host on.',
     ]);
   });
 
   it('needs no answer from Proxmox', async () => {
     const list = () => Promise.reject(new Error('odin did not answer'));
     const found = await stoppedVms([{ name: 'w1', vmId: 101 }], { nodes: [node('w1', false)] }, { list });
-    assert.match(found.join(), /Proxmox does not answer: odin did not answer/);
+    assert.match(found.join(), /^Proxmox cannot be asked .*: odin did not answer/);
   });
 
   it('does not ask Proxmox if all nodes are Ready', async () => {

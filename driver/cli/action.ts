@@ -1,0 +1,46 @@
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
+import type { Command } from 'commander';
+import { warn } from '../../tools/print';
+import { CommandError, ExitCode, shownText } from '../run/exit';
+import { shellWord } from '../run/shellWord';
+import { pathOf } from './examples';
+import { dependsOnSituation, REACTIONS } from './situation/table';
+
+/** Takes a command's arguments and options, resolves with its exit code. */
+type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
+
+/** Loads a command's code only when it runs, so that `--help` and `--version` are fast. */
+export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknown[]) => Promise<void> {
+  return async (...args) => {
+    try {
+      const act = await load();
+      // The last argument is the Command object of commander.
+      const command = args.at(-1) as Command;
+      announce(command);
+      await checkFirst(pathOf(command), command.opts());
+      process.exitCode = await act(...(args.slice(0, -1) as A));
+    } catch (error) {
+      await fail(error);
+    }
+  };
+}
+
+async function checkFirst(command: string, options: object): Promise<void> {
+  if (REACTIONS[command]?.inRun || !dependsOnSituation(command, options)) return;
+  await (await import('./situation/check.js')).checkBeforeStart(command, options);
+}
+
+/** Remedies are worded for the running command, in this process and in the engines that it starts. */
+function announce(command: Command): void {
+  const stackFlags = Object.entries(command.opts<Record<string, string>>())
+    .filter(([key]) => key === 'stack' || key === 'cwd')
+    .map(([key, value]) => `--${key} ${shellWord(value)}`);
+  Object.assign(process.env, runEnvironment({ command: { name: pathOf(command), stackFlags } }));
+}
+
+/** Prints the error that ends a command, and sets the exit code. */
+export async function fail(error: unknown): Promise<void> {
+  const { secrets } = await import('../run/secretFilter.js');
+  warn(`prox-ops: ${secrets.clean(shownText(error))}`);
+  process.exitCode = error instanceof CommandError ? error.exitCode : ExitCode.error;
+}

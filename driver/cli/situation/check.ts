@@ -1,0 +1,46 @@
+import { warn } from '../../../tools/print';
+import type { ReadableStack } from '../../engine/directRead';
+import { SilentBucket } from '../../engine/locks/s3Files';
+import { readableStack } from '../../engine/project';
+import { CommandError, ExitCode } from '../../run/exit';
+import { secrets } from '../../run/secretFilter';
+import { type CommonOptions, projectFrom } from '../commands/options';
+import { nextText, readSituation, recordedSituation, situationText } from './read';
+import { dependsOnSituation, REACTIONS } from './table';
+
+/** The command must not run in the situation of the cluster. */
+export class Refused extends CommandError {}
+
+/** The options with which a command must print its report, whatever the situation is. */
+const WANTS_REPORT = ['json', 'out', 'wait'];
+
+/**
+ * Does what the table says for this command in the situation of the cluster.
+ * @param note shows a sentence to the user. @throws Refused
+ */
+export async function checkSituation(
+  stack: ReadableStack,
+  command: string,
+  options: object,
+  note: (message: string) => void,
+): Promise<void> {
+  const row = REACTIONS[command];
+  if (!row || !dependsOnSituation(command, options)) return;
+  const situation = await (row.fromState ? recordedSituation : readSituation)(stack).catch((error: unknown) => {
+    // The command would wait for that bucket once more. It meets every other problem, too, and reports it in its own words.
+    if (error instanceof SilentBucket) throw error;
+  });
+  const reaction = situation && row[situation.kind];
+  if (!situation || !reaction) return;
+  const wantsReport = WANTS_REPORT.some((option) => option in options);
+  if (reaction === 'notes' || (reaction === 'reports' && wantsReport)) return note(situationText(situation, command));
+  const message = `This command cannot run, because ${situation.cause}. ${nextText(situation)}`;
+  // Scripts know exit code 1 for a stack without a cluster.
+  throw new Refused(message, situation.kind === 'not built' ? ExitCode.error : ExitCode.blocked);
+}
+
+/** `checkSituation` before a command starts. Standard output stays free for its result. */
+export function checkBeforeStart(command: string, options: CommonOptions): Promise<void> {
+  const note = (message: string): void => warn(secrets.clean(message));
+  return checkSituation(readableStack(projectFrom(options)), command, options, note);
+}

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { statusText } from '../../../driver/cli/commands/status';
+import type { Situation } from '../../../driver/cli/situation/read';
+import type { StackStatus } from '../../../driver/plan/stackStatus';
+
+describe('what status says below its table', () => {
+  const OUTDATED = { stale: { w1: ['Talos v1.12.4, wanted v1.13.0'] } };
+
+  function lines(status: Partial<StackStatus>, situation?: Situation): string[] {
+    const all = { nodes: [], state: { nodes: [] }, installed: {}, stale: {}, stopped: [], ...status };
+    return statusText(all, situation)
+      .split('\n')
+      .filter((line) => !/^[┌│├└]/.test(line));
+  }
+
+  it('names roll for nodes that are outdated', () => {
+    assert.deepEqual(lines(OUTDATED), [
+      'These nodes differ from the stack file:',
+      '  w1: Talos v1.12.4, wanted v1.13.0',
+      'To update them: npx prox-ops roll',
+      'No rollout is in progress.',
+    ]);
+  });
+
+  it('names only the command of the situation if there is one', () => {
+    const next: Situation['next'] = ['Afterwards', 'host resume pve2'];
+    const shown = lines(OUTDATED, { kind: 'host drained', cause: 'the host pve2 is drained', next });
+    assert.deepEqual(shown.slice(2), ['The host pve2 is drained. Afterwards: npx prox-ops host resume pve2']);
+  });
+
+  it('still shows the nodes if LINSTOR does not answer', () => {
+    assert.deepEqual(lines({ linstorTrouble: 'no pod is ready' }), [
+      'All nodes are up to date.',
+      'No rollout is in progress.',
+      'The controller of LINSTOR does not answer: no pod is ready.',
+    ]);
+  });
+});

@@ -3,13 +3,16 @@ import { readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { pastedToken } from '../../config/secretKeys';
+import { wrapped } from '../../tools/print';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { secrets } from '../run/secretFilter';
 
+const NO_TERMINAL = 'Nothing was changed, because there is no terminal to ask at. Pass --yes to confirm.';
+
 /** @throws CommandError without --yes and without a terminal to ask at. */
 export function requireTerminal(yes: boolean): void {
-  if (!yes && !process.stdin.isTTY) throw new CommandError('This is not a terminal. Pass --yes to confirm.');
+  if (!yes && !process.stdin.isTTY) throw new CommandError(NO_TERMINAL);
 }
 
 /**
@@ -19,10 +22,10 @@ export function requireTerminal(yes: boolean): void {
  */
 export async function confirmed(question: string, word: string, yes: boolean): Promise<boolean> {
   if (yes) return true;
-  if (!process.stdin.isTTY) throw new CommandError(`${question} This is not a terminal. Pass --yes to confirm.`);
+  if (!process.stdin.isTTY) throw new CommandError(`${question} ${NO_TERMINAL}`);
   const ask = (text: string): Promise<string> =>
     answerOf(createInterface({ input: process.stdin, output: process.stdout }), text);
-  let answer = await ask(`${question} Type '${word}': `);
+  let answer = await ask(`${wrapped(question)}\nType '${word}': `);
   if (word !== 'yes') return answer === word;
   while (!/^(yes|no?|)$/i.test(answer)) answer = await ask("Type 'yes' or 'no': ");
   return answer.toLowerCase() === word;
@@ -46,7 +49,7 @@ export async function answerTo(
   { default: proposed, hidden = false }: { default?: string; hidden?: boolean } = {},
 ): Promise<string | undefined> {
   if (!process.stdin.isTTY) return proposed;
-  process.stdout.write(`${question}${proposed === undefined ? '' : ` [${proposed}]`}: `);
+  process.stdout.write(`${wrapped(`${question}${proposed === undefined ? '' : ` [${proposed}]`}:`)} `);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output: hidden ? silent : process.stdout, terminal: hidden });
   const answer = await answerOf(lines, '');
@@ -69,7 +72,7 @@ export function secretFrom(file: string, option: string): string {
       return secret;
     }
   } catch (error) {
-    found = (error as Error).message;
+    found = `one that cannot be read (${(error as Error).message})`;
   }
-  throw new CommandError(`${option}: expected a file with a secret, found: ${found}`);
+  throw new CommandError(`${option}: expected a file with a secret, found ${found}.`);
 }

@@ -6,14 +6,14 @@ import { seconds } from './typedOptions';
 export function common(command: Command): Command {
   return command
     .option('-C, --cwd <directory>', 'project directory (default: the working directory or a parent of it)')
-    .option('-s, --stack <name>', 'stack (default: PULUMI_STACK)')
-    .option('--json', 'machine-readable output');
+    .option('-s, --stack <name>', 'name of the stack (default: PULUMI_STACK, or the only one)')
+    .option('--json', 'print JSON instead of text');
 }
 
 /** Options of commands that change something. */
 export function audited(command: Command): Command {
   return common(command)
-    .option('--reason <text>', 'why, for the audit log')
+    .option('--reason <text>', 'reason for this run, which the event log records')
     .addOption(
       new Option('--metrics-file <file>', 'write Prometheus metrics of the run to a file').env('PROX_OPS_METRICS_FILE'),
     )
@@ -22,7 +22,7 @@ export function audited(command: Command): Command {
 
 export function withPolicies(command: Command): Command {
   return command
-    .option('--policy-pack <directory...>', 'additional policy packs')
+    .option('--policy-pack <directory...>', 'also run the policy packs in these folders')
     .option('--skip-policies <day: reason>', "skip the built-in policies until that day, e.g. '2026-12-01: reason'");
 }
 
@@ -53,13 +53,13 @@ export function neverAsks(command: Command): Command {
 /** A whole number above 0. */
 export function positive(text: string): number {
   const value = Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected a whole number above 0');
+  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('It must be a whole number above 0.');
   return value;
 }
 
 /** A whole number from 0. */
 export function wholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('expected a whole number');
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
   return Number(text);
 }
 

@@ -15,7 +15,7 @@ export function ignoreClosedOutput(): void {
     });
   process.on('exit', (code) => {
     if (failure === undefined || code !== ExitCode.ok) return;
-    process.stderr.write(`prox-ops: could not write all of the output: ${failure}\n`);
+    process.stderr.write(`prox-ops: A part of the output could not be written: ${failure}\n`);
     process.exitCode = ExitCode.error;
   });
 }

@@ -14,6 +14,7 @@ export function acceptSpellings(command: Command): void {
 /** `600` or `10m`. */
 export function seconds(text: string): number {
   const value = amountIn('seconds', text) ?? Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected seconds, or a duration like 10m');
+  if (!Number.isInteger(value) || value < 1)
+    throw new InvalidArgumentError('It must be a number of seconds, or a duration like 10m.');
   return value;
 }

@@ -1,6 +1,7 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
 import { nextWindow, type NextWindow } from '../../config/windows';
+import { say, warn } from '../../tools/print';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
 import { isActive, tryReadLease } from '../rollout/lease';
@@ -102,7 +103,11 @@ export class UnattendedRun {
       // In a bucket with versions, each write stays.
       if (JSON.stringify(after) !== JSON.stringify(before)) await this.note.write(after);
     } catch (error) {
-      log.emit({ type: 'notice', subject: 'state', message: `not noted for the next run: ${messageOf(error)}` });
+      log.emit({
+        type: 'notice',
+        subject: 'state',
+        message: `The next unattended run will not know about this one, because a note could not be saved next to the state: ${messageOf(error)}`,
+      });
     }
   }
 }
@@ -115,11 +120,12 @@ function endingOf({ outcome, exitCode }: Finished): string {
 export function skipRun(message: string, { json, summaryFile }: RunOptions): ExitCode {
   const envelope = { v: EVENT_VERSION, run: newRunId(), at: new Date().toISOString() } as const;
   const event: Recorded = { ...envelope, type: 'run.finished', outcome: 'paused', ms: 0, exitCode: 0, message };
-  process.stdout.write(`${json === true ? JSON.stringify(event) : message}\n`);
+  if (json === true) process.stdout.write(`${JSON.stringify(event)}\n`);
+  else say(message);
   try {
     if (summaryFile !== undefined) writeAtomically(summaryFile, `${message}\n`, 0o644);
   } catch (error) {
-    process.stderr.write(`summary: not written: ${messageOf(error)}\n`);
+    warn(`The summary file could not be written: ${messageOf(error)}`);
   }
   return ExitCode.ok;
 }

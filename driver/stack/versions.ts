@@ -1,5 +1,7 @@
 import type { NodeState } from '@prox-ops/operations/node/status';
 import type { Extensions } from '@prox-ops/operations/preflight/installed';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import type { Pins } from '../../config/pins';
 import type { NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -88,7 +90,7 @@ function extensionOn(node: string, name: string, installed: Installed | undefine
   return found.extensions.find((extension) => extension.name === name.split('/').at(-1))?.version ?? 'none';
 }
 
-/** Images that the cluster does not run are never different. */
+/** A pinned image that no pod runs is not reported as a difference. */
 function imageRows({ images }: Pins, installed?: Installed): VersionRow[] {
   return Object.entries(images).map(([name, image]) => {
     const wanted = reference(image);
@@ -131,8 +133,10 @@ export function labelOf({ name }: Pick<VersionRow, 'name'>): string {
 function stackDifferences(rows: VersionRow[]): string[] {
   const differing = rows.filter(({ pinned, stack }) => stack !== undefined && stack !== pinned);
   if (differing.length === 0) return [];
-  const what = differing.map((row) => `${labelOf(row)} ${row.stack}, pinned ${row.pinned}`).join('; ');
-  return [`The stack file's active slot has ${what}. To set the pinned release: npx prox-ops release`];
+  const what = differing
+    .map((row) => `${labelOf(row)} ${row.stack} instead of the pinned ${row.pinned}`)
+    .join(', and ');
+  return [`The stack file asks for ${what}. To set the pinned release: ${proxOps('release')}`];
 }
 
 /** Running versions that differ from the pinned ones, and why an upgrade is not supported. */
@@ -144,8 +148,15 @@ function clusterDifferences(rows: VersionRow[]): string[] {
 
 function differenceOf(row: VersionRow, version: string, where: string[]): string[] {
   if (version === row.pinned || (row.group === 'extension' && version.startsWith(`${row.pinned}-`))) return [];
-  if (row.group === 'image') return [`${row.name}: the cluster runs ${version}, pinned ${row.pinned}.`];
+  if (row.group === 'image') return [`The cluster runs ${row.name} ${version}, but ${row.pinned} is pinned.`];
   const problem = row.group === 'release' && version.startsWith('v') && pathProblem(labelOf(row), version, row.pinned);
   const why = problem ? ` This upgrade is not supported: ${problem}.` : '';
-  return [`${labelOf(row)} ${version} on ${where.join(', ')}, pinned ${row.pinned}.${why}`];
+  return [`${foundText(labelOf(row), version, named(where, Infinity))}, but ${row.pinned} is pinned.${why}`];
+}
+
+function foundText(label: string, version: string, nodes: string): string {
+  if (version === 'none') return `${label} is not installed on ${nodes}`;
+  return version.startsWith('unknown')
+    ? `The version of ${label} on ${nodes} is ${version}`
+    : `${label} ${version} runs on ${nodes}`;
 }

@@ -21,7 +21,7 @@ export function withValue(text: string, path: string[], value: unknown): string 
   const wanted = withValueAt(before, at, value);
   for (const edited of edits(text, document, at, wanted)) if (means(edited, wanted)) return edited;
   throw new CommandError(
-    `${path.join('.')}: expected YAML that prox-ops can edit, found another form. Edit it by hand.`,
+    `prox-ops cannot change ${path.join('.')} without changing other values of the file. Edit it by hand.`,
   );
 }
 

@@ -68,9 +68,9 @@ describe('ci init', () => {
     rmSync(file(CHECKS));
     const written = read(ROLLOUT);
     const texts: [string, RegExp][] = [
-      [`${written}# mine\n`, /rollout\.yaml: .* found edits/],
-      ['name: mine\n', /rollout\.yaml: .* found another one/],
-      [written.replace('stack home', 'stack office'), /rollout\.yaml: .* found one for office/],
+      [`${written}# mine\n`, /rollout\.yaml was edited since/],
+      ['name: mine\n', /rollout\.yaml was not written by this command/],
+      [written.replace('stack home', 'stack office'), /rollout\.yaml is for the stack office, not for home/],
     ];
     for (const [text, message] of texts) {
       writeFileSync(file(ROLLOUT), text);
@@ -145,13 +145,13 @@ describe('ci init', () => {
     [
       'a local state',
       () => start('file://state'),
-      /expected an S3 bucket.* found file:.*docs\/state\.md#move-the-state-into-a-bucket/,
+      /only in an S3 bucket, and its backend is file:.*docs\/state\.md#move-the-state-into-a-bucket/,
     ],
-    ['Pulumi Cloud', () => start('https://api.pulumi.com'), /expected an S3 bucket/],
+    ['Pulumi Cloud', () => start('https://api.pulumi.com'), /only in an S3 bucket/],
     ['credentials in the address', () => start('s3://b?endpoint=https://me:hidden@nas'), /^(?!.*hidden).*credentials/],
-    ['a folder without Git', () => rmSync(file('.git'), { recursive: true }), /Next: git init/],
-    ['a project without a lockfile', () => rmSync(file('package-lock.json')), /Next: npm install/],
-    ['a folder whose name a shell would read', () => start(MINIO, "it's $(here)"), /Name of the folder/],
+    ['a folder without Git', () => rmSync(file('.git'), { recursive: true }), /To create one: git init/],
+    ['a project without a lockfile', () => rmSync(file('package-lock.json')), /To create it: npm install/],
+    ['a folder whose name a shell would read', () => start(MINIO, "it's $(here)"), /as the name of the folder/],
     ['an invalid stack file', () => appendFileSync(project.stackFile, '  prox-ops:typo: 1\n'), /1 problem/],
   ];
   for (const [what, prepare, message] of refusals)

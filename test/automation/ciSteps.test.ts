@@ -30,7 +30,7 @@ describe("the check of a repository's settings", () => {
     const ref = 'refs/pull/1/merge';
     await assert.rejects(
       check({ ref, trustsBranches: true }),
-      /expected a workflow of the branch main, found 'refs\/pull/,
+      /Only workflows of the branch main .* is from 'refs\/pull/,
     );
     github.isPrivate = false;
     await assert.rejects(check({ trustsBranches: true }), {
@@ -41,17 +41,17 @@ describe("the check of a repository's settings", () => {
 
   it('fails if another branch or a tag may use the environment, unless all branches are trusted', async () => {
     const policies: [Parameters<GitHub['environments']['set']>[1], RegExp][] = [
-      ['all', /found all branches/],
-      ['protected', /found all protected branches/],
-      [[MAIN, { type: 'branch', name: 'renovate/*' }], /found branch main, branch renovate\/\*/],
-      [[{ type: 'tag', name: 'main' }], /found tag main/],
+      ['all', /shows all branches for it/],
+      ['protected', /shows all protected branches for it/],
+      [[MAIN, { type: 'branch', name: 'renovate/*' }], /shows branch main, branch renovate\/\*/],
+      [[{ type: 'tag', name: 'main' }], /shows tag main for it/],
     ];
     for (const [policy, message] of policies) {
       github.environments.set('production', policy);
       await assert.rejects(check(), { exitCode: 2, message });
     }
     github.environments.clear();
-    await assert.rejects(check(), /found no such environment.* set the repository variable TRUST_ALL_BRANCHES/);
+    await assert.rejects(check(), /shows no such environment.* set the repository variable TRUST_ALL_BRANCHES/);
     await check({ trustsBranches: true });
   });
 });

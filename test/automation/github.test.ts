@@ -64,11 +64,14 @@ describe('GitHub', () => {
   describe('a refused request', () => {
     it('reports the permission that the token lacks, and never the token', async () => {
       github.permissions = [];
-      const refused = { name: 'CommandError', message: /writing a comment: .* 403 .*token needs pull-requests: write/ };
+      const refused = {
+        name: 'CommandError',
+        message: /403 while prox-ops was writing a comment: .*token needs pull-requests: write/,
+      };
       await assert.rejects(upsertComment(repository(), 7, 'plan', 'x'), refused);
       const other = repositoryFrom({ ...github.environment(), GITHUB_TOKEN: 'ghs_anothertokenofnobody' });
       await assert.rejects(upsertComment(other, 7, 'plan', 'x'), (error: Error) => {
-        assert.match(error.message, /reading the comments: expected success, found 401 Bad credentials/);
+        assert.match(error.message, /401 while prox-ops was reading the comments: Bad credentials/);
         return !error.message.includes('ghs_');
       });
     });
@@ -90,12 +93,12 @@ describe('GitHub', () => {
     });
 
     it('is reported for a pull request that does not exist, and for a server that does not answer', async () => {
-      await assert.rejects(upsertComment(repository(), 8, 'plan', 'x'), /found 404 Not Found/);
+      await assert.rejects(upsertComment(repository(), 8, 'plan', 'x'), /answered with 404 .*: Not Found/);
       const asked = repository();
       await github.close();
       await assert.rejects(
         upsertComment(asked, 7, 'plan', 'x'),
-        /^CommandError: GitHub: reading the comments: .*REFUSED/,
+        /^CommandError: GitHub failed while prox-ops was reading the comments: .*REFUSED/,
       );
     });
   });
@@ -103,7 +106,7 @@ describe('GitHub', () => {
   it('is not called outside of a job, and all missing variables are reported', () => {
     assert.throws(
       () => repositoryFrom({ GITHUB_REPOSITORY: 'example/cluster' }),
-      /Not set: GITHUB_API_URL, GITHUB_TOKEN/,
+      /GITHUB_API_URL and GITHUB_TOKEN are not set/,
     );
     const wrong = { ...github.environment(), GITHUB_REPOSITORY: 'cluster' };
     assert.throws(() => repositoryFrom(wrong), /GITHUB_REPOSITORY: expected OWNER\/NAME, found cluster/);
@@ -169,7 +172,7 @@ describe('GitHub', () => {
     it('is not closed with a token that lacks the permission', async () => {
       await sync(check(false));
       github.permissions = ['pull-requests'];
-      await assert.rejects(sync(check(true)), /commenting on an issue: .* 403 .*needs issues: write/);
+      await assert.rejects(sync(check(true)), /403 while prox-ops was commenting on an issue: .*needs issues: write/);
       assert.equal(github.open().length, 1);
     });
   });
@@ -199,7 +202,7 @@ describe('GitHub', () => {
       writeFileSync(event, JSON.stringify({ pull_request: { number: 7 } }));
       writeFileSync(plan, '### Plan\n');
       const done = await proxOps(['ci', 'comment', 'plan', plan], { GITHUB_EVENT_PATH: event });
-      assert.deepEqual(done, { code: 0, text: 'Comment <!-- prox-ops: plan -->: created.\n' });
+      assert.deepEqual(done, { code: 0, text: 'The comment <!-- prox-ops: plan --> was created.\n' });
       assert.deepEqual(bodies(), ['<!-- prox-ops: plan -->\n### Plan']);
       writeFileSync(event, '{}');
       const none = await proxOps(['ci', 'comment', 'plan', plan], { GITHUB_EVENT_PATH: event });
@@ -220,10 +223,7 @@ describe('GitHub', () => {
       writeFileSync(file, '[{"id": "Health"}]');
       const wrong = await proxOps(['ci', 'issues', file]);
       assert.equal(wrong.code, 1);
-      assert.match(
-        wrong.text,
-        /expected a file written by `prox-ops ci checks`, found:\n {2}0\.id: expected the name of a check/,
-      );
+      assert.match(wrong.text, /was not written by `prox-ops ci checks`:\n {2}0\.id: expected the name of a check/);
       assert.match((await proxOps(['ci', 'issues', '--job', 'x'])).text, /--job: expected NAME=RESULT, .* found x/);
     });
 
@@ -233,10 +233,10 @@ describe('GitHub', () => {
         GITHUB_OUTPUT: output,
       });
       assert.equal(decided.code, 1);
-      assert.match(decided.text, /git show a{40}:\.\/Pulumi\.prod\.yaml: /);
+      assert.match(decided.text, /git show a{40}:\.\/Pulumi\.prod\.yaml has failed: fatal: /);
       assert.match(
         (await proxOps(['ci', 'decide', '0'.repeat(40), '--stack', 'prod', '-C', REPOSITORY])).text,
-        /Expected a commit to compare with, found '0{40}'\. Next: npx prox-ops roll/,
+        /'0{40}' is not the id of a commit\. .*: npx prox-ops roll/,
       );
       const { stdout } = await promisify(execFile)('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY });
       const same = await proxOps(['ci', 'decide', stdout.trim(), '--stack', 'prod', '-C', REPOSITORY], {

@@ -105,6 +105,6 @@ describe('a proposed stack file that is planned with credentials', () => {
       ['secretsprovider', ({ top }) => void (top.secretsprovider = 'awskms://evil')],
     ];
     for (const [path, change] of changes)
-      assert.deepEqual(foreign(change), [`${path}: must not change in a pull request`]);
+      assert.deepEqual(foreign(change), [`${path} must not change in a pull request`]);
   });
 });

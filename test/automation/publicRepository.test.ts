@@ -54,7 +54,7 @@ describe('ci init for a public repository', () => {
     const facts = await readCiFacts(project);
     writeFiles(facts, false);
     appendFileSync(join(project.root, '.github/workflows/prox-ops-plan.yaml'), '# mine\n');
-    await assert.rejects(init(), /prox-ops-plan\.yaml: .* found edits/);
+    await assert.rejects(init(), /prox-ops-plan\.yaml was edited since/);
     assert.deepEqual([workflows().length, wasPublic(facts)], [3, false]);
     await init(true);
     assert.deepEqual([workflows().length, wasPublic(facts)], [1, true]);

@@ -88,7 +88,7 @@ describe('the state in an S3 bucket', () => {
     assert.deepEqual(await versions(STATE), before);
     const unlock = await proxOps('unlock');
     assert.equal(unlock.code, 5, unlock.output);
-    assert.match(unlock.output, /its run is still active: kept/);
+    assert.match(unlock.output, /The lock stays, because its run is still active/);
     assert.equal((await locks()).length, 1);
     powerCut(holder);
     await once(holder, 'close');
@@ -100,11 +100,13 @@ describe('the state in an S3 bucket', () => {
     assert.equal(unlock.code, 0, unlock.output);
     assert.match(
       unlock.output,
-      new RegExp(`Stack lock: \\S+@${hostname()} \\(pid \\d+\\), since \\S+, \\d+ s ago; its run has ended: removed`),
+      new RegExp(
+        `The state was locked by \\S+@${hostname()} \\(pid \\d+\\), since \\S+, \\d+ s ago\\. The lock was removed, because its run has ended`,
+      ),
     );
-    assert.match(unlock.output, /Rollout: unknown/);
+    assert.match(unlock.output, /is not built yet/);
     assert.deepEqual(await locks(), []);
-    assert.match((await proxOps('unlock')).output, /Stack lock: none/);
+    assert.match((await proxOps('unlock')).output, /The state is not locked/);
   });
 
   it('clears a lock of another machine only with --yes and the name of its owner', async () => {

@@ -48,7 +48,7 @@ describe('the first cluster of a new user', () => {
   }
 
   async function create(): Promise<string[]> {
-    assert.match(await succeeds('up'), /the cluster is ready/);
+    assert.match(await succeeds('up'), /The cluster is ready[^]*The cluster home is built/);
     await succeeds('health');
     await succeeds('kubeconfig', 'home.yaml');
     const shown = await engine.runWith({ KUBECONFIG: 'home.yaml' }, 'kubectl', 'get', 'nodes', '--no-headers');

@@ -142,7 +142,7 @@ describe('GitOps from the first build', () => {
     for (const file of ['late.yaml', 'application.yaml']) write(file, JSON.stringify(LATE));
     write('values.sops.yaml', 'not: [YAML');
     list([...ENTRIES, { manifest: 'late.yaml' }]);
-    assert.match(await up(), /the new entries were not installed/);
+    assert.match(await up(), /The new entries were not installed/);
     await assert.rejects(read(LATE), { code: 404 });
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
 

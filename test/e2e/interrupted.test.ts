@@ -103,7 +103,10 @@ describe('a rollout on the real engine', () => {
       const last = { GITHUB_STEP_SUMMARY: summary('stopped.md') };
       const stopped = await engine.proxOpsWith(last, 'ci', 'stopped');
       assert.equal(stopped.code, 0, stopped.output);
-      assert.match(stopped.output, /Stopped cleanly: no node is out of service\. Next: run this workflow again/);
+      assert.match(
+        stopped.output,
+        /Stopped cleanly\. No node is out of service\. To continue, run this workflow again/,
+      );
       assert.match(readFileSync(summary('stopped.md'), 'utf8'), /Stopped cleanly/);
       assert.equal(await cordoned(engine, 'k8s-work-2'), false);
       assert.deepEqual(generations(engine), before);

@@ -34,12 +34,12 @@ describe('importing the Talos secrets after the state was lost', () => {
   it('imports only the secrets into an empty state, and protects them', async () => {
     const { code, output } = await engine.proxOps('secrets', 'import', copy);
     assert.equal(code, 0, output);
-    assert.match(output, new RegExp(`imported: OS authority ${fingerprint(bundle)}`));
+    assert.match(output, new RegExp(`OS authority ${fingerprint(bundle)}\\) were imported`));
     for (const secret of [bundle.cluster.secret, bundle.certs.os.key]) assert.equal(output.includes(secret), false);
     const checked = await engine.proxOps('secrets', 'check', copy);
     assert.equal(checked.code, 0, checked.output);
     const ages = await engine.proxOps('secrets');
-    assert.match(ages.output, /Protected in the state/);
+    assert.match(ages.output, /are protected from deletion in the state/);
     assert.deepEqual(engine.lab.status().vms, []);
   });
 

@@ -253,7 +253,7 @@ describe('orphans are found, and deleted only after confirmation', () => {
     assert.deepEqual(named(found, 'orphan'), []);
     assert.deepEqual(named(found, 'foreign'), ['vms-ceph:vm-106-disk-0', 'local:snippets/common.yaml']);
     const status = await engine.proxOps('status');
-    assert.match(status.output, /Rollout: none in progress\./);
+    assert.match(status.output, /No rollout is in progress\./);
   });
 
   it('keeps a leftover that gets an owner after it was listed', async () => {

@@ -55,7 +55,7 @@ describe('roll --parallel', () => {
   async function assertAllInService(): Promise<void> {
     for (const name of WORKERS) assert.equal(await cordoned(cluster.engine, name), false, name);
     const status = await cluster.engine.proxOps('status');
-    assert.match(status.stdout, /Rollout: none in progress\./);
-    assert.match(status.stdout, /LINSTOR: nothing faulty/);
+    assert.match(status.stdout, /No rollout is in progress\./);
+    assert.match(status.stdout, /LINSTOR reports no fault/);
   }
 });

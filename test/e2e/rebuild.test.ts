@@ -121,7 +121,7 @@ describe('a cluster of six nodes', () => {
       assert.equal(code, 0, output);
       assert.match(output, /Kubernetes: skipped/);
       assert.match(output, /LINSTOR: skipped/);
-      assert.match(output, /no final etcd snapshot: k8s-ctrl-1/);
+      assert.match(output, /No final etcd snapshot could be saved: k8s-ctrl-1/);
       assert.deepEqual(machines(), []);
       faults.clear();
       const copies = readdirSync(join(engine.project, '.prox-ops', 'secrets'));
@@ -188,7 +188,7 @@ describe('a cluster of six nodes', () => {
       faults.set('host-offline', 'thor');
       const first = await engine.proxOps('destroy', '--yes');
       assert.equal(first.code, 4, first.output);
-      assert.match(first.output, /k8s-work-1-vm: skipped: thor does not answer/);
+      assert.match(first.output, /k8s-work-1-vm: It was not deleted: thor does not answer/);
       assert.match(first.output, /snapshot saved and verified: /);
       assert.deepEqual(
         machines().filter((name) => NODES.includes(name)),

@@ -130,14 +130,14 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
     await waitForOutput(driver, /create VM done/);
     powerCut(driver);
     assert.equal(statSync(record()).mode & 0o777, 0o600);
-    await assertRefused(engine.proxOps('up'), /Next: npx prox-ops rebuild --snapshot/);
+    await assertRefused(engine.proxOps('up'), /To finish it: npx prox-ops rebuild --snapshot/);
     const other = join(engine.project, 'other.db');
     const { bundle } = await copyOfSecrets();
     const authority = Buffer.from(bundle.certs.k8s.crt, 'base64').toString();
     writeFileSync(other, snapshotOf({ authority, kubelets: { 'k8s-ctrl-1': 'v1.34.1' } }));
     await assertRefused(
       engine.proxOps('rebuild', '--yes', '--snapshot', other),
-      /expected the snapshot of the unfinished rebuild/,
+      /The unfinished rebuild must continue with its snapshot/,
     );
   });
 

@@ -145,7 +145,7 @@ describe('the workflows of `ci init`, in a project that `init` made', function (
   it('stop before they use a secret while every branch may use the environment', async () => {
     github.environments.set('production', 'all');
     const log = await run('rollout', { name: 'schedule' }, { roll: 'failure' });
-    assert.match(log, /expected the environment production to allow only the branch main, found all branches/);
+    assert.match(log, /Other branches than main .* the environment production: GitHub shows all branches/);
     assert.doesNotMatch(log, /ci roll/);
     for (const name of ['plan', 'production']) github.environments.set(name, [{ type: 'branch', name: 'main' }]);
   });

@@ -1,5 +1,6 @@
 import { Octokit } from '@octokit/rest';
 import type { Environment } from '@prox-ops/operations/runtime/runContext';
+import { ended, named } from '@prox-ops/operations/runtime/words';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 
@@ -21,7 +22,9 @@ export function repositoryFrom(environment: Environment = process.env, timeout =
   const wanted = ['GITHUB_API_URL', 'GITHUB_REPOSITORY', 'GITHUB_TOKEN'] as const;
   const missing = wanted.filter((name) => (environment[name] ?? '') === '');
   if (missing.length > 0)
-    throw new CommandError(`Not set: ${missing.join(', ')}. Run this command in a GitHub Actions job.`);
+    throw new CommandError(
+      `${named(missing)} ${missing.length === 1 ? 'is' : 'are'} not set. Run this command in a GitHub Actions job.`,
+    );
   const { GITHUB_API_URL: baseUrl = '', GITHUB_REPOSITORY: name = '', GITHUB_TOKEN: auth = '' } = environment;
   const [, owner, repo] = /^([^/\s]+)\/([^/\s]+)$/.exec(name) ?? [];
   if (owner === undefined || repo === undefined)
@@ -58,8 +61,9 @@ export async function callGitHub<T>(what: string, permission: string, call: () =
     return await call();
   } catch (error) {
     const { status, message } = error as { status?: number; message: string };
-    if (status === undefined || status === 500) throw new CommandError(`GitHub: ${what}: ${message}`);
+    if (status === undefined || status === 500)
+      throw new CommandError(`GitHub failed while prox-ops was ${what}: ${message}`);
     const hint = [401, 403, 404].includes(status) ? ` The job's token needs ${permission}.` : '';
-    throw new CommandError(`GitHub: ${what}: expected success, found ${status} ${message}.${hint}`);
+    throw new CommandError(`GitHub answered with ${status} while prox-ops was ${what}: ${ended(message)}${hint}`);
   }
 }

@@ -31,13 +31,15 @@ export async function requireSafeSettings(repository: Repository, job: GuardedJo
   if (!data.private) throw new Blocked(`${owner}/${repo}: ${PUBLIC_REPOSITORY}`);
   const branch = data.default_branch;
   if (job.ref !== `refs/heads/${branch}`)
-    throw refused(`expected a workflow of the branch ${branch}, found '${job.ref}'. Merge the change first`);
+    throw refused(
+      `Only workflows of the branch ${branch} may use the credentials, and this one is from '${job.ref}'. Merge the change first`,
+    );
   if (job.trustsBranches) return;
   const allowed = await allowedRefs(repository, job.environment);
   if (allowed !== `branch ${branch}`)
     throw refused(
-      `expected the environment ${job.environment} to allow only the branch ${branch}, found ${allowed}. Other branches ` +
-        `can read its secrets. Select only ${branch} in Settings > Environments > ${job.environment} > Deployment ` +
+      `Other branches than ${branch} may be able to read the secrets of the environment ${job.environment}: GitHub ` +
+        `shows ${allowed} for it. Select only ${branch} in Settings > Environments > ${job.environment} > Deployment ` +
         `branches. If your plan has no environments, set the repository variable ${TRUST_BRANCHES} to true`,
     );
 }

@@ -39,7 +39,7 @@ export function foreignDestinations(
     ...TOP_KEYS.flatMap((key) =>
       JSON.stringify(trusted.top[key]) === JSON.stringify(proposed.top[key])
         ? []
-        : [`${key}: must not change in a pull request`],
+        : [`${key} must not change in a pull request`],
     ),
     ...changedSettings(trusted.top, proposed.top),
     ...newCommands(trusted.config, proposed.config),
@@ -64,7 +64,7 @@ function changedSettings(trusted: Record<string, unknown>, proposed: Record<stri
   return keys
     .filter((key) => isGuarded(was[key], key) || isGuarded(is[key], key))
     .filter((key) => JSON.stringify(was[key]) !== JSON.stringify(is[key]))
-    .map((key) => `${key}: must not change in a pull request`);
+    .map((key) => `${key} must not change in a pull request`);
 }
 
 function settings({ config }: Record<string, unknown>): Record<string, unknown> {

@@ -1,4 +1,5 @@
 import type { HealthReport } from '@prox-ops/operations/checks/runner';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { stackStatus } from '../../plan/stackStatus';
@@ -96,5 +97,5 @@ function versionsText({ versions, stale }: { versions: Versions; stale: Record<s
   const nodes = Object.entries(stale).map(([name, differs]) => `${name}: ${differs.join('; ')}`);
   const lines = [...versions.differences, ...nodes].map((line) => `- ${markdownText(line)}`);
   if (lines.length === 0) return 'All versions are the wanted ones.';
-  return `${lines.join('\n')}\n\nSee \`npx prox-ops versions\` and \`npx prox-ops plan\`. Next: \`npx prox-ops roll\`.`;
+  return `${lines.join('\n')}\n\n\`${proxOps('plan')}\` shows what would change, and \`${proxOps('roll')}\` changes it.`;
 }

@@ -3,7 +3,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { valueAt } from '../../../config/reading/values';
+import { warn } from '../../../tools/print';
 import { adopt } from '../../features/adopt/adopt';
 import { text } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
@@ -59,11 +61,11 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
     ...access,
     metal: options.metal,
     project,
-    report: json ? () => undefined : report,
+    report: json ? () => undefined : warn,
   }).catch((error: unknown) => {
     if (error instanceof TalosError || error instanceof ProxmoxError)
       throw new Blocked(
-        `Expected to read the cluster, found: ${error.message}\nNothing was written. Next: check the talosconfig and the API token`,
+        `The cluster cannot be read: ${ended(error.message)}\nNothing was written. Check the talosconfig and the API token.`,
       );
     const step = error instanceof Error && error.message.includes('x509') && keychainStep(project, certificate);
     throw step ? new Blocked(step) : error;
@@ -98,10 +100,6 @@ function withAccess(project: Project, token: string, hasBackend: boolean): strin
   return [`the credentials in .prox-ops/stacks/${project.stackName}`];
 }
 
-function report(line: string): void {
-  process.stderr.write(`${line}\n`);
-}
-
 /** A value of the stack file that is replaced. */
 function earlier({ stackFile }: Project, section: string, key: string): string | undefined {
   return text(valueAt(valuesIn(stackFile), ['config', `prox-ops:${section}`, key]));
@@ -121,7 +119,11 @@ function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnTy
     authority,
   };
   const interactive = process.stdin.isTTY && !yes && !json;
-  return askAccess(answers, { ask: interactive ? answerTo : () => Promise.resolve(undefined), report, interactive });
+  return askAccess(answers, {
+    ask: interactive ? answerTo : () => Promise.resolve(undefined),
+    report: warn,
+    interactive,
+  });
 }
 
 function talosAccess(options: AdoptCommandOptions): { talosconfig: string; controlPlane: string } {
@@ -132,6 +134,9 @@ function talosAccess(options: AdoptCommandOptions): { talosconfig: string; contr
     keepOutOfGit(file);
     return { talosconfig: readFileSync(file, 'utf8'), controlPlane };
   }
-  const found = existsSync(file) ? `none in ${file}. Next: talosctl config endpoint CONTROL_PLANE` : `no file ${file}`;
-  throw new CommandError(`--talosconfig or TALOSCONFIG: expected a talosconfig with endpoints, found ${found}`);
+  throw new CommandError(
+    existsSync(file)
+      ? `The talosconfig ${file} names no endpoint. To add one: talosctl config endpoint CONTROL_PLANE`
+      : `There is no talosconfig at ${file}. Pass that of the cluster with --talosconfig, or set TALOSCONFIG.`,
+  );
 }

@@ -1,4 +1,5 @@
 import type { Stack } from '@pulumi/pulumi/automation';
+import { sayResult } from '../../../tools/print';
 import type { EncryptionKey } from '../../features/backup/encryption';
 import { configuredKey, saveBackup, savedText } from '../../features/backup/save';
 import { folderAt, placeAt } from '../../features/backup/store';
@@ -22,18 +23,18 @@ export async function backupCommand(file: string | undefined, options: BackupOpt
     : destination && { store: folderAt(destination, project.directory) };
   if (!place)
     throw new CommandError(
-      'Expected a file, a folder or an S3 address, found none. Pass one, or set backup.destination in the stack file',
+      'The backup has no destination. Pass a file, a folder or an S3 address, or set backup.destination in the stack file.',
     );
   const stack = await openStack(project);
   const key = await keyFor(stack, options);
   const saved = await saveBackup(project, stack, { place, key, keep: file ? undefined : keep });
   const text = [
     savedText(saved),
-    `It has the state, the access, the Talos secrets, etcd, and ${saved.files.join(', ')}.`,
+    `It has the state, the credentials, the Talos secrets, etcd, and ${saved.files.join(', ')}.`,
     'It does not have the data of volumes. Keep it and its key away from this machine.',
     ...(encryptedFilesOf(project.stackFile).length > 0 ? ['A restore also needs your key for sops.'] : []),
   ];
-  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : text.join('\n')}\n`);
+  sayResult(options, saved, text.join('\n'));
   return ExitCode.ok;
 }
 
@@ -45,8 +46,8 @@ async function keyFor(stack: Stack, { recipient, passphraseFile }: BackupOptions
   const passphrase = await answerTo('Passphrase for the archive', { hidden: true });
   if (passphrase === undefined)
     throw new CommandError(
-      'Expected a key for the archive, found none. Pass --recipient or --passphrase-file, or set backup.recipients in the stack file',
+      'There is no key to encrypt the archive with. Pass --recipient or --passphrase-file, or set backup.recipients in the stack file.',
     );
-  if (passphrase === (await answerTo('The same again', { hidden: true }))) return { passphrase };
+  if (passphrase === (await answerTo('Repeat the passphrase', { hidden: true }))) return { passphrase };
   throw new CommandError('The two passphrases differ. Nothing was written.');
 }

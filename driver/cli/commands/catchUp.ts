@@ -1,5 +1,7 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import { followReleases } from '../../features/backup/releases';
 import { changeText, openPoints, surveyProxmox } from '../../features/backup/survey';
@@ -12,9 +14,9 @@ import { stackConfig } from '../../stack/stackFile';
 import { inSession } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
-const NEXT =
+const nextText = (): string =>
   'This folder now knows the VMs as they are. No machine was changed. Stop using the other folder, and repeat its edits ' +
-  'of the stack file here. Next: npx prox-ops plan';
+  `of the stack file here. Then check the result: ${proxOps('plan')}`;
 
 /** `prox-ops catch-up`: writes to the state and the stack file what another folder has changed, as `restore` does. */
 export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
@@ -27,12 +29,12 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
     await restoreState(stack, { report: log.reconciled, signal }, async (state) => {
       if (!state)
         throw new Blocked(
-          'The state of this folder has no VMs. Next: npx prox-ops restore ARCHIVE, or npx prox-ops adopt',
+          `There is nothing to catch up with, because the state of this folder has no VMs.\nIf you have a backup: ${proxOps('restore ARCHIVE')}\nOtherwise: ${proxOps('adopt')}`,
         );
       // A write would drop them, and the next run needs them to find half-made VMs.
       if (new StackState(state).pendingOperations().length > 0)
         throw new Blocked(
-          'A run of this folder was killed. Nothing was changed. Next: npx prox-ops roll, which cleans up after it',
+          `Nothing was changed, because a run of this folder was killed. To clean up after it: ${proxOps('roll')}`,
         );
       const survey = await surveyProxmox(proxmox, config.cluster.name, state.deployment.resources ?? []).catch(refuse);
       for (const change of survey.changed) log.progress(changeText(change, 'since this folder last changed it'));
@@ -40,10 +42,10 @@ export async function catchUpCommand(options: RunOptions): Promise<ExitCode> {
       open = openPoints(survey);
       return withMachines(state, survey, planCluster(await stackConfig(stack)));
     });
-    for (const message of open.length > 0 ? open : [NEXT])
+    for (const message of open.length > 0 ? open : [nextText()])
       log.emit({ type: 'notice', subject: config.cluster.name, message });
     return open.length === 0 ? ExitCode.ok : ExitCode.outOfService;
   });
 }
 
-const refuse = failAs([ProxmoxError], ExitCode.blocked, (why) => `${why}. Nothing was changed.`);
+const refuse = failAs([ProxmoxError], ExitCode.blocked, (why) => `${ended(why)} Nothing was changed.`);

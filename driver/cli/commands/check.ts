@@ -1,6 +1,7 @@
 import { withUnjudged } from '@prox-ops/operations/migrations/fields';
 import { readFile, writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
+import { sayResult } from '../../../tools/print';
 import { checkStack, isBlocked, type PolicyReport } from '../../policyCheck/check';
 import { markdownReport } from '../../policyCheck/markdown';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
@@ -36,6 +37,6 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
   const lines = linesOf(project.stackFile, await readFile(project.stackFile, 'utf8'));
   for (const file of files) await writeFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');
   addSummary(markdownReport(report, lines));
-  process.stdout.write(FORMATS[options.json === true ? '.json' : '.txt']?.(report, lines) ?? '');
+  sayResult(options, withUnjudged(report), textReport(report, lines));
   return isBlocked(report) ? ExitCode.blocked : ExitCode.ok;
 }

@@ -1,9 +1,12 @@
 import { renamedVariable } from '@prox-ops/operations/migrations/variables';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import { z } from 'zod';
 import { PINS_FILE } from '../../../config/pins';
 import { contentOf } from '../../../config/reading/yaml';
+import { say, sayResult } from '../../../tools/print';
 import { marker, upsertComment } from '../ci/comment';
 import { decide } from '../ci/decide';
 import { rollIfDue } from '../ci/dueRollout';
@@ -64,7 +67,7 @@ export async function ciGuardCommand(environment: string): Promise<ExitCode> {
   const secrets = trustsBranches
     ? `Every branch can read the secrets (${TRUST_BRANCHES})`
     : `Only its default branch may use the environment ${environment}`;
-  process.stdout.write(`The repository is private. ${secrets}.\n`);
+  say(`The repository is private. ${secrets}.`);
   return ExitCode.ok;
 }
 
@@ -78,7 +81,7 @@ export async function ciReleaseCommand(target: string, options: CommonOptions): 
   const text = moved
     ? `Slot ${moved.slot} is now active, with Talos ${moved.talos} and Kubernetes ${moved.kubernetes}.`
     : 'The active slot was not edited.';
-  process.stdout.write(`${options.json === true ? JSON.stringify({ moved: moved ?? null }, null, 2) : text}\n`);
+  sayResult(options, { moved: moved ?? null }, text);
   return ExitCode.ok;
 }
 
@@ -86,7 +89,7 @@ export async function ciReleaseCommand(target: string, options: CommonOptions): 
 export async function ciCommentCommand(name: string, file: string): Promise<ExitCode> {
   const text = await textOf(file);
   const change = await upsertComment(repositoryFrom(), pullRequestNumber(), name, text);
-  process.stdout.write(`Comment ${marker(name)}: ${change}.\n`);
+  say(`The comment ${marker(name)} ${change === 'unchanged' ? 'is' : 'was'} ${change}.`);
   return ExitCode.ok;
 }
 
@@ -95,7 +98,7 @@ export async function ciChecksCommand(file: string, options: CommonOptions): Pro
   const findings = await runScheduledChecks(await openStack(projectFrom(options)));
   await writeFile(file, `${JSON.stringify(findings, null, 2)}\n`);
   for (const { ok, title, text } of findings) addSummary(`### ${ok ? '✅' : '❌'} ${markdownText(title)}\n\n${text}`);
-  for (const { ok, id } of findings) process.stdout.write(`${ok ? '✓' : '✗'} ${id}\n`);
+  for (const { ok, id } of findings) say(`${ok ? '✓' : '✗'} ${id}`);
   return ExitCode.ok;
 }
 
@@ -111,7 +114,7 @@ export async function ciIssuesCommand(file: string | undefined, options: IssuesO
   const repository = repositoryFrom();
   for (const check of findings) {
     const change = await syncIssue(repository, check, jobAddress(process.env));
-    process.stdout.write(`${check.ok ? '✓' : '✗'} ${check.id}: issue ${change === 'none' ? 'not needed' : change}\n`);
+    say(`${check.ok ? '✓' : '✗'} ${check.id}: issue ${change === 'none' ? 'not needed' : change}`);
   }
   return ExitCode.ok;
 }
@@ -140,7 +143,7 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
   if (problems.length > 0)
     throw new Blocked(
       `${proposed} was not planned, because its changes could send credentials elsewhere:\n` +
-        `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: npx prox-ops plan`,
+        `${problems.map((line) => `  ${line}`).join('\n')}\nA maintainer can plan it: ${proxOps('plan')}`,
     );
   const encrypted = encryptedFilesOf(project.stackFile);
   await writeFile(
@@ -149,7 +152,7 @@ export async function ciTakeCommand(directory: string, options: CommonOptions): 
   );
   const hasPins = hasOwnPins(project.directory);
   if (hasPins) await writeFile(join(project.directory, PINS_FILE), await textOf(join(directory, PINS_FILE)));
-  process.stdout.write(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.\n`);
+  say(`Copied ${name}${hasPins ? ` and ${PINS_FILE}` : ''} from ${directory}.`);
   return ExitCode.ok;
 }
 
@@ -177,18 +180,18 @@ export async function ciStoppedCommand(options: RunOptions): Promise<ExitCode> {
   const stack = await openStack(projectFrom(options));
   const exitCode = await abortCommand(undefined, options).catch((error: unknown) => {
     if (!(error instanceof CommandError)) throw error;
-    process.stdout.write(`${error.message}\n`);
+    say(error.message);
     return error.exitCode;
   });
   const out = (await tryReadLease(stack))?.inProgress ?? [];
-  const nodes = out.map(({ node, step }) => `${node} out of service (${step})`).join(', ');
+  const nodes = out.map(({ node, step }) => `${node} (last step: ${step})`);
   const state =
     exitCode === ExitCode.ok && out.length === 0
-      ? 'Stopped cleanly: no node is out of service.'
-      : `Stopped${nodes === '' ? '' : ` with ${nodes}`}: the next run finishes it first.`;
-  const text = `${state} Next: run this workflow again, or npx prox-ops roll`;
+      ? 'Stopped cleanly. No node is out of service.'
+      : `Stopped${nodes.length > 0 ? ` with ${named(nodes)} out of service` : ''}. The next run first finishes what this one has begun.`;
+  const text = `${state} To continue, run this workflow again, or: ${proxOps('roll')}`;
   addSummary(`### ${markdownText(text)}`);
-  process.stdout.write(`${text}\n`);
+  say(text);
   return exitCode;
 }
 
@@ -196,7 +199,7 @@ async function textOf(file: string): Promise<string> {
   try {
     return await readFile(file, 'utf8');
   } catch (error) {
-    throw new CommandError(`${file}: expected a file, found ${(error as NodeJS.ErrnoException).code}.`);
+    throw new CommandError(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}).`);
   }
 }
 
@@ -207,12 +210,12 @@ async function findingsIn(file: string): Promise<ScheduledResult[]> {
     raw = JSON.parse(await textOf(file));
   } catch (error) {
     if (error instanceof CommandError) throw error;
-    throw new CommandError(`${file}: expected JSON, found ${(error as Error).message}.`);
+    throw new CommandError(`${file} is not JSON: ${(error as Error).message}.`);
   }
   const { success, data, error } = shape.safeParse(raw);
   if (success) return data;
   const lines = error.issues.map(({ path, message }) => `  ${path.join('.')}: ${message}`);
-  throw new CommandError(`${file}: expected a file written by \`prox-ops ci checks\`, found:\n${lines.join('\n')}`);
+  throw new CommandError(`${file} was not written by \`prox-ops ci checks\`:\n${lines.join('\n')}`);
 }
 
 /** Skipped and cancelled jobs are ignored: they have no result. */
@@ -223,7 +226,7 @@ function jobFinding(text: string): ScheduledResult[] {
       `--job: expected NAME=RESULT, where RESULT is success, failure, cancelled or skipped, found ${text}.`,
     );
   if (result !== 'success' && result !== 'failure') return [];
-  return [{ id, title: `Job ${id} fails`, ok: result === 'success', text: `Last result of ${id}: ${result}.` }];
+  return [{ id, title: `Job ${id} fails`, ok: result === 'success', text: `The last result of ${id} was ${result}.` }];
 }
 
 async function readChecked(file: string) {

@@ -1,9 +1,12 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { parseDocument, type Document } from 'yaml';
+import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
 import { decryptedOutputs } from '../../engine/stackSecrets';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { shellWord } from '../../run/shellWord';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../../run/outOfGit';
 import { KUBECONFIG, merged, TALOSCONFIG, type ClientConfig } from '../../features/secrets/clientConfig';
 import { writeAtomically } from '../../show/report/files';
@@ -24,7 +27,9 @@ function commandFor(kind: ClientConfig) {
   return async (file: string | undefined, options: ClientConfigOptions): Promise<ExitCode> => {
     const text = (await decryptedOutputs(await openStack(projectFrom(options))))[kind.output];
     if (typeof text !== 'string')
-      throw new CommandError(`The stack has no ${kind.output} yet. Build the cluster first: npx prox-ops up`);
+      throw new CommandError(
+        `There is no ${kind.output}, because the cluster is not built yet. To build it: ${proxOps('up')}`,
+      );
     const { merge = false, name } = options;
     const printed: Document = parseDocument(text);
     const own = name === undefined ? printed : kind.rename(printed, name);
@@ -54,7 +59,14 @@ export function save(
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   // Replaces the file that a link points to, not the link.
   writeAtomically(exists ? realpathSync(file) : file, result, 0o600);
-  const client = kind === KUBECONFIG ? 'kubectl' : 'talosctl';
-  const context = String(own.get(kind === KUBECONFIG ? 'current-context' : 'context'));
-  process.stdout.write(`${file}: ${client} now uses the context ${context}.\n`);
+  say(usageText(kind, own, file));
+}
+
+/** A client reads only its default file. */
+export function usageText(kind: ClientConfig, own: Document, file: string): string {
+  const [client, key] = kind === KUBECONFIG ? ['kubectl', 'current-context'] : ['talosctl', 'context'];
+  const context = String(own.get(key));
+  if (resolve(file) === resolve(kind.defaultFile(process.env)))
+    return `${client} now uses the context ${context}, which was saved in ${file}.`;
+  return `The context ${context} was saved in ${file}. To use it: export ${kind.output.toUpperCase()}=${shellWord(file)}`;
 }

@@ -1,3 +1,4 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { adviceFor } from '../../../config/advice';
 import { stackFileSchema } from '../../../config/jsonSchema';
 import { patchPaths } from '../../../config/patches/expand';
@@ -5,6 +6,7 @@ import { pinsSchema } from '../../../config/pins';
 import { planCluster } from '../../../config/plan';
 import { counted, Problem } from '../../../config/problem';
 import { nextWindow } from '../../../config/windows';
+import { sayResult } from '../../../tools/print';
 import { proxmoxToken } from '../../engine/access';
 import { openStack, type Project } from '../../engine/project';
 import { refuseMissingPrivileges } from '../../rollout/blockers';
@@ -28,8 +30,7 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
-  const text = options.json === true ? checkJson(stackFile, checked) : checkText(stackFile, checked);
-  process.stdout.write(`${text}\n`);
+  sayResult(options, checkJson(stackFile, checked), checkText(stackFile, checked));
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
 }
 
@@ -51,15 +52,18 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
   const patches = [...patchPaths(config ?? {})];
   if (!config || problems.length > 0 || patches.length === 0) return checked;
   const unchecked = (at: PropertyKey[], why: string): FileProblem =>
-    locate(new Problem(at, 'a check by talosctl', `none: ${why}`));
+    locate(new Problem(at, 'a check by talosctl', `none: ${why}`, `Talos has not checked this, because ${why}`));
   try {
     await (await import('../../engine/talosctl.js')).provideTalosctl();
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
-    const skipped = encrypted.map(([, at]) => unchecked(at, 'the patch has a secret. npx prox-ops plan checks it'));
+    const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
     return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped] };
   } catch (error) {
-    return { ...checked, warnings: [...warnings, unchecked(['talos', 'patches'], messageOf(error))] };
+    return {
+      ...checked,
+      warnings: [...warnings, unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`)],
+    };
   }
 }
 
@@ -95,11 +99,11 @@ function checkText(file: string, checked: CheckedStack): string {
   return [stackText(config), `${file}: no problem, ${counted(advice.length, 'piece')} of advice:`, ...lines].join('\n');
 }
 
-function checkJson(file: string, checked: CheckedStack): string {
+function checkJson(file: string, checked: CheckedStack): object {
   const { config, problems } = checked;
   const ok = problems.length === 0;
   const advice = adviceOf(checked).map((one) => ({ ...one, path: one.path.replace(/^prox-ops:/, '') }));
   const hosts = config && ok ? hostLoads(config, planCluster(config)) : [];
   const window = config && ok ? nextWindow(config.rollout.windows, Date.now()) : undefined;
-  return JSON.stringify({ file, ok, problems, advice, hosts, window }, null, 2);
+  return { file, ok, problems, advice, hosts, window };
 }

@@ -1,7 +1,10 @@
 import { resolve } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted, ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
+import { say, warn } from '../../../tools/print';
 import { clusterAccess, proxmoxToken } from '../../engine/access';
 import { confirmed } from '../ask';
 import { splitUrn } from '../../run/urn';
@@ -58,17 +61,17 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     keptDisks(config, machines, () => clusterAccess(stack, config)),
   ]);
   const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
-  (options.json === true ? process.stderr : process.stdout).write(`${planText({ ...plan, disks })}\n`);
+  (options.json === true ? warn : say)(planText({ ...plan, disks }));
   if (scope.deleted.length === 0 && scope.kept.every(({ why }) => why === 'the Talos secrets') && !deletesSecrets) {
     new RecordFile(project.directory, stack.name).reset();
-    process.stdout.write(options.json === true ? '' : 'Nothing to destroy.\n');
+    if (options.json !== true) say('Nothing to destroy.');
     return ExitCode.ok;
   }
   if (disks?.ceph?.length && options.loseCeph !== true)
     throw new Blocked(
-      'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Next: back up its volumes, then pass --lose-ceph',
+      'The data in Ceph would be lost, although its disks are kept. Nothing was changed. Back up its volumes, then pass --lose-ceph.',
     );
-  if (!(await confirmed(`Destroy cluster ${name}?`, name, options.yes === true))) return ExitCode.interrupted;
+  if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes === true))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
     destroyCluster({ project, stack, config, session, held, deletesSecrets, options }),
   );
@@ -84,7 +87,7 @@ interface Run {
   options: DestroyCommandOptions;
 }
 
-async function destroyCluster(run: Run): Promise<ExitCode> {
+async function destroyCluster(run: Run): Promise<{ done: string }> {
   const { project, stack, config, session, held, deletesSecrets, options } = run;
   const { log, runId, holder } = session;
   const { name } = config.cluster;
@@ -94,28 +97,35 @@ async function destroyCluster(run: Run): Promise<ExitCode> {
     const { secretsCopy, recipient: recipients = [] } = options;
     const file = secretsCopy === undefined ? {} : { file: resolve(secretsCopy) };
     const copy = await keepCopy(held, { project: project.directory, cluster: name, runId, recipients, ...file });
-    log.progress(`Talos secrets (OS authority ${fingerprint(held.bundle)}): copied to ${copy} and verified`);
+    log.progress(`The Talos secrets (OS authority ${fingerprint(held.bundle)}) were copied to ${copy} and verified.`);
   }
   const snapshot = await snapshotOf(stack, config, project);
   if (snapshot.answered) log.progress(snapshot.found);
-  else log.emit({ type: 'notice', subject: snapshot.source, message: `no final etcd snapshot: ${snapshot.found}` });
+  else
+    log.emit({
+      type: 'notice',
+      subject: snapshot.source,
+      message: `No final etcd snapshot could be saved: ${snapshot.found}`,
+    });
   log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
   new RecordFile(project.directory, stack.name).reset();
   const { scope, silent } = await tearDown(stack, config, session);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left)
-    log.emit({ type: 'notice', subject: splitUrn(urn).name, message: `skipped: ${why}` });
+    log.emit({ type: 'notice', subject: splitUrn(urn).name, message: `It was not deleted: ${ended(why)}` });
   if (left.length > 0) return failWithLeftovers(left.length, silent);
   if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
-  return ExitCode.ok;
+  const next =
+    held && !deletesSecrets ? `To build it again: ${proxOps('rebuild')}` : `To build a new one: ${proxOps('up')}`;
+  return { done: `The cluster ${name} is destroyed. ${next}` };
 }
 
 function failWithLeftovers(count: number, silent: string[]): never {
-  const hosts = silent.length > 0 ? ` Hosts that do not answer: ${silent.join(', ')}.` : '';
+  const hosts = silent.length > 0 ? `, because Proxmox gets no answer from ${named(silent)}` : '';
   throw new CommandError(
-    `${count} resource(s) could not be destroyed and are still in the state.${hosts} Their VMs would join ` +
-      'a rebuilt cluster when they start again. Fix this first. Next: npx prox-ops destroy',
+    `${counted(count, 'part')} of the cluster could not be deleted${hosts}. A VM that is left would join a rebuilt ` +
+      `cluster when it starts again. Fix the cause, and then delete the rest: ${proxOps('destroy')}`,
     ExitCode.outOfService,
   );
 }
@@ -124,7 +134,7 @@ async function checkSecretsKept(stack: Stack, held: HeldSecrets): Promise<void> 
   const after = await heldSecrets(stack);
   if (!after)
     throw new CommandError(
-      'The Talos secrets are no longer in the state after the teardown. Next: npx prox-ops secrets import FILE',
+      `The state has lost the Talos secrets during the teardown. To restore them from their copy: ${proxOps('secrets import FILE')}`,
     );
   mustBeSame("the stack's state", after.bundle, held.bundle);
 }

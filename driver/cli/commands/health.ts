@@ -5,6 +5,7 @@ import { awaitHealthy, CHECKS, runChecks, type HealthReport } from '@prox-ops/op
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
 import { planCluster } from '../../../config/plan';
+import { sayResult, warn } from '../../../tools/print';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { CommandError, ExitCode } from '../../run/exit';
@@ -30,7 +31,7 @@ export async function healthCommand(
     const report = await healthOf(stack, { wait: options.wait === true, probe: true, signal, node });
     if (signal.aborted) return ExitCode.interrupted;
     const text = [checksText(report), ...(report.logs ?? []).map(logText)].join('\n\n');
-    process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : text}\n`);
+    sayResult(options, report, text);
     return report.ok ? ExitCode.ok : ExitCode.blocked;
   });
 }
@@ -71,17 +72,14 @@ export async function healthOf(stack: ReadableStack, options: HealthOptions = {}
     check === nodesCheck && planned?.role === 'worker' ? kubernetesNodesCheck : check,
   );
   const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
-  const progress = (message: string): void => void process.stderr.write(`${message}\n`);
-  const report = await (wait
-    ? awaitHealthy(context, { signal, checks, report: progress })
-    : runChecks(context, checks));
+  const report = await (wait ? awaitHealthy(context, { signal, checks, report: warn }) : runChecks(context, checks));
   if (!planned) return report;
   const logs = report.ok ? [] : secrets.clean(await failingLogs(context, planned.name, planned.address));
   return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };
 }
 
 function logText({ source, lines, trouble }: LogEnd): string {
-  if (trouble !== undefined) return `Could not read the log of ${source}: ${trouble}`;
+  if (trouble !== undefined) return `The log of ${source} cannot be read: ${trouble}`;
   if (lines.length === 0) return `The log of ${source} is empty.`;
   return [`Last lines of ${source}:`, ...lines.map((line) => `  ${printable(line)}`)].join('\n');
 }

@@ -1,4 +1,6 @@
+import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { say, sayResult } from '../../../tools/print';
 import { openStack, type Project } from '../../engine/project';
 import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
 import { ownNode } from '../../rollout/ownNode';
@@ -23,14 +25,19 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   const names = plan.nodes.map(({ name }) => name);
   const isBlocked = findings.blockers.length > 0;
   if (options.dryRun === true) {
-    const json = JSON.stringify({ host, nodes: names, ...findings }, null, 2);
-    process.stdout.write(options.json === true ? `${json}\n` : hostPlanText(host, plan));
+    sayResult(options, { host, nodes: names, ...findings }, hostPlanText(host, plan));
     return isBlocked ? ExitCode.blocked : ExitCode.ok;
   }
   if (names.includes(ownNode() ?? ''))
-    throw new Blocked(`This command runs on ${ownNode()}, a node of ${host}. Nothing was changed. Run it elsewhere.`);
-  if (!isBlocked && options.json !== true) process.stdout.write(hostPlanText(host, plan));
-  if (!isBlocked && names.length > 0 && !(await confirmed(`Drain ${host}?`, 'yes', options.yes === true)))
+    throw new Blocked(
+      `${host} cannot be drained from here, because this command runs on its node ${ownNode()}. Run it on another machine.`,
+    );
+  if (!isBlocked && options.json !== true) say(hostPlanText(host, plan));
+  if (
+    !isBlocked &&
+    names.length > 0 &&
+    !(await confirmed(`Drain and shut down ${named(names)}?`, 'yes', options.yes === true))
+  )
     return ExitCode.interrupted;
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
     if (options.json === true) session.log.emit({ type: 'preflight', ...findings, replicas: {} });

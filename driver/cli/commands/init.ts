@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { say } from '../../../tools/print';
 import { requireLockableBackend } from '../../engine/backend';
 import { openStack, projectIn } from '../../engine/project';
 import { type Answers, propose } from '../../features/init/init';
@@ -7,6 +9,7 @@ import { keychainStep } from '../../features/init/keychain';
 import { saveStack } from '../../features/init/save';
 import { addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
+import { shellWord } from '../../run/shellWord';
 import { setSecret } from '../../engine/stackSecrets';
 import { stackText } from '../../show/stackCheck';
 import { answerTo, secretFrom } from '../ask';
@@ -27,10 +30,12 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   if (projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
   const { stackName, stackFile } = project;
+  const inProject = (words: string): string =>
+    proxOps(words, { stackFlags: cwd === undefined ? [] : [`--cwd ${shellWord(cwd)}`] });
   if (existsSync(stackFile))
     throw new Blocked(
-      `${stackFile} already exists. Nothing was changed. To build its cluster: npx prox-ops up --stack ${stackName}. ` +
-        'To describe another one: npx prox-ops init --stack NAME. To add a missing Pulumi.yaml: npx prox-ops init --project-only',
+      `${stackFile} already exists. Nothing was changed.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
+        `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
   // Only this variable wins over the state that is saved here.
   if (process.env.PULUMI_BACKEND_URL) requireLockableBackend(directory);
@@ -40,30 +45,26 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   const given = { ...answers, ...(proxmox && { proxmox }), ...(token && { token }) };
   const proposal = await propose(project, given, {
     ask: yes ? proposed : answerTo,
-    report,
+    report: say,
     interactive: !yes && process.stdin.isTTY,
   });
   const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
   saveStack(project, proposal.text, proposal.token);
-  report(`\n${stackText(proposal.config)}`);
-  report(
-    `Written: ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
+  say(`\n${stackText(proposal.config)}`);
+  say(
+    `Wrote ${[relative(process.cwd(), stackFile), ...written].join(', ')}, and the credentials in ${relative(process.cwd(), directory) || '.'}/.prox-ops/stacks/${stackName}.`,
   );
   if (key !== undefined) await setSecret(await openStack(projectIn(directory, stackName), true), GITOPS_KEY, key);
   const step = keychainStep(project, proposal.config.proxmox.certificate);
-  if (step !== undefined) report(step);
-  report('Nothing was changed in Proxmox yet. Look at the file, then build the cluster: npx prox-ops up');
+  if (step !== undefined) say(step);
+  say(`Nothing was changed in Proxmox yet. Look at the file, then build the cluster: ${proxOps('up')}`);
   return ExitCode.ok;
 }
 
 function onlyProject(directory: string): ExitCode {
   const written = scaffold(directory);
-  report(written.length > 0 ? `Written: ${written.join(', ')}.` : `${directory} is already a project.`);
+  say(written.length > 0 ? `Wrote ${written.join(', ')}.` : `${directory} is already a project.`);
   return ExitCode.ok;
-}
-
-function report(text: string): void {
-  process.stdout.write(`${text}\n`);
 }
 
 /** With --yes, every question has the answer that is proposed, as without a terminal. */

@@ -3,6 +3,7 @@ import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import semver from 'semver';
+import { sayResult, warn } from '../../../tools/print';
 import { provideTalosctl } from '../../engine/talosctl';
 import { findKubeconfig, findTalosconfig, type CredentialOptions } from '../../features/inspect/credentials';
 import { inspectCluster, type Target } from '../../features/inspect/inspect';
@@ -26,13 +27,13 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
   const talosconfig = findTalosconfig(options);
   await provideTalosctl();
   const { context } = kubeconfig;
-  process.stderr.write(`Reading ${context} with the Talos context ${talosconfig.context} …\n`);
+  warn(`Reading ${context} with the Talos context ${talosconfig.context} …`);
   const kubernetes = new KubernetesClient(kubeconfig.text, realClock, RETRY_FOR);
   const talos = new TalosCli(talosconfig.text);
   const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
   const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));
   const json = { version: JSON_VERSION, context, ...found };
-  process.stdout.write(`${options.json === true ? JSON.stringify(json, null, 2) : inspectionText(context, found)}\n`);
+  sayResult(options, json, inspectionText(context, found));
   return found.inPlace.ready ? ExitCode.ok : ExitCode.blocked;
 }
 

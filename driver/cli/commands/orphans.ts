@@ -1,4 +1,6 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { StackConfig } from '../../../config/schema';
+import { sayResult, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { finishRemoval, interruptedRemoval, removeOrphans } from '../../features/orphans/remove';
@@ -28,20 +30,19 @@ export async function orphansCommand(options: OrphansCommandOptions): Promise<Ex
     exclusive: checkedStorages(options.exclusive, config),
   };
   const found = await survey(surveyed);
-  const json = options.json === true;
-  const text = json && options.delete !== true ? JSON.stringify(found, null, 2) : surveyText(found, new Date());
   // With --delete and --json, standard output has only the events of the run.
-  (json && options.delete === true ? process.stderr : process.stdout).write(`${text}\n`);
+  if (options.json === true && options.delete === true) warn(surveyText(found, new Date()));
+  else sayResult(options, found, surveyText(found, new Date()));
   if (options.delete !== true) return ExitCode.ok;
   if (found.leftovers.some(({ verdict }) => verdict === 'unknown'))
     throw new Blocked(
-      'Some leftovers could not be checked, because a source does not answer. Nothing was deleted. Try again later.',
+      'Nothing was deleted, because the leftovers that are marked unknown could not be checked. Try again when every host and the cluster answer.',
     );
   const orphans = found.leftovers.filter(({ verdict }) => verdict === 'orphan');
   const interrupted = await interruptedRemoval(stack);
   if (orphans.length === 0 && interrupted === undefined) return ExitCode.ok;
   const { name } = config.cluster;
-  const question = `Delete the ${orphans.length} leftover(s) marked orphan?`;
+  const question = `Delete the ${counted(orphans.length, 'leftover')} marked orphan?`;
   if (!(await confirmed(question, name, options.yes === true))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'orphans', arguments: ['--delete'], options }, async (session) => {
     if (interrupted) await finishRemoval(surveyed, interrupted, session);

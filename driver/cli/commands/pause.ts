@@ -1,3 +1,5 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { sayResult } from '../../../tools/print';
 import { requireLockableBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';
 import { readState } from '../../engine/state';
@@ -17,13 +19,13 @@ export async function pauseCommand(options: PauseOptions): Promise<ExitCode> {
   requireLockableBackend(project.directory);
   // With the address of another backend, the note would reach no run.
   await readState(readableStack(project));
-  const { reason, clear = false, json = false } = options;
+  const { reason, clear = false } = options;
   const pause = clear ? undefined : { by: actor().name, at: new Date().toISOString(), reason };
   await pauseNote(project).write({ pause });
   const text = clear
-    ? 'Rollouts are not paused. The next unattended run continues. To continue now: npx prox-ops roll'
+    ? `Rollouts are not paused. The next unattended run continues. To continue now: ${proxOps('roll')}`
     : 'Rollouts are paused. A running one finishes its current nodes and stops, and no unattended one starts.\n' +
-      'To see whether it has stopped: npx prox-ops status. To end the pause: npx prox-ops pause --clear';
-  process.stdout.write(`${json ? JSON.stringify({ paused: !clear, ...pause }, null, 2) : text}\n`);
+      `To see whether it has stopped: ${proxOps('status')}\nTo end the pause: ${proxOps('pause --clear')}`;
+  sayResult(options, { paused: !clear, ...pause }, text);
   return ExitCode.ok;
 }

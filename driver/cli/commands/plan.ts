@@ -1,5 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
+import { named } from '@prox-ops/operations/runtime/words';
+import { sayResult } from '../../../tools/print';
 import { planBatches } from '../../plan/batches';
 import { addSummary } from '../ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
@@ -52,7 +54,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   const as = (ending: string) => FORMATS[ending]?.(stack.name, plan, report) ?? '';
   for (const file of files) await writeFile(file, as(extname(file)));
   addSummary(planMarkdown(stack.name, plan, report));
-  process.stdout.write(as(options.json === true ? '.json' : '.txt'));
+  sayResult(options, planJson(stack.name, plan, report), planText(plan, report));
   return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
@@ -66,10 +68,10 @@ function selectNodes(plan: RollPlan, names: string[] | undefined): RollPlan {
   if (!names) return plan;
   const current = names.filter((name) => !plan.nodes.some((node) => node.name === name));
   if (current.length > 0) {
-    const others = plan.nodes.map((node) => node.name).join(', ') || 'none';
-    throw new CommandError(
-      `--nodes: ${current.join(', ')} matches the stack file. Nodes that would change: ${others}.`,
-    );
+    const others = [...new Set(plan.nodes.map((node) => node.name))];
+    const changing = others.length > 0 ? `A rollout would change ${named(others, Infinity)}.` : 'No node would change.';
+    const verb = current.length === 1 ? 'matches' : 'match';
+    throw new CommandError(`There is nothing to plan for ${named(current)}, which ${verb} the stack file. ${changing}`);
   }
   return { ...plan, nodes: plan.nodes.filter(({ name }) => names.includes(name)) };
 }

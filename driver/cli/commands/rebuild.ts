@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
-import { listed } from '@prox-ops/operations/runtime/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
+import { say, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { Blocked, type CommandError, ExitCode } from '../../run/exit';
@@ -44,21 +46,19 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const snapshot = await snapshotFor(options.snapshot, { config, held, state, unfinished });
   const missing = missingNodes(state, planCluster(config));
   if (missing.length === 0 && unfinished === undefined) {
-    process.stdout.write(
-      options.json === true ? '' : 'Nothing to rebuild: every node exists. Next: npx prox-ops health\n',
-    );
+    if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
   const { name } = config.cluster;
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =
-    `Rebuild ${missing.length} node(s) of cluster ${name} with the Talos secrets of OS authority ` +
-    `${fingerprint(held.bundle)}, ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
+    `Rebuild ${counted(missing.length, 'node')} of the cluster ${name} with its Talos secrets (OS authority ` +
+    `${fingerprint(held.bundle)}), and ${state.isBootstrapped() ? 'keep etcd' : etcd}?`;
   if (snapshot === undefined && !state.isBootstrapped()) {
     requireBootstrapFiles(config, project.directory);
     const names = missing.map((node) => node.name);
     const warning = unknownVolumes(await keptDataDisks(stack, config, names), config.rollout.snapshotDirectory);
-    (options.json === true ? process.stderr : process.stdout).write(warning);
+    (options.json === true ? warn : say)(warning);
   }
   if (!(await confirmed(question, name, options.yes === true))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'rebuild', options }, (session) => {
@@ -71,8 +71,8 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
 function unknownVolumes(nodes: string[], snapshots: string): string {
   if (nodes.length === 0) return '';
   return (
-    `The data disks of ${listed(nodes)} still exist, but a cluster with an empty etcd does not know the volumes on them. ` +
-    `To get these back: npx prox-ops rebuild --snapshot FILE. npx prox-ops destroy saved one in ${snapshots}\n`
+    `The data disks of ${named(nodes)} still exist, but a cluster with an empty etcd does not know the volumes on them. ` +
+    `The teardown has saved a snapshot in ${snapshots}. To get the volumes back: ${proxOps('rebuild --snapshot FILE')}\n`
   );
 }
 
@@ -97,21 +97,21 @@ async function snapshotFor(
   if (file === undefined) return undefined;
   if (config.gitops)
     throw refused(
-      '--snapshot: the snapshot brings back Flux or Argo CD, and prox-ops:gitops would install it a second time',
-      'Remove prox-ops:gitops from the stack file first',
+      'Flux or Argo CD would be installed twice, by the snapshot and by prox-ops:gitops',
+      'Remove prox-ops:gitops from the stack file first.',
     );
   const { bundle } = held;
   const chosen = await chooseSnapshot(file, { name: config.cluster.name, bundle, config });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
     throw refused(
-      `--snapshot: expected the snapshot of the unfinished rebuild, ${previous.file} (SHA-256 ${previous.sha256}), ` +
-        `found SHA-256 ${chosen.contents.sha256}`,
-      'To start over: npx prox-ops destroy',
+      `The unfinished rebuild must continue with its snapshot ${previous.file} (SHA-256 ${previous.sha256}), ` +
+        `but this file has the SHA-256 ${chosen.contents.sha256}`,
+      `To start over: ${proxOps('destroy')}`,
     );
   if (previous === undefined && state.isBootstrapped())
     throw refused(
-      '--snapshot: the cluster already has an etcd',
-      'To keep it: npx prox-ops rebuild. To restore the snapshot: npx prox-ops destroy first',
+      'The snapshot cannot be restored, because the cluster already has an etcd',
+      `To keep that etcd, leave out --snapshot. To restore the snapshot, first run: ${proxOps('destroy')}`,
     );
   return chosen;
 }

@@ -1,4 +1,5 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
+import { say, warn } from '../../../tools/print';
 import type { REPORT_FORMATS } from '../../run/choices';
 import { ExitCode, messageOf } from '../../run/exit';
 import type { Recorded } from '../../run/events';
@@ -33,7 +34,8 @@ export async function reportCommand(run: string | undefined, options: ReportComm
     options.list === true
       ? await listText(project, options)
       : FORMATS[formatOf(options)](await runEvents(project, run));
-  if (options.output === undefined) process.stdout.write(text);
+  if (options.output === undefined && formatOf(options) === 'text') say(text);
+  else if (options.output === undefined) process.stdout.write(text);
   else writeAtomically(options.output, text, options.format === 'prometheus' ? 0o644 : 0o600);
   return ExitCode.ok;
 }
@@ -52,7 +54,7 @@ async function listText(project: string, options: ReportCommandOptions): Promise
 
 /** One damaged log must not hide the other runs. */
 function skipped(error: unknown): Recorded[] {
-  process.stderr.write(`prox-ops: skipped ${messageOf(error)}\n`);
+  warn(`One run is left out of the list: ${messageOf(error)}`);
   return [];
 }
 

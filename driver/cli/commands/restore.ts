@@ -1,5 +1,7 @@
 import { isAbsolute, join } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { say, sayResult, warn } from '../../../tools/print';
 import { unpackArchive } from '../../features/backup/archive';
 import { decrypt, type DecryptionKey, needsPassphrase } from '../../features/backup/encryption';
 import { ageText, lastBackup } from '../../features/backup/lastBackup';
@@ -8,6 +10,7 @@ import { findArchive, placeAt } from '../../features/backup/store';
 import { projectDirectory } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
+import { shellWord } from '../../run/shellWord';
 import { readIdentities } from '../../features/secrets/copy';
 import { answerTo, secretFrom } from '../ask';
 import type { CommonOptions } from './options';
@@ -20,10 +23,8 @@ export interface RestoreOptions extends CommonOptions {
 
 /** `prox-ops restore FILE`: gives a folder control of the cluster of an archive. Changes no machine. */
 export async function restoreCommand(file: string, options: RestoreOptions): Promise<ExitCode> {
-  const json = options.json === true;
-  const report = (line: string): void => void (json ? process.stderr : process.stdout).write(`${line}\n`);
-  const finish = (result: object, text: string): void =>
-    void process.stdout.write(`${json ? JSON.stringify(result, null, 2) : text}\n`);
+  const report = options.json === true ? warn : say;
+  const finish = (result: object, text: string): void => sayResult(options, result, text);
   const { address, start, read } = await findArchive(placeAt(file, process.cwd()));
   const key = await keyFor(address, needsPassphrase(start, address), options);
   const archive = await unpackArchive(() => decrypt(read(), key, address), address);
@@ -32,9 +33,9 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
   const wanted = options.stack ?? (process.env.PULUMI_STACK || stackName);
   if (wanted !== stackName)
     throw new Blocked(
-      `${address}: expected stack ${wanted} (--stack or PULUMI_STACK), found an archive of ${stackName}. Nothing was written.`,
+      `${address} is an archive of the stack ${stackName}, but --stack or PULUMI_STACK asks for ${wanted}. Nothing was written.`,
     );
-  report(`${address}: cluster ${cluster}, ${ageText(created)}.`);
+  report(`${address} is an archive of the cluster ${cluster}, and is ${ageText(created)}.`);
   if (options.check === true) {
     finish({ address, ...manifest }, 'It is complete, and this key opens it. Nothing was written.');
     return ExitCode.ok;
@@ -55,9 +56,9 @@ export async function restoreCommand(file: string, options: RestoreOptions): Pro
 async function keyFor(address: string, hasPassphrase: boolean, options: RestoreOptions): Promise<DecryptionKey> {
   const { identity, passphraseFile } = options;
   const missing = (kind: string, option: string): Blocked =>
-    new Blocked(`${address} is encrypted ${kind}. Nothing was written. Next: pass ${option} FILE`);
+    new Blocked(`${address} is encrypted ${kind}. Nothing was written. Pass ${option} FILE to open it.`);
   if (!hasPassphrase) {
-    if (identity === undefined) throw missing('for a key of age', '--identity');
+    if (identity === undefined) throw missing('for an age key', '--identity');
     return { identities: await readIdentities(identity) };
   }
   if (passphraseFile !== undefined) return { passphrase: secretFrom(passphraseFile, '--passphrase-file') };
@@ -70,11 +71,12 @@ function nextText({ machines, open, snapshot }: Restored): string {
   if (machines === 'gone')
     return (
       `No node has a VM. If data disks are lost, too, restore them first: ${packagePath('docs/backup.md#a-data-disk-is-lost')}\n` +
-      'Next: npx prox-ops rebuild, which starts etcd from the archive'
+      `To build the cluster again, with etcd from the archive: ${proxOps('rebuild')}`
     );
   if (open.length === 0)
-    return 'Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Next: npx prox-ops plan';
-  return [...open, `Only if etcd is lost: npx prox-ops destroy, then npx prox-ops rebuild --snapshot ${snapshot}`].join(
-    '\n',
-  );
+    return `Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Then check the result: ${proxOps('plan')}`;
+  return [
+    ...open,
+    `Only if etcd is lost: ${proxOps('destroy')} && ${proxOps(`rebuild --snapshot ${shellWord(snapshot)}`)}`,
+  ].join('\n');
 }

@@ -4,6 +4,8 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -34,17 +36,19 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
   const api = new ProxmoxWriter(config.proxmox.endpoint, await proxmoxToken(stack), realClock);
   const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);
   const { from } = options;
-  const question = `Give ${node} ${disks.map(keyOf).join(', ')} of VM ${from}? Its applications get the data of that backup.`;
+  const question = `Give ${node} the ${disks.length === 1 ? 'disk' : 'disks'} ${named(disks.map(keyOf))} of VM ${from}? Its applications get the data of that backup.`;
   if (!(await confirmed(question, 'yes', options.yes === true))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'restore-disk', arguments: [node], options }, async ({ log, signal }) => {
     await waitForStackLock(stack, log.reconciled, signal);
     for (const disk of disks)
       log.progress(`${keyOf(disk)} of ${node} is the restored disk: ${await giveDiskBack(api, disk).catch(refuse)}`);
-    const replace = `npx prox-ops roll --replace ${node}`;
-    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : 'npx prox-ops rebuild';
+    const replace = proxOps(`roll --replace ${node}`);
+    const withoutVm = (await readState(stack)).isBootstrapped() ? replace : proxOps('rebuild');
     const rest = from === first?.vm?.vmid ? `the unused disks of VM ${from}` : `VM ${from}, and never start it`;
-    const next = first?.vm ? `start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}` : withoutVm;
-    const message = `an earlier disk, if any, is an unused disk of VM ${from}. When you have checked the data, remove ${rest}. Next: ${next}`;
+    const next = first?.vm
+      ? `Now start VM ${first.vm.vmid}. If its system disk is lost, too: ${replace}`
+      : `To give ${node} a VM: ${withoutVm}`;
+    const message = `If ${node} still had a disk there, that is now an unused disk of VM ${from}. When you have checked the data, remove ${rest}. ${next}`;
     log.emit({ type: 'notice', subject: node, message });
     return ExitCode.ok;
   });
@@ -59,8 +63,9 @@ async function disksOf(
   const nodes = planCluster(config).nodes.filter(({ dataDisks }) => dataDisks.length > 0);
   const node = nodes.find((one) => one.name === name);
   if (!node) {
-    const names = nodes.map((one) => one.name).join(', ') || 'the stack file has none';
-    throw new CommandError(`Expected a node with a data disk (${names}), found ${name}.`);
+    const others =
+      nodes.length > 0 ? `These nodes have one: ${nodes.map((one) => one.name).join(', ')}.` : 'No node has one.';
+    throw new CommandError(`The stack file has no node ${name} with a data disk. ${others}`);
   }
   const { vmId, host, dataDisks, found } = node;
   const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
@@ -74,7 +79,7 @@ async function disksOf(
     );
     if (known?.volume === '')
       throw new Blocked(
-        `The VM of ${name} still owns its data disk. Next: restore the backup over VM ${vmId} in Proxmox`,
+        `This command cannot exchange the data disk of ${name}, because its VM still owns it. Restore the backup over VM ${vmId} in Proxmox instead.`,
       );
     const order = { ...disk, cluster: config.cluster.name, node: name, vmId, host, description: '' };
     const backup = config.proxmox.backupDataDisks === true;
@@ -84,7 +89,7 @@ async function disksOf(
 
 function refuse(error: unknown): never {
   if (error instanceof PreconditionFailed)
-    throw new Blocked(`Expected ${error.expected}, found ${error.found}. Next: ${error.next}`);
+    throw new Blocked([ended(error.message), error.next && `Next: ${error.next}`].filter(Boolean).join(' '));
   if (!(error instanceof Error) || error instanceof TypeError) throw error;
-  throw new CommandError(`${error.message}. No data was deleted. Next: fix this, then run the same command again`);
+  throw new CommandError(`${ended(error.message)} No data was deleted. Fix this, and run the same command again.`);
 }

@@ -1,3 +1,4 @@
+import { say } from '../../../tools/print';
 import { confirmed, requireTerminal } from '../ask';
 import type { NodeConfig } from '../../../config/schema';
 import { RunBackups } from '../../features/backup/automatic';
@@ -12,10 +13,11 @@ import { watchPause } from '../../rollout/pause';
 import { openToChange } from '../../engine/project';
 import { roll } from '../../rollout/roll';
 import { inSession } from '../inSession';
+import { rollQuestion } from '../questions';
 import { skipRun, UnattendedRun } from '../unattended';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import type { StrategyOptions } from '../../rollout/strategy';
-import { methodCounts, planText } from '../../show/plan';
+import { planText } from '../../show/plan';
 import { projectFrom, type RunOptions } from './options';
 
 export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyOptions {
@@ -77,16 +79,6 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
 
 /** Shows the plan and asks for confirmation. With --yes the plan is only in the event log. */
 async function confirm(plan: RollPlan, { yes = false, parallel = 1 }: RollCommandOptions): Promise<boolean> {
-  if (!yes) process.stdout.write(`${planText(plan, undefined, parallel)}\n`);
-  const removed = plan.removed?.length ?? 0;
-  if (plan.takenBack?.length)
-    return confirmed(`Take the new settings of ${plan.takenBack.join(', ')} back?`, 'yes', yes);
-  if (plan.nodes.length + removed === 0) return confirmed('Apply the changes that replace no node?', 'yes', yes);
-  const what = [
-    ...(removed > 0 ? [`remove ${removed} half-made VM(s)`] : []),
-    ...[...methodCounts(plan.nodes)].map(([verb, count]) => `${verb} ${count}`),
-  ];
-  const most = parallel > 1 ? `up to ${parallel} workers at the same time` : 'one at a time';
-  const question = plan.nodes.length === 0 ? `${what.join('')}?` : `${what.join(' and ')} node(s), ${most}?`;
-  return confirmed(question.charAt(0).toUpperCase() + question.slice(1), 'yes', yes);
+  if (!yes) say(planText(plan, undefined, parallel));
+  return confirmed(rollQuestion(plan, parallel), 'yes', yes);
 }

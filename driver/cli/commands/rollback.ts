@@ -1,3 +1,5 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { say } from '../../../tools/print';
 import { confirmed, requireTerminal } from '../ask';
 import { RunBackups } from '../../features/backup/automatic';
 import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backup/runMemory';
@@ -19,11 +21,11 @@ export async function rollbackCommand(
   const stack = await openToChange(project);
   const config = await stackConfig(stack);
   if (!config.nodes[node])
-    throw new CommandError(`Unknown node ${node}. Nodes of the stack: ${Object.keys(config.nodes).join(', ')}.`);
+    throw new CommandError(`The stack file has no node ${node}. It has ${Object.keys(config.nodes).join(', ')}.`);
   if (options.clear === true) {
     await forgetFailures(project, node);
     await setNodeSlot(stackFileOf(stack), node, undefined);
-    process.stdout.write(`${node} follows the active slot again. Next: npx prox-ops plan\n`);
+    say(`${node} follows the active release again. To see what that changes: ${proxOps('plan')}`);
     return ExitCode.ok;
   }
   refuseOwnNode(node, 'rollback');

@@ -1,5 +1,8 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { resolve } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { say, sayResult } from '../../../tools/print';
 import { Blocked, ExitCode } from '../../run/exit';
 import { openStack, openToChange } from '../../engine/project';
 import { inSession } from '../inSession';
@@ -25,9 +28,7 @@ export async function secretsCommand(options: CommonOptions): Promise<ExitCode> 
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   const ages = agesOf(held, new Date());
-  const json = () =>
-    JSON.stringify({ authority: fingerprint(held.bundle), rotationDays: ROTATION_DAYS, ages }, null, 2);
-  process.stdout.write(`${options.json === true ? json() : agesText(held, ages)}\n`);
+  sayResult(options, { authority: fingerprint(held.bundle), rotationDays: ROTATION_DAYS, ages }, agesText(held, ages));
   return ExitCode.ok;
 }
 
@@ -41,8 +42,11 @@ export async function secretsExportCommand(file: string, options: ExportOptions)
     const path = resolve(file);
     const { recipient: recipients = [] } = options;
     await writeCopy(held.bundle, cluster.name, { file: path, recipients });
-    const how = recipients.length === 0 ? 'in plain text, mode 0600' : `encrypted for ${recipients.join(', ')}`;
-    log.progress(`Talos secrets (OS authority ${fingerprint(held.bundle)}) saved to ${path}, ${how}, and verified`);
+    const how =
+      recipients.length === 0 ? 'in plain text that only you can read' : `encrypted for ${recipients.join(', ')}`;
+    log.progress(
+      `The Talos secrets (OS authority ${fingerprint(held.bundle)}) were saved to ${path}, ${how}, and verified.`,
+    );
     return ExitCode.ok;
   });
 }
@@ -52,9 +56,7 @@ export async function secretsCheckCommand(file: string, options: ImportOptions):
   const stack = await openStack(projectFrom(options));
   const held = await requireSecrets(stack);
   mustBeSame(file, await copyFrom(file, options), held.bundle);
-  process.stdout.write(
-    `${file}: complete, with the secrets of this stack (OS authority ${fingerprint(held.bundle)}).\n`,
-  );
+  say(`${file} is complete, and has the secrets of this stack (OS authority ${fingerprint(held.bundle)}).`);
   return ExitCode.ok;
 }
 
@@ -68,13 +70,13 @@ export async function secretsImportCommand(file: string, options: ImportOptions)
     const before = await heldSecrets(stack);
     if (before) {
       mustBeSame(file, copy, before.bundle);
-      log.progress("the stack's state already has these secrets: nothing to do");
+      log.progress('There is nothing to import, because the state already has these secrets.');
       return ExitCode.ok;
     }
     await importSecrets(stack, copy, log.reconciled);
     mustBeSame(file, copy, (await requireSecrets(stack)).bundle);
-    const next = 'Next: npx prox-ops rebuild. If the machines still run: npx prox-ops adopt --overwrite';
-    log.progress(`imported: OS authority ${fingerprint(copy)}. ${next}`);
+    const next = `If the machines still run: ${proxOps('adopt --overwrite')}\nOtherwise: ${proxOps('rebuild')}`;
+    log.progress(`The Talos secrets (OS authority ${fingerprint(copy)}) were imported.\n${next}`);
     return ExitCode.ok;
   });
 }
@@ -84,8 +86,8 @@ export async function requireSecrets(stack: Stack): Promise<HeldSecrets> {
   const held = await heldSecrets(stack);
   if (held) return held;
   throw new Blocked(
-    `The state of stack '${stack.name}' has no Talos secrets. To restore them from a copy: npx prox-ops secrets import FILE. ` +
-      'To build a new cluster with new secrets: npx prox-ops up',
+    `The state of stack '${stack.name}' has no Talos secrets.\nTo restore them from a copy: ${proxOps('secrets import FILE')}\n` +
+      `To build a new cluster with new secrets: ${proxOps('up')}`,
   );
 }
 
@@ -99,7 +101,7 @@ export function agesText(held: HeldSecrets, ages: SecretAge[]): string {
   });
   const table = textTable(['secret', 'days old', 'expires', '', 'how to renew'], rows);
   const due = ages.filter((age) => age.due).length;
-  const rule = `${due === 0 ? 'None' : `${due} of ${ages.length}`} due for renewal (after ${ROTATION_DAYS} days).`;
-  const guard = held.protected ? 'Protected in the state.' : 'NOT protected in the state.';
-  return `${table}\n${rule} ${guard} OS authority ${fingerprint(held.bundle)}.`;
+  const rule = `${due === 0 ? 'No secret is' : counted(due, 'secret is', 'secrets are')} due for renewal (after ${ROTATION_DAYS} days).`;
+  const guard = `The Talos secrets are ${held.protected ? '' : 'NOT '}protected from deletion in the state.`;
+  return `${table}\n${rule} ${guard} Their OS authority is ${fingerprint(held.bundle)}.`;
 }

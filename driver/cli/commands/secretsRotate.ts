@@ -1,3 +1,5 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { say } from '../../../tools/print';
 import { confirmed, secretFrom } from '../ask';
 import { Blocked, ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
@@ -24,7 +26,9 @@ export async function secretsRotateCommand(options: RotateOptions): Promise<Exit
   const config = await stackConfig(stack);
   const held = await requireSecrets(stack);
   if (held.kubeconfigCertificate === undefined)
-    throw new Blocked('The stack has no kubeconfig yet. Build the cluster first: npx prox-ops up');
+    throw new Blocked(
+      `There is nothing to renew, because the stack has no kubeconfig yet. To finish the cluster: ${proxOps('up')}`,
+    );
   const file = options.proxmoxToken;
   const token =
     file === undefined
@@ -55,6 +59,6 @@ async function rotateAndReport(rotation: Rotation, session: Session, { json, yes
   const now = new Date();
   const { table, facts } = rotationText(agesOf(held, now), agesOf(after, now), former);
   for (const fact of facts) session.log.progress(fact);
-  if (json !== true) await session.aside(() => Promise.resolve(process.stdout.write(`${table}\n`)));
+  if (json !== true) await session.aside(() => Promise.resolve(say(table)));
   return ExitCode.ok;
 }

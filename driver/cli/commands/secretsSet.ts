@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import { pastedToken, type SECRET_KEYS } from '../../../config/secretKeys';
+import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
 import { CommandError, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
@@ -16,14 +17,16 @@ export async function secretsSetCommand(
   const project = projectFrom(options);
   const value = file === undefined ? pastedToken(await typed(name)) : secretFrom(file, name);
   await setSecret(await openStack(project, true), `prox-ops:${name}`, value);
-  process.stdout.write(`prox-ops:${name} is in ${relative(process.cwd(), project.stackFile)}, encrypted.\n`);
+  say(`prox-ops:${name} is now stored in ${relative(process.cwd(), project.stackFile)}, encrypted.`);
   return ExitCode.ok;
 }
 
 async function typed(name: string): Promise<string> {
   const value = await answerTo(`${name} (it is not shown)`, { hidden: true });
   if (value === undefined)
-    throw new CommandError(`${name}: expected a file, or the secret typed at a terminal, found neither.`);
+    throw new CommandError(
+      `${name} was not stored, because no secret was given. Pass a file with it, or type it at a terminal.`,
+    );
   secrets.addToken(value);
   return value;
 }

@@ -3,6 +3,7 @@ import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { planCluster } from '../../../config/plan';
+import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode, failAs } from '../../run/exit';
 import { keepMatchesOutOfGit, keepOutOfGit, keepSnapshotsOutOfGit } from '../../run/outOfGit';
@@ -31,16 +32,16 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
     keepOutOfGit(path);
     keepMatchesOutOfGit(dirname(path), `${basename(path)}.partial*`);
   }
-  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot: ${why}`);
+  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot was saved: ${why}`);
   const saved = await saveSnapshot(await clusterAccess(stack, config), controlPlanes, path).catch(refuse);
-  process.stdout.write(`${options.json === true ? JSON.stringify(saved, null, 2) : snapshotText(saved)}\n`);
+  sayResult(options, saved, snapshotText(saved));
   return ExitCode.ok;
 }
 
 function snapshotText({ path, bytes, sha256, from, members }: SavedSnapshot): string {
   const rows = members.map(({ hostname, id, peerUrls }) => [hostname, id, peerUrls.join(', ')]);
   return [
-    `${path}: ${bytesText(bytes)} from ${from}, verified. It contains all secrets of the cluster: store it safely.`,
+    `The snapshot of ${from} was saved to ${path} (${bytesText(bytes)}) and verified. Store it safely: it contains all secrets of the cluster.`,
     `SHA-256 of the file: ${sha256}`,
     textTable(['member', 'id', 'peer'], rows),
   ].join('\n');

@@ -1,3 +1,4 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, type ExitCode } from '../../run/exit';
 import { rollCommand, type RollCommandOptions } from './roll';
 
@@ -9,7 +10,7 @@ export interface UpgradeCommandOptions extends Omit<RollCommandOptions, 'nodes' 
 export async function upgradeCommand(names: string[], { all, ...options }: UpgradeCommandOptions): Promise<ExitCode> {
   if (names.length > 0 === (all === true))
     throw new CommandError(
-      `Expected either nodes or --all, found ${names.length > 0 ? 'both' : 'neither'}. To list the nodes: npx prox-ops plan`,
+      `Name the nodes to upgrade, or pass --all${names.length > 0 ? ', but not both' : ''}. To see which ones need it: ${proxOps('plan')}`,
     );
   return rollCommand({ ...options, strategy: 'in-place', ...(names.length > 0 && { nodes: names }) }, 'upgrade');
 }

@@ -8,6 +8,7 @@ import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { verifyCluster } from '@prox-ops/operations/verify/verify';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
+import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
 import { openStack, type Project } from '../../engine/project';
@@ -23,7 +24,7 @@ export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openStack(project);
   const report = await runVerification(project, stack, await stackConfig(stack));
-  process.stdout.write(`${options.json === true ? JSON.stringify(report, null, 2) : checksText(report, true)}\n`);
+  sayResult(options, report, checksText(report, true));
   return report.ok ? ExitCode.ok : ExitCode.blocked;
 }
 

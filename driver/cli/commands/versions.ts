@@ -3,6 +3,7 @@ import { clusterState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/installed';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
+import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
@@ -21,7 +22,7 @@ export async function versionsCommand(
   const config = await readStackFile(project.stackFile);
   const installed = options.offline === true ? undefined : await installedVersions(await openStack(project));
   const versions = compareVersions(pins, config, planCluster(config).nodes, installed);
-  process.stdout.write(`${options.json === true ? JSON.stringify(versions, null, 2) : versionsText(versions)}\n`);
+  sayResult(options, versions, versionsText(versions));
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
@@ -64,5 +65,5 @@ function installedText(installed: Record<string, string[]>): string {
 function nextText(row: VersionRow): string[] {
   if (!row.next) return [];
   const steps = row.next.map(({ releases, how, after }) => `${releases} (${how}${after ? `, after ${after}` : ''})`);
-  return [`Next for ${labelOf(row)}: ${steps.join(', ')}.`];
+  return [`${labelOf(row)} can be upgraded to ${steps.join(', or to ')}.`];
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { isMap, parseDocument } from 'yaml';
 import { linstorAccess } from '../../../config/linstorAccess';
 import { planCluster } from '../../../config/plan';
@@ -31,13 +32,13 @@ export async function powerAccess(
     given ?? inTime(talosAccess(stack)).catch((error: unknown) => ownTalosconfig(config.cluster.name, error, report)),
     inTime(proxmoxToken(stack)).catch((error: unknown) => {
       const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
-      if (fromEnvironment === '') report(`continuing without Proxmox: ${messageOf(error)}`);
+      if (fromEnvironment === '') report(`Continuing without Proxmox: ${messageOf(error)}`);
       return fromEnvironment;
     }),
   ]);
   if (talosconfig === '' && token === '')
     throw new Blocked(
-      'Expected a talosconfig or a Proxmox token, found neither. Nothing was changed. Next: pass --talosconfig FILE',
+      'No node can be reached, because there is neither a talosconfig nor a Proxmox token. Nothing was changed. Pass --talosconfig FILE.',
     );
   return {
     clusterName: config.cluster.name,
@@ -54,31 +55,31 @@ export async function powerAccess(
 /** Only the context of this cluster: another cluster may have its addresses by now. */
 function ownTalosconfig(cluster: string, stateError: unknown, report: (message: string) => void): string {
   const file = process.env.TALOSCONFIG || join(homedir(), '.talos', 'config');
-  report(`the state was not read (${messageOf(stateError).split('\n')[0]}): using ${file}`);
+  report(`Using ${file}, because the state was not read: ${messageOf(stateError).split('\n')[0]}`);
   try {
     return readTalosconfig(file, cluster, true);
   } catch (error) {
-    report(`continuing without Talos: ${messageOf(error)}`);
+    report(`Continuing without Talos: ${messageOf(error)}`);
     return '';
   }
 }
 
-/** Selects the context of the cluster. @param required otherwise the current one will do. */
+/** Selects the context of the cluster. @param required false if the current context may be used instead. */
 function readTalosconfig(file: string, cluster: string, required: boolean): string {
-  const wrong = (expected: string, found: string): CommandError =>
-    new CommandError(`${file}: expected ${expected}, found ${found}. To save one: npx prox-ops talosconfig FILE`);
+  const wrong = (problem: string): CommandError =>
+    new CommandError(`${file} ${problem}. To save the talosconfig of this cluster: ${proxOps('talosconfig FILE')}`);
   let text: string;
   try {
     text = readFileSync(file, 'utf8');
   } catch (error) {
-    throw wrong('a talosconfig', messageOf(error));
+    throw wrong(`cannot be read (${messageOf(error)})`);
   }
   const document = parseDocument(text);
-  if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('a talosconfig', 'another file');
+  if (document.errors.length > 0 || !isMap(document.get('contexts'))) throw wrong('is not a talosconfig');
   secrets.addDocument(text);
   keepOutOfGit(file);
   if (document.hasIn(['contexts', cluster])) document.set('context', cluster);
-  else if (required) throw wrong(`a context named ${cluster}`, 'none');
+  else if (required) throw wrong(`has no context named ${cluster}`);
   return document.toString({ lineWidth: 0 });
 }
 

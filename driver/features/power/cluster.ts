@@ -1,6 +1,7 @@
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
@@ -21,7 +22,7 @@ export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
 export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
   const { method, unit } = await unitOf(run, 'shutdown', seconds);
   await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
-  const message = 'all nodes are off. Next: npx prox-ops start';
+  const message = `All nodes are off. To start them: ${proxOps('start')}`;
   run.log.emit({ type: 'notice', subject: run.access.clusterName, message });
   return ExitCode.ok;
 }
@@ -30,11 +31,17 @@ export async function shutDownCluster(run: PowerRun, seconds: number): Promise<E
 export async function startCluster(run: PowerRun): Promise<ExitCode> {
   if (run.access.talosconfig === '' || (run.access.proxmoxToken === '' && run.access.proxmoxEndpoint !== ''))
     throw new Blocked(
-      `Expected a talosconfig and a Proxmox token, found no ${run.access.talosconfig === '' ? 'talosconfig' : 'token'}. ` +
-        'Nothing was changed. Next: pass --talosconfig FILE, and set PROXMOX_VE_API_TOKEN',
+      run.access.talosconfig === ''
+        ? 'No node was started, because there is no talosconfig to check the nodes with. Pass --talosconfig FILE.'
+        : 'No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.',
     );
   const { method, unit } = await unitOf(run, 'start', 0);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
+  run.log.emit({
+    type: 'notice',
+    subject: run.access.clusterName,
+    message: 'All nodes run, and the cluster is healthy.',
+  });
   return ExitCode.ok;
 }
 

@@ -18,10 +18,11 @@ import { stepOptions } from '../../rollout/procedureRun';
 import { nodeInputs } from '../../rollout/runningNode';
 import type { ReplacementOptions } from '../../rollout/update';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
-import { findingLines } from '../../show/plan';
+import { blockerLines, refusalText, warningLines } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
@@ -51,15 +52,18 @@ export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warning
 
 export function hostPlanText(host: string, plan: HostPlan): string {
   const { blockers, warnings } = bySeverity(plan);
-  const nodes = plan.nodes.map(({ name, role }) => `${name} (${role})`).join(', ');
-  const lines = nodes === '' ? [] : [`Host ${host}: drain and shut down ${nodes}.`];
-  if (warnings.length > 0) lines.push('', `${warnings.length} warning(s):`, ...warnings.flatMap(findingLines));
-  if (blockers.length > 0) lines.push('', `BLOCKED by ${blockers.length}:`, ...blockers.flatMap(findingLines));
+  const nodes = named(
+    plan.nodes.map(({ name, role }) => `${name} (${role})`),
+    Infinity,
+  );
+  const lines = nodes === '' ? [] : [`The drain of ${host} shuts down ${nodes}.`];
+  if (warnings.length > 0) lines.push('', ...warningLines(warnings));
+  if (blockers.length > 0) lines.push('', ...blockerLines(`The drain of ${host}`, blockers));
   else if (nodes === '') lines.push(`No node runs on ${host}.`);
   else
     lines.push(
       '',
-      `Ready: etcd, volumes and workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`,
+      `etcd, the volumes and the workloads can do without ${host}${warnings[0] ? ', except as above' : ''}.`,
     );
   return `${lines.join('\n').trimStart()}\n`;
 }
@@ -69,7 +73,7 @@ export async function drainHost(run: ReplacementOptions, host: string, plan: Hos
   const { blockers } = bySeverity(plan);
   if (blockers.length > 0)
     throw new CommandError(
-      `${blockers.length} blocker(s), nothing was changed:\n${blockers.flatMap(findingLines).join('\n')}`,
+      refusalText(blockers),
       blockers.every(({ topic }) => topic === 'lock') ? ExitCode.held : ExitCode.blocked,
     );
   if (plan.nodes.length === 0) return ExitCode.ok;
@@ -80,7 +84,7 @@ export async function drainHost(run: ReplacementOptions, host: string, plan: Hos
   } finally {
     await cleanUpAfterCrash(run, await stackConfig(run.stack));
   }
-  const message = `drained. You can reboot or shut it down now. Afterwards: npx prox-ops host resume ${host}`;
+  const message = `The host is drained. You can reboot it or shut it down now. Afterwards: ${proxOps(`host resume ${host}`)}`;
   run.log.emit({ type: 'notice', subject: host, message });
   return ExitCode.ok;
 }
@@ -90,12 +94,14 @@ export async function resumeHost(run: ReplacementOptions, host: string, givesUp 
   const config = await stackConfig(run.stack);
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
-    throw new Blocked(`${messageOf(error)}\nNothing was changed. If control planes are off: npx prox-ops start`);
+    throw new Blocked(
+      `Nothing was changed, because the rollout lease cannot be read (${messageOf(error)}). If control planes are off: ${proxOps('start')}`,
+    );
   });
   if (lease?.host !== host) {
     refuseUnknownHost(config, host);
     refuseDrainedHost(lease);
-    run.log.progress(`${host} is not drained: nothing to do`);
+    run.log.progress(`There is nothing to do, because ${host} is not drained.`);
     return ExitCode.ok;
   }
   if (isActive(run.stack, lease))
@@ -106,8 +112,8 @@ export async function resumeHost(run: ReplacementOptions, host: string, givesUp 
   const state = await proxmox.hostState(host).catch(messageOf);
   if (state !== 'online')
     throw new Blocked(
-      `Expected ${host} online in Proxmox, found: ${state}. Nothing was changed. Next: when it is, run the same command ` +
-        'again. If it never returns, add --give-up',
+      `The nodes of ${host} cannot start, because Proxmox does not show that host as online (${state}). Nothing was ` +
+        'changed. When it is back, run the same command again. If it never returns, add --give-up.',
     );
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   await cleanUpAfterCrash(run, config);
@@ -124,7 +130,7 @@ async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<E
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
-  const message = 'not drained any more. To replace a node that does not return: npx prox-ops roll --replace NODE';
+  const message = `The host no longer counts as drained. To replace a node that does not return: ${proxOps('roll --replace NODE')}`;
   log.emit({ type: 'notice', subject: method.name, message });
   return ExitCode.ok;
 }
@@ -133,10 +139,9 @@ function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): v
   const names = hosts.map(({ name }) => name);
   if (names.length === 0)
     throw new CommandError(
-      `This cluster has no Proxmox hosts. To reboot a node with all guards, run ${proxOps('reboot NODE')}.`,
+      `This cluster has no Proxmox hosts. To reboot a node with all guards: ${proxOps('reboot NODE')}`,
     );
-  if (!names.includes(host))
-    throw new CommandError(`Expected a host of the stack (${names.join(', ')}), found ${host}.`);
+  if (!names.includes(host)) throw new CommandError(`The stack file has no host ${host}. It has ${names.join(', ')}.`);
 }
 
 async function unitOf(

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { adviceFor } from '../../../config/advice';
-import { leaseText } from '../../../driver/cli/commands/status';
+import { nodeImage } from '../../../config/adopted';
+import { planCluster } from '../../../config/plan';
 import { powerAccess } from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
@@ -46,20 +46,20 @@ describe('the credentials for a shutdown without a state', () => {
   it('have the context of another name only if its file is given', async () => {
     writeFileSync(file, 'context: work\ncontexts: { work: {} }\n');
     assert.equal((await access()).talosconfig, '');
-    assert.match(reports.join('\n'), /continuing without Talos: .*expected a context named simulated/);
+    assert.match(reports.join('\n'), /Continuing without Talos: .*has no context named simulated/);
     assert.equal(parse((await access(file)).talosconfig).context, 'work');
   });
 
   it('refuse a given file that is no talosconfig, without showing it', async () => {
     for (const text of ['hunter2', 'hunter2: [', '']) {
       writeFileSync(file, text);
-      await assert.rejects(access(file), /talosconfig: expected a talosconfig, found another file\. To save one/);
+      await assert.rejects(access(file), /talosconfig is not a talosconfig\. To save/);
     }
   });
 
   it('are refused if there are none', async () => {
     delete process.env['PROXMOX_VE_API_TOKEN'];
-    await assert.rejects(access(), /found neither/);
+    await assert.rejects(access(), /neither a talosconfig nor a Proxmox token/);
   });
 });
 
@@ -70,26 +70,31 @@ describe('the lease of a drained host', () => {
     return fromLease(toLease({ holder: 'me', run: 'run', host: 'pve2', inProgress, ...times }, 'kube-system'));
   }
 
-  it('is shown with the next command', () => {
-    assert.match(leaseText({ lease: leaseAt('shutdown') }), /^Host pve2 is drained: w1, c1\..*host resume pve2$/);
-    assert.match(leaseText({ lease: leaseAt('drain') }), /^Host pve2 is partly drained: .*host drain pve2$/);
-  });
-
   it('blocks other commands', () => {
     assert.throws(() => refuseDrainedHost(leaseAt('shutdown')), /Next: npx prox-ops host resume pve2/);
   });
 });
 
-describe('the advice on the shutdown of a host', () => {
-  function advice(extension: string) {
+describe('the time that Proxmox gives a node to shut down', () => {
+  function configWith(extension: string) {
     const file = new StackFile({ nodes: [], oneControlPlane: true });
     file.edit('siderolabs/drbd', `siderolabs/drbd, ${extension}`);
-    file.edit(/( w\d: \{)/g, '$1 startup: { downDelay: 600 },');
-    return JSON.stringify(adviceFor(file.read().config));
+    file.edit('w1: {', 'w1: { startup: { downDelay: 60 },');
+    return structuredClone(file.read().config);
   }
+  const delays = (of: typeof config) => planCluster(of).nodes.map(({ startup }) => startup.downDelay);
 
-  it('names the nodes with a guest agent and without a downDelay', () => {
-    assert.match(advice('siderolabs/qemu-guest-agent'), /none for c1: when its host shuts down/);
-    assert.equal(advice('siderolabs/iscsi-tools'), '[]');
+  it('is ten minutes with a guest agent, unless the node has its own value', () => {
+    assert.deepEqual(delays(configWith('siderolabs/qemu-guest-agent')), [600, 60, 600, 600, 600]);
+  });
+
+  it('is not set without a guest agent, because then Talos does not drain', () => {
+    assert.deepEqual(delays(configWith('siderolabs/iscsi-tools')), [undefined, 60, undefined, undefined, undefined]);
+  });
+
+  it('is not set on an adopted VM', () => {
+    const adopted = configWith('siderolabs/qemu-guest-agent');
+    Object.assign(adopted.adopted.nodes, { w2: { image: nodeImage(adopted, adopted.nodes['w2']!), keep: [] } });
+    assert.deepEqual(delays(adopted), [600, 60, undefined, 600, 600]);
   });
 });

@@ -72,9 +72,9 @@ describe('driver: several workers at the same time', () => {
     const lease = { holder: '', run: 'r', renewedAt: 0, acquiredAt: 0, seconds: 30, transitions: 0, inProgress: [] };
     const out = (node: string, step: string) => ({ node, vm: '', step, evacuated: false, places: {} });
     const one = { ...lease, inProgress: [out('w1', 'drain')] };
-    assert.equal(leaseText({ lease: one }), 'Rollout: interrupted; node w1 is out of service, last step: drain.');
+    assert.equal(leaseText({ lease: one }), 'A rollout was interrupted. w1 (last step: drain) is out of service.');
     const two = { ...lease, inProgress: [...one.inProgress, out('w2', 'gate')], batch: ['w1', 'w2'] };
-    assert.match(leaseText({ lease: two }), /node w1 .* drain; node w2 is out of service, last step: gate\.$/);
+    assert.match(leaseText({ lease: two }), /w1 \(last step: drain\) and w2 \(last step: gate\) are out of service\.$/);
     assert.deepEqual(namesInProgress(two, ['w2']), ['w1', 'w2']);
   });
 

@@ -138,12 +138,12 @@ describe('driver/show', () => {
     const one = record(...DRAINING);
     assert.equal(
       stoppedText(one),
-      "Stopped at once. k8s-ctrl-1 is at the step 'drain', which the engine may still finish. " +
-        'Next: npx prox-ops roll, or, while the VM still exists: npx prox-ops abort k8s-ctrl-1',
+      "Stopped at once. k8s-ctrl-1 is at the step 'drain', which Pulumi may still finish.\n" +
+        'To continue: npx prox-ops roll\nTo return k8s-ctrl-1 to service while it still has its VM: npx prox-ops abort k8s-ctrl-1',
     );
     const begun = (node: string): RunEvent => ({ type: 'node.started', node, index: 0, of: 2, to: 'v1.12.4' });
     const two = stoppedText(record(begun('a'), at('a', 'join'), begun('b'), at('b', 'drain')));
-    assert.match(two, /a is at the step 'join'.*b is at the step 'drain'.*prox-ops abort a, npx prox-ops abort b$/);
+    assert.match(two, /a is at the step 'join'.*b is at the step 'drain'[^]*prox-ops abort a\n.*prox-ops abort b$/);
     const ended: RunEvent = { type: 'node.finished', node: 'a', outcome: 'replaced', ms: 1 };
     assert.match(stoppedText(record(at('a', 'join'), ended)), /^Stopped\. No node is half replaced/);
   });

@@ -56,8 +56,8 @@ describe('prox-ops versions', () => {
 
   it('names nodes with another version, and upgrades that are not supported', () => {
     assert.deepEqual(differences(installed({ nodes: [node('w1', 'v1.11.3'), node('w2', 'v1.10.0')] })), [
-      'Talos v1.11.3 on w1, pinned v1.12.4.',
-      'Talos v1.10.0 on w2, pinned v1.12.4. This upgrade is not supported: Talos v1.10.0 -> v1.12.4: expected one minor at a time, v1.11.x first.',
+      'Talos v1.11.3 runs on w1, but v1.12.4 is pinned.',
+      'Talos v1.10.0 runs on w2, but v1.12.4 is pinned. This upgrade is not supported: Talos v1.10.0 -> v1.12.4 skips a minor release, so upgrade to v1.11.x first.',
     ]);
   });
 
@@ -77,15 +77,15 @@ describe('prox-ops versions', () => {
     );
     const some: Extensions = { w1: { extensions: [] }, w2: { trouble: 'no answer' } };
     assert.deepEqual(differences(installed({ extensions: some })), [
-      'siderolabs/drbd none on w1, pinned 9.2.14.',
-      'siderolabs/drbd unknown (no answer) on w2, pinned 9.2.14.',
-      'siderolabs/gpu-driver unknown (no answer) on w2, pinned 580.1.',
+      'siderolabs/drbd is not installed on w1, but 9.2.14 is pinned.',
+      'The version of siderolabs/drbd on w2 is unknown (no answer), but 9.2.14 is pinned.',
+      'The version of siderolabs/gpu-driver on w2 is unknown (no answer), but 580.1 is pinned.',
     ]);
   });
 
   it('compares images by repository, and ignores those that do not run', () => {
     const other = installed({ images: ['quay.example/piraeus/csi:v1.9.0', 'elsewhere.example/piraeus/csi:v0'] });
-    assert.deepEqual(differences(other), ['csi: the cluster runs v1.9.0, pinned v1.10.2.']);
+    assert.deepEqual(differences(other), ['The cluster runs csi v1.9.0, but v1.10.2 is pinned.']);
   });
 
   it('names the command that sets the pinned release in the stack file', () => {
@@ -94,13 +94,13 @@ describe('prox-ops versions', () => {
       releases: { active: 'a', a: { talos: 'v1.11.3', kubernetes: 'v1.33.5' } },
     } as StackConfig;
     assert.deepEqual(differences(undefined, stack), [
-      "The stack file's active slot has Talos v1.11.3, pinned v1.12.4; Kubernetes v1.33.5, pinned v1.34.1. To set the pinned release: npx prox-ops release",
+      'The stack file asks for Talos v1.11.3 instead of the pinned v1.12.4, and Kubernetes v1.33.5 instead of the pinned v1.34.1. To set the pinned release: npx prox-ops release',
     ]);
   });
 
   it('names a node with an unknown version', () => {
     assert.deepEqual(differences(installed({ nodes: [node('w1', ''), node('w2')] })), [
-      'Talos unknown on w1, pinned v1.12.4.',
+      'The version of Talos on w1 is unknown, but v1.12.4 is pinned.',
     ]);
   });
 });

@@ -76,7 +76,7 @@ describe('a host reboot and a power cut on real Talos', function () {
       assert.doesNotMatch(drained, /cut its power/);
       const others = NODES.filter((node) => !onHost.includes(node));
       assert.deepEqual(await running(), others);
-      assert.match(await lab.proxOps('status'), new RegExp(`up to date.\\nHost ${host} is drained`));
+      assert.match(await lab.proxOps('status'), new RegExp(`up to date.\\nThe host ${host} is drained`));
       await assertRefused('prox-ops', 'abort', '--yes');
       await assertRefused('prox-ops', 'roll', '--yes', '--replace', 'lab-work-2');
       await assertRefused('pulumi', 'up', '--yes');
@@ -86,7 +86,7 @@ describe('a host reboot and a power cut on real Talos', function () {
 
     assert.deepEqual(replaced, []);
     await assertInService();
-    assert.match(await lab.proxOps('status'), /Rollout: none in progress/);
+    assert.match(await lab.proxOps('status'), /No rollout is in progress/);
     assert.ok(keptServing(requests), JSON.stringify(requests));
   });
 

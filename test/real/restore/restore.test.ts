@@ -124,7 +124,7 @@ describe('backups of one control plane and one worker on real Talos', function (
     loseLaptop();
     assert.deepEqual(await lab.machines(), []);
 
-    assert.match(await restore('archives'), /Next: npx prox-ops rebuild/);
+    assert.match(await restore('archives'), /with etcd from the archive: npx prox-ops rebuild/);
     await proxOps('restore-disk', WORKER, '--from', '900', '--yes');
     await proxOps('rebuild', '--yes');
 

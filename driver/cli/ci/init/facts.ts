@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix, resolve, sep } from 'node:path';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { namedBackend, projectBackend, shownBackend } from '../../../engine/backend';
 import { stateLocation } from '../../../engine/locks/location';
 import type { Project } from '../../../engine/project';
@@ -64,7 +65,7 @@ export async function readPublicFacts(project: Project): Promise<RepositoryFacts
   if (served !== `/${facts.repository?.toLowerCase() ?? ''}`) return facts;
   throw new Blocked(
     'Nothing was written, because automation.runners attaches runners to this repository, and any fork of a public one ' +
-      'could run code on them. Remove that key from the stack file, and run: npx prox-ops up',
+      `could run code on them. Remove that key from the stack file, and run: ${proxOps('up')}`,
   );
 }
 
@@ -76,9 +77,10 @@ export async function readRepository(project: Project): Promise<RepositoryFacts>
       () => undefined,
     );
   const root = await ask('rev-parse', '--show-toplevel');
-  if (root === undefined) throw refused(directory, 'a Git repository, found none', 'git init --initial-branch main');
+  if (root === undefined)
+    throw refused(`${directory} is not in a Git repository`, 'To create one: git init --initial-branch main');
   if (!existsSync(join(directory, 'package-lock.json')))
-    throw refused(directory, 'package-lock.json, which the jobs install from, found none', 'npm install');
+    throw refused(`${directory} has no package-lock.json, which the jobs install from`, 'To create it: npm install');
   const folder = plain('folder of the project', posix.join((await ask('rev-parse', '--show-prefix')) ?? '', '.'));
   const remote = await ask('remote', 'get-url', 'origin');
   const usual = (await ask('branch', '--list', '--format=%(refname:short)', 'main', 'master'))?.split('\n')[0];
@@ -110,15 +112,13 @@ function bucketOf(directory: string): Bucket {
   const location = backend && stateLocation(backend.url, directory);
   if (!backend || location?.kind !== 's3')
     throw refused(
-      'State backend',
-      `an S3 bucket, which a job can reach, found ${backend ? shownBackend(backend.url) : 'none'}`,
-      `move the state as ${packagePath('docs/state.md#move-the-state-into-a-bucket')} describes`,
+      `jobs can reach the state only in an S3 bucket, and its backend is ${backend ? shownBackend(backend.url) : 'not set'}`,
+      `Move the state as ${packagePath('docs/state.md#move-the-state-into-a-bucket')} describes.`,
     );
   if (/[@{}]/.test(`${backend.url}${location.endpoint ?? ''}`))
     throw refused(
-      `State backend (${backend.source})`,
-      'an address without credentials and braces, because it is committed, found one with them',
-      'use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+      `the address of the state (${backend.source}) has credentials or braces, and would be committed`,
+      'Put the credentials into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
     );
   // A runner has no AWS profiles.
   const url = backend.url.replace(/(?<=[?&])profile=[^&]*&?/, '').replace(/[?&]$/, '');
@@ -132,9 +132,12 @@ function bucketOf(directory: string): Bucket {
 /** These names become part of expressions, patterns and commands, each with other rules for quotes. */
 function plain(what: string, name: string): string {
   if (/^[\w.][\w./-]*$/.test(name)) return name;
-  throw refused(`Name of the ${what}`, `letters, digits and _./-, found '${name}'`, 'rename it');
+  throw refused(
+    `a workflow cannot use '${name}' as the name of the ${what}`,
+    'Rename it, with only letters, digits and _./-',
+  );
 }
 
-function refused(where: string, expected: string, next: string): Blocked {
-  return new Blocked(`${where}: expected ${expected}. Nothing was written. Next: ${next}`);
+function refused(cause: string, next: string): Blocked {
+  return new Blocked(`Nothing was written, because ${cause}. ${next}`);
 }

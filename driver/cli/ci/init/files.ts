@@ -59,10 +59,10 @@ export function writeFiles(facts: RepositoryFacts, overwrite: boolean): Written 
     const old = textOf(join(facts.root, path));
     return { path, text, old, problem: old === undefined ? undefined : whyKept(old, facts.stack) };
   });
-  const problems = files.flatMap(({ path, problem }) => (problem === undefined ? [] : [`${path}: ${problem}.`]));
+  const problems = files.flatMap(({ path, problem }) => (problem === undefined ? [] : [`${path} ${problem}.`]));
   if (problems.length > 0 && !overwrite)
     throw new Blocked(
-      `${problems.join('\n')}\nNothing was written. Next: commit these files, pass --overwrite, and compare with git diff`,
+      `${problems.join('\n')}\nNothing was written. Commit these files, pass --overwrite, and then compare them with git diff.`,
     );
   const written: Written = {};
   for (const { path, text, old, problem } of files) {
@@ -95,11 +95,9 @@ function firstRenovateFile(facts: RepositoryFacts): Record<string, string> {
 
 function whyKept(text: string, stack: string): string | undefined {
   const [first, name = '', sum] = FIRST_LINE.exec(text) ?? [];
-  if (first === undefined) return 'expected a file that this command wrote, found another one';
-  if (name !== stack) return `expected a file for the stack ${stack}, found one for ${name}`;
-  return checksum(text.slice(first.length)) === sum
-    ? undefined
-    : 'expected the text that this command wrote, found edits';
+  if (first === undefined) return 'was not written by this command';
+  if (name !== stack) return `is for the stack ${name}, not for ${stack}`;
+  return checksum(text.slice(first.length)) === sum ? undefined : 'was edited since this command wrote it';
 }
 
 function checksum(text: string): string {

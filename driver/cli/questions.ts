@@ -1,0 +1,37 @@
+import { counted, named } from '@prox-ops/operations/runtime/words';
+import type { PlannedNode, RollPlan } from '../plan/plan';
+import { groupedBy } from '../run/format';
+
+const VERBS: Record<PlannedNode['action'], string> = {
+  add: 'add',
+  remove: 'remove',
+  replace: 'replace',
+  finish: 'finish',
+  'roll back': 'roll back',
+  upgrade: 'upgrade',
+  kubernetes: 'update Kubernetes on',
+  apply: 'apply new settings to',
+  reboot: 'reboot',
+  restart: 'restart',
+};
+
+/** More nodes are counted. The table above the question has their names. */
+const MOST_NAMES = 3;
+
+/** What `roll` asks before its first change. @param parallel how many workers may be replaced at once. */
+export function rollQuestion(
+  { nodes, removed = [], takenBack = [] }: Pick<RollPlan, 'nodes' | 'removed' | 'takenBack'>,
+  parallel = 1,
+): string {
+  if (takenBack.length > 0) return `Give ${named(takenBack)} the previous settings back?`;
+  if (nodes.length + removed.length === 0) return 'Apply these changes? No node is drained or restarted.';
+  // A node may have several entries, even with the same verb.
+  const namesIn = (entries: PlannedNode[]): string[] => [...new Set(entries.map(({ name }) => name))];
+  const changes = [...groupedBy(nodes, ({ action }) => VERBS[action])].map(([verb, same]) => {
+    const names = namesIn(same);
+    return `${verb} ${names.length > MOST_NAMES ? counted(names.length, 'node') : named(names)}`;
+  });
+  const all = [...(removed.length > 0 ? [`delete the half-made ${named(removed)}`] : []), ...changes].join(', and ');
+  const pace = parallel > 1 ? `, up to ${parallel} workers at the same time` : ', one node at a time';
+  return `${all.charAt(0).toUpperCase()}${all.slice(1)}${namesIn(nodes).length > 1 ? pace : ''}?`;
+}

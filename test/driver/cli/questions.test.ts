@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { rollQuestion } from '../../../driver/cli/questions';
+import type { PlannedNode } from '../../../driver/plan/plan';
+
+describe('the question before a rollout', () => {
+  const nodes = (action: PlannedNode['action'], ...names: string[]) =>
+    names.map((name) => ({ name, action }) as PlannedNode);
+
+  it('names what happens to a single node', () => {
+    assert.equal(rollQuestion({ nodes: nodes('remove', 'home-work-2') }), 'Remove home-work-2?');
+    assert.equal(rollQuestion({ nodes: nodes('restart', 'w1') }), 'Restart w1?');
+    assert.equal(rollQuestion({ nodes: nodes('kubernetes', 'c1', 'c1') }), 'Update Kubernetes on c1?');
+  });
+
+  it('names each kind of change, and counts many nodes', () => {
+    const plan = { nodes: [...nodes('add', 'c2', 'c3'), ...nodes('replace', 'w1', 'w2', 'w3', 'w4')] };
+    assert.equal(rollQuestion(plan), 'Add c2 and c3, and replace 4 nodes, one node at a time?');
+    assert.match(rollQuestion(plan, 2), /4 nodes, up to 2 workers at the same time\?$/);
+  });
+
+  it('names what is cleaned up or taken back first', () => {
+    assert.equal(rollQuestion({ nodes: [], removed: ['VM 111 (w1)'] }), 'Delete the half-made VM 111 (w1)?');
+    assert.equal(rollQuestion({ nodes: [], takenBack: ['w1'] }), 'Give w1 the previous settings back?');
+  });
+});

@@ -1,7 +1,7 @@
 import { shareStop } from '@prox-ops/operations/runtime/stopNote';
 import { resolve } from 'node:path';
 import { teardownLeftBehind } from '@prox-ops/operations/runtime/teardown';
-import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { proxOps, runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, warn } from '../../tools/print';
@@ -172,10 +172,15 @@ export function stoppedText(events: readonly Recorded[]): string {
   return interruptedText([[last.node, last.phase]]);
 }
 
+/** `roll` finishes the nodes of these commands, and `abort` restores them. Any other command continues its own work. */
+const ROLLOUTS = ['roll', 'upgrade', 'reboot', 'rollback', 'ci roll'];
+
 function interruptedText(steps: [node: string, phase: string][]): string {
   const where = steps.map(([node, phase]) => `${node} is at the step '${phase}', which Pulumi may still finish.`);
+  const stopped = `Stopped at once. ${where.join(' ')}`;
+  if (!ROLLOUTS.includes(runningCommand().name ?? 'roll')) return `${stopped} To continue, run the same command again.`;
   return [
-    `Stopped at once. ${where.join(' ')}`,
+    stopped,
     `To continue: ${proxOps('roll')}`,
     ...steps.map(([node]) => `To return ${node} to service while it still has its VM: ${proxOps(`abort ${node}`)}`),
   ].join('\n');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
+import { runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Recorded, RunEvent } from '../../../driver/run/events';
 import { stoppedText } from '../../../driver/cli/inSession';
 import { reportOf } from '../../../driver/run/runReport';
@@ -131,6 +132,18 @@ describe('driver/show', () => {
     const text = events.map((event) => eventText(event)).join('\n');
     assert.match(text, /4 nodes, up to 2 workers at the same time/);
     assert.match(text, /k8s-ctrl-2, k8s-work-1: replaced at the same time \(up to 2 workers\)/);
+  });
+
+  it('advises neither roll nor abort when a host drain stops at once', () => {
+    const before = { ...process.env };
+    const variables = runEnvironment({ command: { name: 'host drain' } });
+    Object.assign(process.env, variables);
+    try {
+      assert.match(stoppedText(record(...DRAINING)), /may still finish\. To continue, run the same command again\.$/);
+    } finally {
+      for (const name of Object.keys(variables)) delete process.env[name];
+      Object.assign(process.env, before);
+    }
   });
 
   it('names every unfinished node and the command that restores it when a run stops at once', () => {

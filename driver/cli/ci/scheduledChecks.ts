@@ -97,5 +97,5 @@ function versionsText({ versions, stale }: { versions: Versions; stale: Record<s
   const nodes = Object.entries(stale).map(([name, differs]) => `${name}: ${differs.join('; ')}`);
   const lines = [...versions.differences, ...nodes].map((line) => `- ${markdownText(line)}`);
   if (lines.length === 0) return 'All versions are the wanted ones.';
-  return `${lines.join('\n')}\n\n\`${proxOps('plan')}\` shows what would change, and \`${proxOps('roll')}\` changes it.`;
+  return `${lines.join('\n')}\n\nSee \`${proxOps('plan')}\` for what would change. To change it, run \`${proxOps('roll')}\`.`;
 }

@@ -119,7 +119,7 @@ export function testUpdateFrom(release: Release): void {
     it('loses no VM to a bare `pulumi up` before its state is migrated', async () => {
       cluster.set(['nodes', INTERRUPTED, 'release'], 'b');
       await replacesAndKeepsData([], async () => {
-        assert.match((await cluster.pulumi('up', '--yes')).output, /a state entry of an earlier version/);
+        assert.match((await cluster.pulumi('up', '--yes')).output, /An earlier version of prox-ops created it/);
       });
     });
 
@@ -184,7 +184,7 @@ export function testUpdateFrom(release: Release): void {
     if (format === 1)
       assert.match(
         (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
-        /owns it, so Proxmox would delete it/,
+        /Proxmox would delete the data disk .* because VM \d+ owns it/,
       );
     await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST, '--strategy', 'replace'));
   });

@@ -26,14 +26,14 @@ describe('the guards against data loss, on the real engine', function () {
     for (const command of [['roll', '--yes'], ['up']]) {
       const refused = await engine.proxOpsWith(TEARDOWN, ...command);
       assert.equal(refused.code, 2, refused.output);
-      assert.match(refused.output, /PROX_OPS_TEARDOWN=prox-ops is set.*Next: unset PROX_OPS_TEARDOWN/);
+      assert.match(refused.output, /PROX_OPS_TEARDOWN=prox-ops is set.*\s+Next: unset PROX_OPS_TEARDOWN/);
     }
     const bare = await engine.pulumi(['up', '--yes', '--skip-preview'], TEARDOWN);
     assert.notEqual(bare.code, 0, bare.output);
     assert.match(bare.output, /PROX_OPS_TEARDOWN=prox-ops is set/);
     const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected']);
     assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /No node was changed\..*prox-ops destroy/);
+    assert.match(destroy.output, /No node was changed\.\s+To see .*prox-ops destroy/);
     assert.deepEqual(generations(engine), before);
     await assertInvariants(engine);
     stay();
@@ -63,7 +63,7 @@ describe('the guards against data loss, on the real engine', function () {
     const roll = await engine.proxOps('roll', '--yes');
     await pulumiSucceeds(engine, 'stack', 'import', '--file', stateFile('newest'));
     assert.equal(roll.code, 2, roll.output);
-    assert.match(roll.output, /VM 8005 \(k8s-work-2\): expected a half-made VM[^]*found: it is running/);
+    assert.match(roll.output, /VM 8005 \(k8s-work-2\) as half made, but it is not removed[^]*it is running/);
     assert.deepEqual(generations(engine), before);
     await assertInvariants(engine);
   });
@@ -81,7 +81,7 @@ describe('the guards against data loss, on the real engine', function () {
     }
     const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
     assert.notEqual(up.code, 0, up.output);
-    assert.match(up.output, /another copy of every volume on k8s-work-1/);
+    assert.match(up.output, /Data would be lost, because the disks of k8s-work-1/);
     assert.deepEqual(generations(engine), before);
     assert.equal(await cordoned(engine, node), false);
     await assertInvariants(engine);
@@ -96,7 +96,7 @@ describe('the guards against data loss, on the real engine', function () {
     assert.notEqual(before?.name, node);
     const destroy = await engine.pulumi(['destroy', '--yes', '--skip-preview', '--exclude-protected'], TEARDOWN);
     assert.notEqual(destroy.code, 0, destroy.output);
-    assert.match(destroy.output, /last check stopped\. Expected: VM 8005 named k8s-work-2/);
+    assert.match(destroy.output, /did not pass the last check .* VM 8005 is another machine: .* not k8s-work-2/);
     assert.deepEqual(foreign(), before);
   });
 });

@@ -56,7 +56,7 @@ describe('a rollout on the real engine', () => {
     });
     const up = await engine.pulumi(['up', '--yes']);
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /expected only k8s-\S+, found also k8s-\S+/);
+    assert.match(up.output, /only one node, and this one has k8s-\S+ (and )?k8s-\S+/);
     assert.match(up.output, /prox-ops roll/);
     assert.deepEqual(generations(engine), before);
   });
@@ -65,7 +65,7 @@ describe('a rollout on the real engine', () => {
     const before = generations(engine);
     const up = await engine.pulumi(['up', '--yes', '--skip-preview'], runEnvironment({ planOnly: true }));
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /preflight stopped\. Expected: the rollout lease to be free/);
+    assert.match(up.output, /cannot begin\. The rollout lease is not free/);
     assert.deepEqual(generations(engine), before);
   });
 

@@ -122,7 +122,7 @@ describe('the RBAC roles of the driver', () => {
     for (const [verb, path] of refused)
       assert.throws(
         () => assertPermitted(verb, path),
-        new RegExp(`expected a request that .* allows.*${verb} ${path}`),
+        new RegExp(`The request ${verb} ${path} was not sent, because .* does not allow it`),
       );
   });
 });

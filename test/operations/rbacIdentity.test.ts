@@ -39,7 +39,7 @@ describe('the Kubernetes identity from the environment', () => {
   });
 
   it('cannot be in-cluster outside of a pod', () => {
-    assert.throws(() => identityFrom({ PROX_OPS_KUBECONFIG: 'in-cluster' }), /expected to run in a pod/);
+    assert.throws(() => identityFrom({ PROX_OPS_KUBECONFIG: 'in-cluster' }), /works only in a pod/);
   });
 
   it('reads the token of the pod again after it was renewed', async () => {
@@ -98,7 +98,7 @@ describe('the Kubernetes identity from the environment', () => {
       for (const name of ['c1', 'c2', 'c3']) world.kubernetes.remove(`/api/v1/nodes/${name}`);
       await expectStepError(
         leaveTurn('w1'),
-        /the cluster in PROX_OPS_KUBECONFIG to have a control plane at 10\.0\.0\.1/,
+        /PROX_OPS_KUBECONFIG points to another cluster: .* no control plane at 10\.0\.0\.1/,
       );
       assert.deepEqual(world.kubernetes.writes, []);
     });
@@ -106,7 +106,7 @@ describe('the Kubernetes identity from the environment', () => {
     it('and is refused before the first write if a node runs on another machine', async () => {
       const node = world.node('w1');
       world.kubernetes.put('/api/v1/nodes/w1', { ...node, status: { nodeInfo: { systemUUID: 'other' } } });
-      await expectStepError(leaveTurn('w1'), /node w1 on the machine .*Found: it runs on other/);
+      await expectStepError(leaveTurn('w1'), /its node w1 runs on the machine other, not on/);
       assert.deepEqual(world.kubernetes.writes, []);
     });
 

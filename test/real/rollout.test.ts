@@ -98,7 +98,10 @@ describe('a cluster of real Talos nodes', function () {
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'up');
       assert.equal(code, 3, output);
-      assert.match(output, /lab-work-1 failed with its new settings[^]*Talos logged:[^]*unknown flag: --max-pod/);
+      assert.match(
+        output,
+        /The settings of lab-work-1 could not be changed[^]*Talos logged:[^]*unknown flag: --max-pod/,
+      );
     });
 
     assert.deepEqual(replaced, []);
@@ -186,7 +189,7 @@ describe('a cluster of real Talos nodes', function () {
     const { replaced, requests } = await lab.watching(async () => {
       const { code, output } = await lab.command('run', 'prox-ops', 'roll', '--yes');
       assert.equal(code, 4, output);
-      assert.match(output, /Expected: the API server and the static pods of lab-ctrl/);
+      assert.match(output, /The API server and the static pods of lab-ctrl/);
     });
 
     assert.equal(replaced.length, 1);

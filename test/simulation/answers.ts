@@ -96,7 +96,7 @@ function ownCheck(when: 'before' | 'after'): Wait {
     },
     takes: 19.5,
     minutes: [19.5, 21],
-    cause: /rollout\.checks\.0 .* to pass within 1200 s.*default\/backup/s,
+    cause: /rollout\.checks\.0 .* did not pass within 1200 s.*default\/backup/s,
     exitCode: when === 'before' ? 2 : 4,
   };
 }
@@ -150,7 +150,7 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 4.8,
     minutes: [5, 7],
-    cause: /what w1 needs to boot.*name server 127\.251\.0\.53/s,
+    cause: /What w1 needs for its next boot.*name server 127\.251\.0\.53/s,
     exitCode: 3,
   },
   'the LINSTOR controller': {
@@ -161,7 +161,7 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 1.9,
     minutes: [2, 5],
-    cause: /an answer from the LINSTOR controller.*for 120 s/s,
+    cause: /the LINSTOR controller has not answered for 120 s/s,
     exitCode: 3,
   },
   'DRBD to release a replica': {
@@ -176,7 +176,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 1.9,
     minutes: [2, 4],
-    cause: /no replica of the drained node in use within 120 s.*pvc-db/s,
+    cause: /did not release its replicas within 120 s.*pvc-db/s,
     exitCode: 3,
   },
   'the other API servers': {
@@ -187,7 +187,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 0.45,
     minutes: [0.5, 2],
-    cause: /all other API servers to be ready within 30 s.*etcd is slow/s,
+    cause: /other API servers were not all ready within 30 s.*etcd is slow/s,
     exitCode: 3,
   },
   'a control plane to give up the VIP': {
@@ -222,11 +222,11 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 4.8,
     minutes: [5, 8],
-    cause: /etcd to be healthy without this node within 300 s.*c2 is not healthy \(NOSPACE\)/s,
+    cause: /etcd did not become healthy without this node within 300 s.*c2 is not healthy \(NOSPACE\)/s,
     exitCode: 3,
   },
-  'the HA manager to release a VM': membership('ha', 2, /the HA manager to release the VM within 120 s/),
-  'the end of a replication': membership('replication', 15, /delete the replicated disks on thor within 900 s/),
+  'the HA manager to release a VM': membership('ha', 2, /the HA manager has not released the VM after 120 s/),
+  'the end of a replication': membership('replication', 15, /deleted the replicated disks on thor after 900 s/),
   'Proxmox to stop a VM, so that its data disk is free': {
     request: KEPT,
     arrange: (world, work) => {
@@ -253,7 +253,7 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 1.9,
     minutes: [2, 3],
-    cause: /the data of w1 on scsi1 of VM 111.*within 120 s.*its data disk with the UUIDs disk-\d+; found none/s,
+    cause: /The data of w1 was not found on scsi1 of VM 111.*within 120 s.*missing: disk-\d+; present: none/s,
   },
   'Talos to mount a volume of the data disk': {
     request: KEPT,
@@ -265,7 +265,7 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 2.2,
     minutes: [2.3, 3],
-    cause: /the data of w1 .*within 120 s.*\/var\/mnt\/longhorn to be mounted/s,
+    cause: /The data of w1 .*within 120 s.*not mounted \/var\/mnt\/longhorn/s,
   },
   'Talos to mount a new volume': {
     request: W1,
@@ -292,15 +292,15 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 9.8,
     minutes: [10, 11],
-    cause: /storage pools with capacity on w1 within 600 s.*lvm-thick/s,
+    cause: /storage pools of w1 were not usable within 600 s.*lvm-thick/s,
   },
   'a reboot': slowBoot(
     { ...W1, method: 'reboot' },
-    { takes: 4.8, minutes: [5, 6], cause: /the machine to reboot within 300 s.*its Talos API/s },
+    { takes: 4.8, minutes: [5, 6], cause: /not back from its reboot within 300 s.*its Talos API/s },
   ),
   'the reboot of an upgrade': slowBoot(
     { ...W1, method: 'upgrade' },
-    { takes: 4.8, minutes: [5, 6], cause: /the machine to reboot within 300 s.*its Talos API/s },
+    { takes: 4.8, minutes: [5, 6], cause: /not back from its reboot within 300 s.*its Talos API/s },
   ),
   'the reboot of an installation whose answer was lost': {
     request: { ...W1, method: 'upgrade' },
@@ -317,7 +317,8 @@ export const ANSWERS: Record<string, Wait> = {
     {
       takes: 4.8,
       minutes: [15, 16],
-      cause: /failed with its new settings: its Talos API.*take back stopped.*get machineconfig w1: no answer/s,
+      cause:
+        /could not be changed\..*its Talos API.*could not get its previous settings back.*get machineconfig w1: no answer/s,
     },
   ),
   'a machine to shut down for a restart': slowShutdown({ ...W1, method: 'restart' }, 3, [3, 5]),
@@ -328,14 +329,14 @@ export const ANSWERS: Record<string, Wait> = {
     arrange: (world, work) => delaying(world, work, world.machines, 'start'),
     takes: 0.9,
     minutes: [1, 2],
-    cause: /VM 111 to be running within 60 s/,
+    cause: /VM 111 was not running within 60 s/,
   },
   'the Kubernetes API after a start of the cluster': {
     request: { ...W1, method: 'shutdown' },
     arrange: (world, work) => delaying(world, work, world.machines.controlPlanes, 'start'),
     takes: 4.5,
     minutes: [4.9, 6.5],
-    cause: /the Kubernetes API to answer within 300 s/,
+    cause: /The Kubernetes API did not answer within 300 s/,
   },
   'a machine to work with a configuration on trial': {
     request: { ...W1, method: 'apply' },
@@ -347,7 +348,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 0.8,
     minutes: [1, 3],
-    cause: /kubelet not healthy, also after 60 s \(rollout\.applyTimeout\)/,
+    cause: /within 60 s \(rollout\.applyTimeout\): .*kubelet not healthy/,
     exitCode: 3,
   },
   'an API server with a configuration on trial': {
@@ -358,7 +359,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 4.8,
     minutes: [5, 7],
-    cause: /failed with its new settings: .*API server.*connection refused/,
+    cause: /could not be changed\. .*API server.*connection refused/,
     exitCode: 3,
   },
   'the static pods of another Kubernetes': {
@@ -371,13 +372,13 @@ export const ANSWERS: Record<string, Wait> = {
     },
     takes: 4.7,
     minutes: [4.5, 6],
-    cause: /c1 to run Kubernetes v1\.34\.2 within 300 s.*kube-apiserver v1\.34\.2, not ready/s,
+    cause: /c1 did not run Kubernetes v1\.34\.2 within 300 s.*kube-apiserver runs v1\.34\.2 and is not ready/s,
   },
   'the kubelet of another Kubernetes': {
     request: { ...W1, method: 'kubernetes' },
     arrange: (world, work) => delaying(world, work, world.machines, 'register'),
     takes: 4.7,
     minutes: [4.9, 6],
-    cause: /w1 to be Ready with kubelet v1\.34\.2 within 300 s.*still v1\.34\.1/s,
+    cause: /w1 was not Ready with kubelet v1\.34\.2 within 300 s.*still reports v1\.34\.1/s,
   },
 };

@@ -86,7 +86,7 @@ describe('a drained host', () => {
 
   it('may have two workers, and no pod moves from one to the other', async () => {
     const site = await drained({ nodes: ['c2', 'w1', 'w4'], method: 'host' });
-    assert.match(site.story, /(drain: cordoned[^]*){3}pods to evict/);
+    assert.match(site.story, /(drain: cordoned[^]*){3}pods? to evict/);
     await site.expect(0, site.resume());
     site.assertHealthy();
   });
@@ -107,7 +107,7 @@ describe('a drained host', () => {
     const site = await drained();
     site.world.machines.of('w2')!.broken = 'kubelet';
     await site.expect(4, site.resume());
-    assert.match(site.message, /w2: join stopped.*run the same command again$/);
+    assert.match(site.message, /w2 could not join the cluster.*\n.*run the same command again$/);
     assert.equal(site.world.api.at('/api/v1/nodes/c2').spec.unschedulable, undefined);
     assert.notDeepEqual(site.world.linstor.heldSettings(), []);
     site.faults.end();
@@ -206,7 +206,7 @@ describe('the shutdown of the cluster', () => {
   it('fails if neither Talos nor Proxmox answers', async () => {
     const site = await Scenario.start(CLUSTER, silent('talos'), silent('proxmox'));
     await site.expect(4, site.shutdown());
-    assert.match(site.message, /c1: expected its machine to be off; found .*no answer/);
+    assert.match(site.message, /c1: Its machine may still run: .*no answer/);
   });
 
   it('stops the control planes in order although a worker hangs, whose power it cuts at the deadline', async () => {

@@ -13,7 +13,7 @@ describe('the advice after a failed drain', () => {
       const finished = site.events.find((event) => event.type === 'node.finished');
       assert.match(
         finished?.message ?? '',
-        /^w2: drain stopped\..*Next: fix the problem, then run the same command again$/,
+        /^w2 could not be drained\..*\nNext: fix the problem, then run the same command again$/,
       );
       assert.doesNotMatch(site.story, /prox-ops-error|prox-ops abort/);
     });

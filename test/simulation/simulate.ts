@@ -53,7 +53,7 @@ async function converge(site: SimulatedSite, ended: (run: Run) => Promise<string
       world.truth.violate(`the plan was ready and no fault followed, but the rollout ended with ${result}`);
     if (result === BLOCKED) site.clearRollbacks();
     if (result.includes('prox-ops unlock')) site.unlock();
-    if (site.message.includes('Next: npx prox-ops abort')) await ended(site.abort());
+    if (/Next: (run )?npx prox-ops abort/.test(site.message)) await ended(site.abort());
     if (attempt === ATTEMPTS) return world.truth.violate(`the cluster does not recover: ${wrong.join('; ')}`);
   }
 }

@@ -39,7 +39,7 @@ describe('simulated waits', () => {
         const [site, work] = await begin(wait, false);
         await site.expect(0, site.change());
         assert.ok(work.minutes >= work.takes, site.story);
-        assert.doesNotMatch(site.story, /stalled|timed out/);
+        assert.doesNotMatch(site.story, /is stuck|timed out/);
         if (wait.exitCode === 0) assert.doesNotMatch(withoutWaiting(site), wait.cause);
         site.assertHealthy();
       });

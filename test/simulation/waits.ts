@@ -103,7 +103,7 @@ export const WAITS: Record<string, Wait> = {
       };
     },
     minutes: [15, 17],
-    cause: /the node to be drained.*the budget of queue/s,
+    cause: /could not be drained.*the budget of queue/s,
     exitCode: 3,
   },
   'volumes to be detached': {
@@ -117,7 +117,7 @@ export const WAITS: Record<string, Wait> = {
         ];
       }),
     minutes: [5, 7],
-    cause: /all volumes to be detached.*nfs-0/s,
+    cause: /volumes were not detached.*nfs-0/s,
     exitCode: 3,
   },
   'an evacuation of LINSTOR': {
@@ -137,7 +137,7 @@ export const WAITS: Record<string, Wait> = {
       });
     },
     minutes: [14, 27],
-    cause: /no replica left on the node.*pvc-db/s,
+    cause: /The evacuation did not finish.*pvc-db/s,
     isStorage: true,
   },
   'the kubelet of a node on a slow line': {
@@ -150,7 +150,7 @@ export const WAITS: Record<string, Wait> = {
         isPulling() ? void clock.after(5_000, () => machines.register(vm, node)) : register(vm, node);
     },
     minutes: [4.5, 6],
-    cause: /its new kubelet to report, after 2 reboots/,
+    cause: /also after 2 reboots: its new kubelet has not reported/,
   },
   'the network plugin of a node on a slow line': {
     request: { nodes: ['w1'] },
@@ -164,7 +164,7 @@ export const WAITS: Record<string, Wait> = {
       showing(world, 'pods', (all) => all.map(show));
     },
     minutes: [5, 7],
-    cause: /the network plugins of w1 to run.*kube-system\/cni/s,
+    cause: /w1 gets no pods, because its network plugins did not start.*kube-system\/cni/s,
   },
   'Flux before the drain': {
     request: { nodes: ['w1'] },
@@ -178,7 +178,7 @@ export const WAITS: Record<string, Wait> = {
       );
     },
     minutes: [5, 7],
-    cause: /Flux to finish its work.*apps\/app-0/s,
+    cause: /Flux has not finished its work.*apps\/app-0/s,
     exitCode: 2,
   },
   'the API server of a node on a slow line': {
@@ -190,7 +190,7 @@ export const WAITS: Record<string, Wait> = {
       controlPlanes.serving = () => serving().filter((node) => node !== 'c1' || !isPulling());
     },
     minutes: [4.5, 6],
-    cause: /still waiting for its API server/,
+    cause: /were not ready within .*: its API server is not ready/,
   },
   'the pods of a node on a slow line': {
     request: { nodes: ['w1'] },
@@ -202,7 +202,7 @@ export const WAITS: Record<string, Wait> = {
       showing(world, 'pods', (all) => all.map((pod) => (isWaiting(pod) ? { ...pod, status } : pod)));
     },
     minutes: [5, 9],
-    cause: /all health checks to pass.*photos/s,
+    cause: /The cluster was still not healthy.*photos/s,
   },
   'a member of etcd to catch up': {
     request: { nodes: ['c1'] },
@@ -216,7 +216,7 @@ export const WAITS: Record<string, Wait> = {
       };
     },
     minutes: [4.5, 6],
-    cause: /its etcd member to catch up/,
+    cause: /its etcd member is catching up/,
   },
   'a learner of etcd to catch up': {
     request: { nodes: ['c1'] },
@@ -246,7 +246,7 @@ export const WAITS: Record<string, Wait> = {
         isPulling() ? void clock.after(5_000, () => linstor.satelliteUp(host)) : up(host);
     },
     minutes: [9.5, 11],
-    cause: /the LINSTOR satellite to be ONLINE within 600 s.*its satellite: OFFLINE/s,
+    cause: /The LINSTOR satellite was not ONLINE within 600 s.*its satellite is OFFLINE/s,
   },
   'the Longhorn manager of a node on a slow line': {
     request: { nodes: ['w1'], longhorn: true },
@@ -277,7 +277,7 @@ export const WAITS: Record<string, Wait> = {
       showing(world, 'pods', (all) => all.map((pod) => (isDown(pod) ? { ...pod, status } : pod)));
     },
     minutes: [5, 6],
-    cause: /what earlier nodes of this rollout served to be back within 300 s.*shop\/app-0/s,
+    cause: /What earlier nodes of this rollout served was not back within 300 s.*shop\/app-0/s,
     exitCode: 2,
   },
   'LINSTOR to settle': {
@@ -287,7 +287,7 @@ export const WAITS: Record<string, Wait> = {
       drbdSync(world, work, 'w2', () => newVm() !== undefined);
     },
     minutes: [10, 12],
-    cause: /LINSTOR to finish moving data.*pvc-db/s,
+    cause: /LINSTOR did not finish moving data.*pvc-db/s,
     isStorage: true,
   },
   'LINSTOR on a kept disk': {
@@ -297,7 +297,7 @@ export const WAITS: Record<string, Wait> = {
       drbdSync(world, work, 'w1', () => newVm() !== undefined);
     },
     minutes: [10, 12],
-    cause: /complete copies on w1.*no progress for 600 s.*pvc-db/s,
+    cause: /The copies on w1 are not complete.*no progress for 600 s.*pvc-db/s,
     isStorage: true,
   },
   'Longhorn on a kept disk': longhorn(true),

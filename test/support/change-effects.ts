@@ -32,7 +32,7 @@ const SHARED: [type: RegExp, name: string][] = [
 /** Errors of the program or the engine that the page explains. */
 const REFUSALS: [message: RegExp, why: string][] = [
   [/because it is protected/, 'the Talos secrets are protected'],
-  [/disks cannot shrink/, 'disks cannot shrink'],
+  [/cannot shrink/, 'disks cannot shrink'],
 ];
 
 /** @throws Error when the plan failed for a reason that the page does not explain. */

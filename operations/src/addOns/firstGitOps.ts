@@ -62,7 +62,8 @@ export async function prepareFirstGitOps(tool: GitOpsTool, contents: ClusterCont
 export async function awaitReadyNode(contents: ClusterContents, clock: Clock, timeout: number): Promise<void> {
   await until({
     ...{ clock, signal: new AbortController().signal, timeout: timeout * 1000, every: 5000 },
-    look: async () => ((await contents.nodes()).some(isReady) ? { done: undefined } : { waiting: 'a Ready node' }),
+    look: async () =>
+      (await contents.nodes()).some(isReady) ? { done: undefined } : { waiting: 'no node is Ready yet' },
     onTimeout: () => undefined,
   });
 }

@@ -37,7 +37,7 @@ function inCluster(env: Environment, folder: string): string {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
   if (!host || !port)
     throw new Error(
-      `${IDENTITY_VARIABLE}=${IN_CLUSTER}: expected to run in a pod, found no KUBERNETES_SERVICE_HOST and _PORT`,
+      `${IDENTITY_VARIABLE}=${IN_CLUSTER} works only in a pod. Here, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set.`,
     );
   const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
   const tokenFile = { name: 'tokenFile', config: { tokenFile: join(folder, 'token') } };

@@ -188,7 +188,9 @@ export function permissionFor(verb: Verb, path: string): Permission | undefined 
 /** @throws Error if the table does not allow the request. The API server would refuse it with the driver's role. */
 export function assertPermitted(verb: Verb, path: string): void {
   if (permissionFor(verb, path)) return;
-  throw new Error(`expected a request that operations/src/clients/permissions.ts allows, found: ${verb} ${path}`);
+  throw new Error(
+    `The request ${verb} ${path} was not sent, because operations/src/clients/permissions.ts does not allow it.`,
+  );
 }
 
 function ofCollections({ subresource }: Permission, verb: Verb): boolean {

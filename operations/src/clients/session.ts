@@ -79,7 +79,7 @@ export function linstorTransport(kubernetes: Kubernetes, access: LinstorAccess):
 /** Some steps run without a kubeconfig in their inputs. Then the first control plane that answers creates one. */
 function kubeconfigFromTalos(talos: Talos, controlPlanes: string[]): Promise<string> {
   const ask = (address: string) => talos.kubeconfig(address);
-  return firstAnswer(controlPlanes, ask, 'expected a kubeconfig from one of the control planes, found: ');
+  return firstAnswer(controlPlanes, ask, 'No control plane gave a kubeconfig: ');
 }
 
 /** The answer of the first control plane that gives one. @throws Error with the errors of all after `expected`. */

@@ -348,8 +348,7 @@ function describeCall(args: string[]): string {
 
 /** If a node fails, talosctl may only print a warning and exit with 0. So an empty result is an error. */
 function answered<T>(found: T | undefined, address: string, what: string): T {
-  if (found === undefined)
-    throw new output.UnexpectedOutput(`expected the ${what} of ${address} from talosctl, found none`);
+  if (found === undefined) throw new output.UnexpectedOutput(`talosctl printed no ${what} of ${address}`);
   return found;
 }
 

@@ -1,4 +1,5 @@
 import { serialOf } from './diskSlots.js';
+import { named } from '../runtime/words.js';
 
 /** Parsers for the output of talosctl. For etcd, it has no JSON output, only tables. */
 
@@ -101,7 +102,7 @@ export function parseObjects<T>(text: string): T[] {
     try {
       return JSON.parse(part) as T;
     } catch {
-      throw new UnexpectedOutput(`expected JSON objects from talosctl, found ${JSON.stringify(part.slice(0, 80))}`);
+      throw new UnexpectedOutput(`talosctl printed text that is not JSON: ${JSON.stringify(part.slice(0, 80))}`);
     }
   });
 }
@@ -229,7 +230,7 @@ export function parseClock(text: string): ClockReading | undefined {
   if (!row) return undefined;
   const [machine, reference] = [row['NODE-TIME'], row['NTP-SERVER-TIME']].map(goTime);
   if (machine === undefined || reference === undefined)
-    throw new UnexpectedOutput(`expected two times from talosctl, found ${JSON.stringify(row)}`);
+    throw new UnexpectedOutput(`talosctl printed times that cannot be read: ${JSON.stringify(row)}`);
   return { server: row['NTP-SERVER'] ?? '', machine, reference };
 }
 
@@ -296,9 +297,7 @@ function parseTable(text: string, expected: string[]): Record<string, string>[] 
   const headings = [...header.matchAll(/\S+(?: \S+)*/g)].map((match) => ({ name: match[0], at: match.index }));
   const missing = expected.filter((name) => !headings.some((heading) => heading.name === name));
   if (missing.length > 0) {
-    throw new UnexpectedOutput(
-      `expected talosctl to print the columns ${missing.join(', ')}, found ${JSON.stringify(header)}`,
-    );
+    throw new UnexpectedOutput(`talosctl printed a table without ${named(missing)}: ${JSON.stringify(header)}`);
   }
   return lines.map((line) =>
     Object.fromEntries(headings.map(({ name, at }, index) => [name, line.slice(at, headings[index + 1]?.at).trim()])),

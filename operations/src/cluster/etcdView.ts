@@ -2,6 +2,7 @@ import type { Talos } from '../clients/talos.js';
 import type { EtcdMember, EtcdStatus } from '../clients/talosOutput.js';
 import type { NodeTarget } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { counted, ended, named } from '../runtime/words.js';
 
 /** The state of etcd, as its running members report it. */
 export interface EtcdView {
@@ -37,11 +38,10 @@ export async function readEtcd(talos: Talos, controlPlanes: string[]): Promise<E
 
 function agreed(lists: EtcdMember[][], troubles: string[]): EtcdMember[] {
   const [first] = lists;
-  if (!first)
-    throw new PreconditionFailed(
-      'the etcd member list from a control plane',
-      troubles.join('; ') || 'the stack has no control planes',
-    );
+  if (!first) {
+    const found = troubles.join('; ') || 'the stack has no control planes';
+    throw new PreconditionFailed({ message: `No control plane lists the members of etcd: ${ended(found)}`, found });
+  }
   const ids = (members: EtcdMember[]): string =>
     members
       .map(({ id }) => id)
@@ -49,7 +49,9 @@ function agreed(lists: EtcdMember[][], troubles: string[]): EtcdMember[] {
       .join(', ');
   const other = lists.find((list) => ids(list) !== ids(first));
   if (other)
-    throw new PreconditionFailed('the same etcd members on every control plane', `${ids(first)} and ${ids(other)}`);
+    throw new PreconditionFailed({
+      message: `The control planes list different etcd members: one has ${ids(first)}, and another ${ids(other)}.`,
+    });
   return first;
 }
 
@@ -71,19 +73,20 @@ export function memberOf(
   view: EtcdView,
   node: Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>,
 ): EtcdMember | undefined {
-  const named = view.members.filter(({ hostname }) => hostname === node.name);
+  const byName = view.members.filter(({ hostname }) => hostname === node.name);
   const placed = membersAt(view, node.address, node.etcdAddresses);
   // A member that was added and never started has no name yet.
   const sure = placed.find((member) => member.hostname === node.name || member.hostname === '');
-  if (sure && named.every((member) => member === sure)) return sure;
-  if (named.length === 0 && placed.length === 0) return undefined;
-  const found = [...new Set([...named, ...placed])].map(
+  if (sure && byName.every((member) => member === sure)) return sure;
+  if (byName.length === 0 && placed.length === 0) return undefined;
+  const found = [...new Set([...byName, ...placed])].map(
     (member) => `${member.hostname || 'unnamed'} at ${member.peerUrls.join(',')}`,
   );
-  throw new PreconditionFailed(
-    `one etcd member with the name ${node.name} and the address ${node.address}`,
-    found.join('; '),
-  );
+  throw new PreconditionFailed({
+    message: `It is not clear which etcd member is that of ${node.name} at ${node.address}, because etcd lists ${named(found)}.`,
+    expected: `one etcd member with the name ${node.name} and the address ${node.address}`,
+    found: found.join('; '),
+  });
 }
 
 /** The member with that address, whatever its name. */
@@ -116,8 +119,15 @@ export function assertQuorumWithout(view: EtcdView, member: EtcdMember | undefin
   const healthy = rest.filter((other) => isHealthy(view, other));
   const needed = Math.floor(rest.length / 2) + 1;
   if (rest.length > 0 && healthy.length >= needed) return;
-  const found = `${healthy.length} of ${rest.length} healthy${view.troubles.length > 0 ? ` (${view.troubles.join('; ')})` : ''}`;
-  throw new PreconditionFailed(`at least ${needed} healthy etcd voters without this node`, found);
+  const troubles = view.troubles.length > 0 ? ` (${view.troubles.join('; ')})` : '';
+  throw new PreconditionFailed({
+    message:
+      rest.length === 0
+        ? 'etcd would stop without this node, because it has no other voter.'
+        : `etcd would lose its quorum without this node. It needs ${counted(needed, 'healthy voter')} among the others, and has ${healthy.length} of ${rest.length}${troubles}.`,
+    expected: `at least ${needed} healthy etcd voters without this node`,
+    found: `${healthy.length} of ${rest.length} healthy${troubles}`,
+  });
 }
 
 /** Whether etcd, and with it the Kubernetes API, stops while this member is away. */

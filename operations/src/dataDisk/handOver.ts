@@ -1,5 +1,5 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { type Mismatch, PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
   attachedVolume,
@@ -13,6 +13,7 @@ import {
   otherUser,
   ownerOf,
   restoreHolder,
+  sharedDiskText,
   volumeAfterMove,
   type Api,
   type DiskUser,
@@ -27,6 +28,7 @@ import {
   readStatus,
   readVolumes,
 } from '../clients/proxmox/reads.js';
+import { counted, named } from '../runtime/words.js';
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;
@@ -96,7 +98,13 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
     const owner = rows.find(({ vmid }) => vmid !== vmId && vmid === ownerOf(attached));
     if (owner && attached !== undefined) throw await withoutHolder(api, user, attached, owner);
     const next = restoreHolder(user, attached);
-    throw wouldBeLost(user, attached, `VM ${holderName(user)}, which owns it`, 'no such VM', next);
+    const message = `the VM ${holderName(user)} that keeps it does not exist`;
+    throw wouldBeLost(
+      user,
+      attached,
+      { message, expected: `VM ${holderName(user)}, which owns it`, found: 'no such VM' },
+      next,
+    );
   }
   const held = await heldVolume(api, holder);
   const isOwn = attached !== undefined && ownerOf(attached) === vmId;
@@ -105,11 +113,12 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
     const { vmid, node } = holder;
     const remove = `on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`;
     const next = `save what you need of the old disk ${held}, then delete it ${remove}`;
-    throw wouldBeLost(user, attached, `VM ${vmid} without another disk`, held, next);
+    const message = `VM ${vmid}, which should keep it, already has the disk ${held}`;
+    throw wouldBeLost(user, attached, { message, expected: `VM ${vmid} without another disk`, found: held }, next);
   }
   if (volume === undefined || (!isOwn && held !== volume)) {
     const next = held === undefined ? restoreHolder(user, attached, holder) : undefined;
-    throw wouldBeLost(user, attached, `it as unused0 of VM ${holder.vmid}`, held ?? 'no disk', next);
+    throw wouldBeLost(user, attached, notHeld(holder, held), next);
   }
   await refuseSharedDisk(api, rows, user, attached ?? volume);
   await refuseSnapshots(api, user, attached ?? volume);
@@ -122,11 +131,12 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
 export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskUser, volume: string): Promise<void> {
   const other = await otherUser(api, rows, user, volume);
   if (!other) return;
-  throw new PreconditionFailed(
-    `no other VM to use the data disk of ${user.node} (${volume}), because two running VMs destroy its file system`,
-    `VM ${other.row.vmid} on ${other.row.node}`,
-    { fix: other.detach },
-  );
+  throw new PreconditionFailed({
+    message: sharedDiskText(user.node, volume, other.row),
+    expected: `no other VM to use the data disk of ${user.node} (${volume}), because two running VMs destroy its file system`,
+    found: `VM ${other.row.vmid} on ${other.row.node}`,
+    remedy: { fix: other.detach },
+  });
 }
 
 /**
@@ -181,7 +191,7 @@ async function moveToHolder(api: Api, user: DiskUser, { holder, volume }: HandOv
   await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
   const moved = await heldVolume(api, holder);
   if (moved === volume) return;
-  throw wouldBeLost(user, volume, `it as unused0 of VM ${holder.vmid}`, moved ?? 'no disk');
+  throw wouldBeLost(user, volume, notHeld(holder, moved));
 }
 
 /** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
@@ -197,11 +207,13 @@ function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
   const fix =
     `list those on scsi1, scsi2 ... in nodes.${node}.hardware.dataDisk. Or move their data away and detach them in Proxmox. ` +
     'Then remove the unused disks there, or give them to another VM (Disk Action, Reassign Owner)';
-  throw new PreconditionFailed(
-    `no other disks of VM ${vmId} than the system disk and the data disk of ${node}, because its next VM does not get them`,
-    others.map(({ key, volume }) => `${key} (${volume})`).join(', '),
-    { fix },
-  );
+  const disks = others.map(({ key, volume }) => `${key} (${volume})`);
+  throw new PreconditionFailed({
+    message: `${node} would lose ${named(disks)}, because its next VM gets only a system disk and the data disks of the stack file.`,
+    expected: `no other disks of VM ${vmId} than the system disk and the data disk of ${node}, because its next VM does not get them`,
+    found: disks.join(', '),
+    remedy: { fix },
+  });
 }
 
 /** The storage checks count all data outside of the system disk as kept. That is wrong for a disk that the next VM lacks. */
@@ -215,11 +227,13 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
   );
   if (dropped.length === 0) return;
   const detach = `qm set ${vmId} --delete ${dropped.join(',')}`;
-  throw new PreconditionFailed(
-    `the next VM of ${node} to get all data disks that VM ${vmId} uses`,
-    `${dropped.map((key) => `${key} (${fileIn(config[key])})`).join(', ')}, which the stack file does not have`,
-    { fix: `list it in dataDisk again. Or move its data away, and detach it on ${host}: ${detach}` },
-  );
+  const disks = dropped.map((key) => `${key} (${fileIn(config[key])})`);
+  throw new PreconditionFailed({
+    message: `The next VM of ${node} would lack ${named(disks)}, which VM ${vmId} uses and the stack file does not have.`,
+    expected: `the next VM of ${node} to get all data disks that VM ${vmId} uses`,
+    found: `${disks.join(', ')}, which the stack file does not have`,
+    remedy: { fix: `list it in dataDisk again. Or move its data away, and detach it on ${host}: ${detach}` },
+  });
 }
 
 /**
@@ -230,11 +244,15 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
   const config = await readConfig(api, { host, vmId });
   const found = Object.keys(config).filter((key) => key.startsWith('unused') && ownerOf(fileIn(config[key])) === vmId);
   if (found.length === 0) return;
-  throw new PreconditionFailed(
-    `no detached disk of VM ${vmId}, because Proxmox deletes it with the VM`,
-    found.map((key) => `${key} (${fileIn(config[key])})`).join(', '),
-    { fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it' },
-  );
+  const disks = found.map((key) => `${key} (${fileIn(config[key])})`);
+  throw new PreconditionFailed({
+    message: `Proxmox would delete ${counted(disks.length, 'detached disk')} with VM ${vmId}: ${named(disks)}.`,
+    expected: `no detached disk of VM ${vmId}, because Proxmox deletes it with the VM`,
+    found: disks.join(', '),
+    remedy: {
+      fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it',
+    },
+  });
 }
 
 /** The system disk has the lowest one. */
@@ -251,7 +269,16 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
   const { host, vmId } = user;
   const { vmid, node } = owner;
   const failed = (found: string, next?: string): PreconditionFailed =>
-    wouldBeLost(user, volume, `VM ${holderName(user)} on ${host}, which owns it`, `VM ${vmid} on ${found}`, next);
+    wouldBeLost(
+      user,
+      volume,
+      {
+        message: `it belongs to VM ${vmid} on ${found}, and not to the VM ${holderName(user)} on ${host} that should keep it`,
+        expected: `VM ${holderName(user)} on ${host}, which owns it`,
+        found: `VM ${vmid} on ${found}`,
+      },
+      next,
+    );
   const { name } = await readConfig(api, owner);
   if (name !== holderName(user)) return failed(node);
   if (node === host)
@@ -283,11 +310,12 @@ export async function shutDown(api: Api, user: DiskUser): Promise<void> {
 export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, volume: string): Promise<void> {
   const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return;
-  throw new PreconditionFailed(
-    `no snapshot of VM ${vmId} that includes the data disk of ${node} (${volume})`,
-    names.join(', '),
-    { fix: `delete them on ${host}: ${names.map((name) => `qm delsnapshot ${vmId} ${name}`).join('; ')}` },
-  );
+  throw new PreconditionFailed({
+    message: `VM ${vmId} has ${counted(names.length, 'snapshot')} of the data disk of ${node} (${volume}), which no VM could delete afterwards: ${named(names)}.`,
+    expected: `no snapshot of VM ${vmId} that includes the data disk of ${node} (${volume})`,
+    found: names.join(', '),
+    remedy: { fix: `delete them on ${host}: ${names.map((name) => `qm delsnapshot ${vmId} ${name}`).join('; ')}` },
+  });
 }
 
 /**
@@ -312,13 +340,13 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
   if (slot > 1 && !holder && attached === undefined && !isOff) return;
   const held = holder && (await heldVolume(api, holder));
   if (held === undefined || (attached !== held && (attached !== undefined || !isOff)))
-    throw new PreconditionFailed(
-      `the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}) as ${key} of VM ${vmId}`,
-      attached ?? 'no disk',
-      held === undefined
-        ? { fix: restoreHolder(user, attached, holder) }
-        : { fix: `shut VM ${vmId} down and detach its ${key}`, which: 'attaches the right disk' },
-    );
+    throw new PreconditionFailed({
+      message: `VM ${vmId} has ${attached ?? 'no disk'} as ${key}, instead of the data disk of ${node} (${held ?? `that of VM ${holderName(user)}`}).`,
+      remedy:
+        held === undefined
+          ? { fix: restoreHolder(user, attached, holder) }
+          : { fix: `shut VM ${vmId} down and detach its ${key}`, which: 'attaches the right disk' },
+    });
   if (attached !== undefined) return;
   // Proxmox backed it up while the VM owned it.
   const drive = new URLSearchParams({ [key]: driveOf(held, slot, true) });
@@ -330,13 +358,23 @@ export function driveOf(volume: string, slot: number | undefined, backup: boolea
   return `${volume},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
 }
 
+function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): Required<Mismatch> {
+  const message = `VM ${vmid}, which should keep it as unused0, has ${found}`;
+  return { message, expected: `it as unused0 of VM ${vmid}`, found };
+}
+
+/** @param message follows "because". */
 function wouldBeLost(
   { node }: DiskUser,
   disk: string | undefined,
-  expected: string,
-  found: string,
+  { message, expected, found }: Required<Mismatch>,
   fix = 'correct this in Proxmox',
 ): PreconditionFailed {
-  const what = `the data disk of ${node} (${disk ?? 'not attached'})`;
-  return new PreconditionFailed(`${what} to outlive its VM: ${expected}`, found, { fix });
+  const what = `data disk of ${node} (${disk ?? 'not attached'})`;
+  return new PreconditionFailed({
+    message: `The ${what} could be lost with its VM, because ${message}.`,
+    expected: `the ${what} to outlive its VM: ${expected}`,
+    found,
+    remedy: { fix },
+  });
 }

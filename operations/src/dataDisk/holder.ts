@@ -71,18 +71,19 @@ export async function provideDataDisk(api: Api, order: DataDiskOrder, isReplaced
 
 /** The stack file of another cluster may have the same names, or a person attached the disk to another VM. */
 async function refuseOtherUser(api: Api, rows: ProxmoxRow[], order: DataDiskOrder, holder: ProxmoxRow): Promise<void> {
-  const { cluster, node, vmId } = order;
+  const { cluster, node } = order;
   const volume = await heldVolume(api, holder);
   const other = volume === undefined ? undefined : await otherUser(api, rows, order, volume);
   if (!other) return;
   const { vmid, tags } = other.row;
   const next = tagsIn(tags).includes(cluster)
-    ? `give this cluster another cluster.name; or delete VM ${vmid}, if it is an earlier VM of this node`
+    ? `give this cluster another cluster.name. Or delete VM ${vmid}, if it is an earlier VM of this node`
     : other.detach;
-  throw new Error(
-    `the data disk of ${node} (${volume}): expected VM ${vmId} or none to use it, found VM ${vmid} on ${other.row.node}. ` +
-      `Nothing was changed. Next: ${next}`,
-  );
+  throw new Error(`${sharedDiskText(node, volume ?? '', other.row)} Nothing was changed.\nNext: ${next}`);
+}
+
+export function sharedDiskText(node: string, volume: string, other: ProxmoxRow): string {
+  return `VM ${other.vmid} on ${other.node} also uses the data disk of ${node} (${volume}), and two running VMs would destroy its file system.`;
 }
 
 /** Slots of a VM's configuration whose disks the VM can write to. */
@@ -118,8 +119,8 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
   if (owner === undefined || isCsiVolume(volume, order.vmId) || rows.some(({ vmid }) => vmid === owner))
     return undefined;
   throw new Error(
-    `VM ${owner} (${holderName(order)}): expected the owner of the data disk of ${order.node} (${volume}), found no such VM. ` +
-      `Nothing was changed. Next: ${restoreHolder(order, volume)}; then run the same command again`,
+    `VM ${owner} (${holderName(order)}), which kept the data disk of ${order.node} (${volume}), no longer exists. ` +
+      `Nothing was changed.\nNext: ${restoreHolder(order, volume)}\nThen run the same command again.`,
   );
 }
 
@@ -249,12 +250,12 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
     if (!left) return id;
     if (id === holderId(vmId, order.slot))
       throw new Error(
-        `VM ${id} (${holderName(order)}): expected the owner of ${left.volid}, found no such VM. The disk may have the data of ` +
-          `${node}. Nothing was changed. Next: ${restoreHolder(order, left.volid)}; or delete the disk, if you do not need its data. Then run the same ` +
-          'command again',
+        `The disk ${left.volid} may have the data of ${node}, but its VM ${id} (${holderName(order)}) no longer exists. ` +
+          `Nothing was changed.\nNext: ${restoreHolder(order, left.volid)}\n` +
+          'Or delete the disk, if you do not need its data. Then run the same command again.',
       );
   }
-  throw new Error(`Proxmox: expected a free VM id above ${FIRST_ID} for a data disk, found none`);
+  throw new Error(`No data disk can be created, because Proxmox has no free VM id above ${FIRST_ID}.`);
 }
 
 /** Detaches the disk from the holder, so that a start by accident cannot write to it, and protects the holder. */
@@ -267,8 +268,9 @@ async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promi
   const volume = await heldVolume(api, holder);
   if (volume !== undefined) return volume;
   throw new Error(
-    `VM ${holder.vmid} (${holderName(order)}) on ${holder.node}: expected the data disk of ${order.node}, found none. ` +
-      `Nothing was changed. Next: ${restoreHolder(order, undefined, holder)}, which finds the disk if it still exists. If not, delete the VM to start with an empty disk`,
+    `The data disk of ${order.node} is missing: VM ${holder.vmid} (${holderName(order)}) on ${holder.node} should keep it, but ` +
+      `has no disk. Nothing was changed.\nNext: ${restoreHolder(order, undefined, holder)}\n` +
+      'That finds the disk if it still exists. If it does not, delete that VM to start with an empty disk.',
   );
 }
 
@@ -277,11 +279,12 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
   const config = await readConfig(api, holder);
   const volume = fileIn(config['unused0'] ?? config['scsi0']);
   if (!/vm-\d+-pvc-/.test(volume ?? '')) return volume;
-  throw new PreconditionFailed(
-    `a data disk in VM ${holder.vmid}`,
-    `${volume}, a volume of Proxmox CSI. Do not delete this VM: Proxmox would delete all such volumes with it`,
-    { fix: `on ${holder.node}: qm set ${holder.vmid} --delete tags`, next: 'retry' },
-  );
+  throw new PreconditionFailed({
+    message: `VM ${holder.vmid} has ${volume}, a volume of Proxmox CSI, instead of a data disk. Do not delete this VM: Proxmox would delete all such volumes with it.`,
+    expected: `a data disk in VM ${holder.vmid}`,
+    found: `${volume}, a volume of Proxmox CSI. Do not delete this VM: Proxmox would delete all such volumes with it`,
+    remedy: { fix: `on ${holder.node}: qm set ${holder.vmid} --delete tags`, next: 'retry' },
+  });
 }
 
 /** The volume in the data disk's slot of a node's VM. */

@@ -15,15 +15,14 @@ export async function refuseOwnedDisk(api: Api, user: DiskUser, isWanted: boolea
   const { node, vmId, host } = user;
   const volume = await attachedVolume(api, { host, vmId }, user);
   if (ownerOf(volume) !== vmId) return;
-  const expected = `the data disk of ${node} (${volume}) to outlive its VM`;
-  const found = `VM ${vmId} owns it, so Proxmox would delete it`;
-  const roll = `${proxOps(`roll --replace ${node}`)}, which gives the disk to ${holderName(user)} first`;
-  if (isWanted) throw (await handOverProblem(api, user)) ?? new PreconditionFailed(expected, found, roll);
+  const lost = `Proxmox would delete the data disk of ${node} (${volume}) with its VM, because VM ${vmId} owns it`;
+  const roll = `give the disk to ${holderName(user)} first: ${proxOps(`roll --replace ${node}`)}`;
+  if (isWanted)
+    throw (await handOverProblem(api, user)) ?? new PreconditionFailed({ message: `${lost}.`, remedy: roll });
   const holder = await findHolder(api, await machines(api), user);
   if (!holder || (await heldVolume(api, holder)) !== undefined) return;
-  throw new PreconditionFailed(
-    expected,
-    `${found}, although VM ${holder.vmid} (${holderName(user)}) was created to keep it`,
-    { fix: `${roll}. If the node no longer needs this disk: delete the empty VM ${holder.vmid} in Proxmox` },
-  );
+  throw new PreconditionFailed({
+    message: `${lost}, although VM ${holder.vmid} (${holderName(user)}) was created to keep it.`,
+    remedy: { fix: `${roll}\nIf the node no longer needs this disk, delete the empty VM ${holder.vmid} in Proxmox.` },
+  });
 }

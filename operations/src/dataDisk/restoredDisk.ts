@@ -55,25 +55,29 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
   const [source, vm] = [from, vmId].map((id) => rows.find(({ vmid }) => vmid === id));
   const again = `restore the backup of VM ${vmId} in Proxmox, on ${host}`;
   if (source?.node !== host)
-    throw new PreconditionFailed(`VM ${from} on ${host}`, source ? `it on ${source.node}` : 'no such VM', again);
+    throw new PreconditionFailed({
+      message: source ? `VM ${from} is on ${source.node}, not on ${host}.` : `VM ${from} does not exist.`,
+      remedy: again,
+    });
   for (const row of vm ? [source, vm] : [source]) {
     const { name, tags, lock } = await readConfig(api, row);
     const isOfOtherCluster = tagsIn(tags).includes('prox-ops') && !tagsIn(tags).includes(cluster);
     if (lock !== undefined)
-      throw new PreconditionFailed(`VM ${row.vmid} without a lock`, lock, 'wait until its task ends');
+      throw new PreconditionFailed({
+        message: `VM ${row.vmid} is locked (${lock}).`,
+        remedy: 'wait until its task ends',
+      });
     if (name !== vmName || isOfOtherCluster)
-      throw new PreconditionFailed(
-        `VM ${row.vmid} to be ${vmName} of ${cluster}`,
-        `${name} (tags: ${tags ?? 'none'})`,
-        again,
-      );
+      throw new PreconditionFailed({
+        message: `VM ${row.vmid} is not ${vmName} of ${cluster}, but ${name} (tags: ${tags ?? 'none'}).`,
+        remedy: again,
+      });
     const status = await readStatus(api, row);
     if (status !== 'stopped')
-      throw new PreconditionFailed(
-        `VM ${row.vmid} to be off`,
-        `it ${status}`,
-        `on ${row.node}: qm shutdown ${row.vmid}`,
-      );
+      throw new PreconditionFailed({
+        message: `VM ${row.vmid} must be off, but it is ${status}.`,
+        remedy: `on ${row.node}: qm shutdown ${row.vmid}`,
+      });
   }
   const config = await readConfig(api, source);
   // Each restore gets a new generation id.
@@ -82,20 +86,18 @@ export async function checkRestoredDisk(api: Api, disk: RestoredDisk): Promise<F
   const held = holder && (await heldVolume(api, holder));
   if (restored === undefined || ownerOf(restored) !== from) {
     if (held !== undefined && tagsIn(holder?.tags).includes(found.mark)) return { ...found, restored: undefined };
-    throw new PreconditionFailed(
-      `a restored disk as ${keyOf(disk)} of VM ${from}`,
-      restored ?? 'none',
-      'use a backup that includes the data disk: one made with proxmox.backupDataDisks',
-    );
+    throw new PreconditionFailed({
+      message: `VM ${from} has no restored disk as ${keyOf(disk)}${restored === undefined ? '' : `, but ${restored}`}.`,
+      remedy: 'use a backup that includes the data disk: one made with proxmox.backupDataDisks',
+    });
   }
   const renamed = volumeAfterMove(restored, holder?.vmid ?? holderId(vmId, disk.slot));
   const wanted = known ?? held ?? renamed;
   if (renamed !== wanted)
-    throw new PreconditionFailed(
-      `a disk that can become ${wanted}, the data disk of ${node}`,
-      restored,
-      `move ${keyOf(disk)} of VM ${from} to the same storage and format (Disk Action, Move Storage)`,
-    );
+    throw new PreconditionFailed({
+      message: `${restored} cannot become ${wanted}, the data disk of ${node}.`,
+      remedy: `move ${keyOf(disk)} of VM ${from} to the same storage and format (Disk Action, Move Storage)`,
+    });
   await refuseSharedDisk(api, rows, disk, wanted);
   if (vm) await refuseSnapshots(api, { ...disk, host: vm.node }, wanted);
   return { ...found, restored };
@@ -118,11 +120,10 @@ export async function giveDiskBack(api: Api, disk: RestoredDisk): Promise<string
   }
   const volume = await heldVolume(api, holder);
   if (volume === undefined || volume !== (disk.known ?? volume))
-    throw new PreconditionFailed(
-      `${disk.known ?? 'a disk'} as unused0 of VM ${holder.vmid}`,
-      volume ?? 'none',
-      `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
-    );
+    throw new PreconditionFailed({
+      message: `VM ${holder.vmid} should now have ${disk.known ?? 'a disk'} as unused0, but has ${volume ?? 'none'}.`,
+      remedy: `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
+    });
   if (vm && fileIn((await readConfig(api, vm))[keyOf(disk)]) !== volume)
     await set(vm, { [keyOf(disk)]: driveOf(volume, disk.slot, disk.backup) });
   return volume;

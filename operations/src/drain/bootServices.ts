@@ -35,7 +35,8 @@ export async function refuseUnbootable(step: Step): Promise<void> {
   const needs = (await servedByCluster(step)).map(({ need }) => need);
   if (needs.length === 0) return;
   const { kubernetes } = await takeSnapshot(session, settings, inputs.access.controlPlanes, ctx.clock.now());
-  if ('trouble' in kubernetes) throw new PreconditionFailed('an answer from the Kubernetes API', kubernetes.trouble);
+  if ('trouble' in kubernetes)
+    throw new PreconditionFailed({ message: `The Kubernetes API did not answer (${kubernetes.trouble}).` });
   const state = kubernetes.value;
   const [scene, away] = [new Scene(state), awayWith(step)];
   const drains = away.map((name) => drainOf(name, scene, settings, state.controllers, away));
@@ -64,7 +65,7 @@ export async function waitForBootServices(step: Step): Promise<void> {
     timeout: settings.drainTimeout,
     every: LOOK_EVERY,
     look,
-    expected: `what ${node.name} needs to boot to run without it`,
+    failure: `What ${node.name} needs for its next boot did not run on another node`,
     setting: 'rollout.drainTimeout',
     remedy: () => listed(missing.map((need) => bootRemedy(node.name, need))),
   });

@@ -14,6 +14,7 @@ import { declareIfOff } from './outOfService.js';
 import { isSilent, STOP_ITS_VM, stopItsMachine } from '../cluster/silentNodes.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { fenced } from '../lease/rolloutLease.js';
+import { counted, ended } from '../runtime/words.js';
 
 const PODS = '/api/v1/pods';
 const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
@@ -29,13 +30,14 @@ const POWER_CHECK_EVERY = 15_000;
  */
 export async function drainNode(step: Step): Promise<void> {
   const node = await readNode(step);
-  if (!node) return step.report('the Kubernetes node does not exist: nothing to drain');
+  if (!node) return step.report('the Kubernetes node does not exist, so there is nothing to drain');
   await cordon(step, node);
   const { evict, leave, refused } = sortPods(await podsOf(step), step.settings);
   // Checked before the first eviction: do not start a drain that cannot finish.
   const fix = 'fix these pods or change the setting';
-  if (refused.length > 0) throw new PreconditionFailed('only pods that may be evicted', listed(refused), { fix });
-  step.report(`${evict.length} pods to evict, ${leave.length} stay on the node`);
+  const message = `${counted(refused.length, 'pod')} must not be evicted: ${ended(listed(refused))}`;
+  if (refused.length > 0) throw new PreconditionFailed({ message, remedy: { fix } });
+  step.report(`${counted(evict.length, 'pod')} to evict, ${counted(leave.length, 'stays', 'stay')} on the node`);
   await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);
   await waitForBootServices(step);
@@ -54,11 +56,11 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       // No retry helps if a pod now uses the last copy of its volume from another node.
       if (keepsDataDisk(step)) await waitUntilDispensable(step, false);
       if (attempt < drainAttempts) continue;
-      throw new PreconditionFailed(
-        `the node to be drained within ${drainAttempts} attempts of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout)`,
-        error.waiting,
-        (await isKubeletSilent(step)) ? (step.node.metal ? stopItsMachine(step.node.name) : STOP_ITS_VM) : order.wayOut,
-      );
+      const stop = step.node.metal ? stopItsMachine(step.node.name) : STOP_ITS_VM;
+      throw new PreconditionFailed({
+        message: `Its pods did not leave within ${counted(drainAttempts, 'attempt')} of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout). ${ended(error.waiting)}`,
+        remedy: (await isKubeletSilent(step)) ? stop : order.wayOut,
+      });
     }
   }
 }
@@ -100,7 +102,9 @@ class Eviction {
     const left = evict.filter((pod) => !returned.includes(pod));
     if (left.length === 0) {
       if (returned.length > 0)
-        this.step.report(`returned despite the cordon, and stop with the machine: ${listed(returned.map(fullName))}`);
+        this.step.report(
+          `these pods tolerate the cordon, so they have returned, and will stop with the machine: ${listed(returned.map(fullName))}`,
+        );
       return { done: undefined };
     }
     await this.checkPower();
@@ -135,13 +139,13 @@ class Eviction {
   private note(pod: Pod, error: KubernetesError): void {
     if (error.status === 404 || error.status === 409) return;
     if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
-    throw new PreconditionFailed(`${fullName(pod)} to be evicted`, messageOf(error));
+    throw new PreconditionFailed({ message: `Kubernetes refused to evict ${fullName(pod)} (${messageOf(error)}).` });
   }
 
   private describe(pods: Pod[]): string {
     const stateOf = (id: string): string => this.held.get(id) ?? this.refusals.get(id) ?? 'terminating';
     const states = pods.map((pod) => `${fullName(pod)} (${stateOf(podId(pod))})`);
-    return `${pods.length} pods left: ${listed(states.sort())}`;
+    return `${counted(pods.length, 'pod')} left: ${listed(states.sort())}`;
   }
 }
 
@@ -163,10 +167,13 @@ async function waitUntilDetached(step: Step): Promise<void> {
       .map(({ spec, metadata }) => spec?.source?.persistentVolumeName ?? metadata.name)
       .filter((volume) => !staying.has(volume));
     if (left.length === 0) return { done: undefined };
-    return { waiting: `volumes to be detached: ${listed(left.sort())}`, left: { volumes: left.length } };
+    return {
+      waiting: `${counted(left.length, 'volume is', 'volumes are')} still attached: ${listed(left.sort())}`,
+      left: { volumes: left.length },
+    };
   };
   await expectWithin(step, {
-    expected: 'all volumes to be detached',
+    failure: 'Its volumes were not detached',
     setting: 'rollout.drainTimeout',
     timeout: step.settings.drainTimeout,
     watch: [watching(step, ATTACHMENTS)],

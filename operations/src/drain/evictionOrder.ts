@@ -124,7 +124,7 @@ export class EvictionOrder {
     if (pods.some((pod) => podId(pod) === podId(first))) return `${first.metadata.name} moves first`;
     const since = this.goneSince.get(workload) ?? elapsed;
     this.goneSince.set(workload, since);
-    return elapsed - since < this.successorWithin ? 'no successor yet' : undefined;
+    return elapsed - since < this.successorWithin ? 'no new pod was created yet' : undefined;
   }
 
   private get successorWithin(): number {

@@ -63,7 +63,7 @@ export class MemberOrder {
     );
     this.goneSince = own.length < this.expected ? (this.goneSince ?? elapsed) : undefined;
     const isCreated = elapsed - (this.goneSince ?? -Infinity) >= patience;
-    const awaited = this.awaited(own) ?? (isCreated ? undefined : 'no successor yet');
+    const awaited = this.awaited(own) ?? (isCreated ? undefined : 'no new pod was created yet');
     const here = own.filter((pod) => isServing(pod) && this.leaving.includes(podId(pod)));
     const why = awaited ?? `${here[0]?.metadata.name} moves first`;
     return here

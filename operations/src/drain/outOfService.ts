@@ -33,7 +33,7 @@ export async function declareIfOff(step: Step, isRepeat = false): Promise<void> 
   await refuseRemoval(step.session.kubernetes, step.node.name, OUT_OF_SERVICE);
   await changeTaints(step, (taints) => [...taints, OUT_OF_SERVICE], step.ctx.runId);
   step.report(
-    'its kubelet does not report and its VM is off: tainted out-of-service, so that Kubernetes removes its pods',
+    'its kubelet does not report and its VM is off. The node got the taint out-of-service, so that Kubernetes removes its pods',
   );
 }
 
@@ -68,6 +68,6 @@ async function changeTaints(step: Step, change: (taints: V1Taint[]) => V1Taint[]
       if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
     }
   }
-  const found = `write conflicts in ${WRITE_TRIES} attempts`;
-  throw new PreconditionFailed('to change the taints of the node', found, { next: 'retry' });
+  const message = `Its taints could not be changed, because another program changed the node during each of ${WRITE_TRIES} attempts.`;
+  throw new PreconditionFailed({ message, remedy: { next: 'retry' } });
 }

@@ -49,7 +49,7 @@ function heldSettings(inProgress: RolloutLease['inProgress']): string[] {
   const held = inProgress.flatMap((node) => node.held ?? []);
   return held.map(
     ({ system, object, key, was, away }) =>
-      `the old rollout had changed a setting of ${system} for its time: when it runs, set ${key} of ${object} from ${away} back to ${was ?? 'no value'}`,
+      `a rollout in the snapshot had changed a setting of ${system}. When ${system} runs, set ${key} of ${object} from ${away} back to ${was ?? 'no value'}`,
   );
 }
 

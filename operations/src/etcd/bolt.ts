@@ -16,7 +16,7 @@ export interface BoltFile {
 }
 
 /** The file is damaged, or not a bolt database. */
-export class BoltError extends Error {
+class BoltError extends Error {
   override readonly name = 'BoltError';
 }
 

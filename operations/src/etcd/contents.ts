@@ -3,7 +3,8 @@ import { readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { verifySnapshot } from './snapshot.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { BoltError, readBucket, type BoltFile, type Entry } from './bolt.js';
+import { readBucket, type BoltFile, type Entry } from './bolt.js';
+import { ended } from '../runtime/words.js';
 
 /** What an etcd snapshot reveals about its cluster. Contains no secrets. */
 export interface SnapshotContents {
@@ -51,12 +52,9 @@ export async function readSnapshot(file: string): Promise<SnapshotContents> {
     return await contentsAt(file);
   } catch (error) {
     if (error instanceof PreconditionFailed) throw error;
-    throw new PreconditionFailed(
-      'an etcd snapshot',
-      error instanceof BoltError || (error as NodeJS.ErrnoException).code !== undefined
-        ? messageOf(error)
-        : String(error),
-    );
+    throw new PreconditionFailed({
+      message: `The file cannot be read as an etcd snapshot: ${ended(messageOf(error))}`,
+    });
   }
 }
 

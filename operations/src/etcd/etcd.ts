@@ -19,13 +19,15 @@ import { rebootMachine } from '../node/reboots.js';
 import { restartWatchers } from './staleWatchers.js';
 import { takeSnapshot } from './snapshot.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { ended } from '../runtime/words.js';
 
 /**
  * Removes the node from etcd: takes a snapshot, moves the VIP, checks the quorum, moves the leadership, then waits until
  * no member lists it.
  */
 export async function leaveEtcd(step: Step): Promise<void> {
-  if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
+  if (step.node.role !== 'controlplane')
+    return step.report('the node is not a control plane, so it has no etcd member');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
   if (!member) {
@@ -34,7 +36,9 @@ export async function leaveEtcd(step: Step): Promise<void> {
   }
   assertEtcdCanSpare(step, before, member);
   if (isOnlyMember(before, member))
-    return step.report('the only etcd member: it stays until the VM is deleted, and is restored on the next VM');
+    return step.report(
+      'it is the only etcd member, so it stays until the VM is deleted, and is restored on the next VM',
+    );
   const path = await takeSnapshot(step, snapshotSource(before, member));
   step.report(`snapshot verified: ${path}`);
   await handOverApi(step, before);
@@ -48,7 +52,8 @@ export async function leaveEtcd(step: Step): Promise<void> {
 
 /** Before a control plane reboots and keeps its member: takes a snapshot, checks the quorum, moves VIP and leadership. */
 export async function etcdCanSpare(step: Step): Promise<void> {
-  if (step.node.role !== 'controlplane') return step.report('not a control plane: no etcd member');
+  if (step.node.role !== 'controlplane')
+    return step.report('the node is not a control plane, so it has no etcd member');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
   assertMayReboot(before, member);
@@ -59,7 +64,7 @@ export async function etcdCanSpare(step: Step): Promise<void> {
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   assertMayReboot(view, member);
   if (isOnlyMember(view, member))
-    return step.report('the only etcd member: the Kubernetes API does not answer until the machine is back');
+    return step.report('it is the only etcd member, so the Kubernetes API does not answer until the machine is back');
   const own = view.live.get(member.id);
   if (own)
     await fenced(step, () => step.session.talos.etcdForfeitLeadership(own.address)).catch((error: unknown) =>
@@ -70,7 +75,8 @@ export async function etcdCanSpare(step: Step): Promise<void> {
 function snapshotSource(view: EtcdView, leaving: EtcdMember): string {
   const others = view.members.filter((member) => member.id !== leaving.id && isHealthy(view, member));
   const source = [...others, leaving].flatMap(({ id }) => view.live.get(id)?.address ?? [])[0];
-  if (source === undefined) throw new PreconditionFailed('a live etcd member to take a snapshot from', 'none');
+  if (source === undefined)
+    throw new PreconditionFailed({ message: 'No etcd snapshot can be taken, because no member answers.' });
   return source;
 }
 
@@ -100,7 +106,9 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
   const via = view.members.find((other) => other.id !== member.id && isHealthy(view, other));
   const address = via && view.live.get(via.id)?.address;
   if (address === undefined)
-    throw new PreconditionFailed('another healthy etcd member, to remove the dead one', 'none');
+    throw new PreconditionFailed({
+      message: 'The dead etcd member cannot be removed, because no other member is healthy.',
+    });
   step.report(`its etcd member does not answer: removing member ${member.id}`);
   try {
     await fenced(step, () => step.session.talos.etcdRemoveMember(address, member.id));
@@ -114,12 +122,12 @@ export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | u
   const look = async (): Promise<Look<void>> => {
     const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
     if ('waiting' in view) return view;
-    if (member && view.members.some(({ id }) => id === member.id)) return { waiting: 'its etcd member to be removed' };
+    if (member && view.members.some(({ id }) => id === member.id)) return { waiting: 'etcd still lists its member' };
     const wrong = unhealthyMembers(view);
     return wrong.length === 0 ? { done: undefined } : { waiting: wrong.join('; ') };
   };
-  const expected = 'etcd to be healthy without this node';
-  await expectWithin(step, { expected, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
+  const failure = 'etcd did not become healthy without this node';
+  await expectWithin(step, { failure, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
 }
 
 /** Waits until the node's member is a healthy voter, and its API server is ready. */
@@ -151,23 +159,26 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     const member = memberOf(view, step.node);
-    if (!member) return { waiting: 'its etcd member to appear' };
+    if (!member) return { waiting: 'etcd does not list its member yet' };
     const newest = Math.max(...[...view.live.values()].map(({ status }) => status.raftIndex));
     if (member.learner) {
       const left = await leftToLearn(step, (learnerTarget ??= newest));
-      return { waiting: 'its etcd member to become a voter (still a learner)', left };
+      return { waiting: 'its etcd member is still a learner', left };
     }
-    if (!isHealthy(view, member)) return { waiting: 'its etcd member to be healthy' };
+    if (!isHealthy(view, member)) return { waiting: 'its etcd member is not healthy yet' };
     target ??= newest;
     const applied = view.live.get(member.id)?.status.raftAppliedIndex ?? 0;
     if (applied < target)
-      return { waiting: `its etcd member to catch up (${applied} of ${target})`, left: { entries: target - applied } };
+      return {
+        waiting: `its etcd member is catching up (${applied} of ${target})`,
+        left: { entries: target - applied },
+      };
     return { done: { etcd: `voter ${member.id}` } };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
     if (pendingRestore && (await areOthersHealthy(step))) await recordProgress(step, { fault: waiting });
-    const expected = `the etcd member to be a healthy voter within ${seconds} s (rollout.etcdTimeout)`;
-    throw new PreconditionFailed(expected, waiting);
+    const message = `It was not a healthy voter within ${seconds} s (rollout.etcdTimeout): ${ended(waiting)}`;
+    throw new PreconditionFailed({ message });
   };
   return waitFor(step, { timeout: step.settings.etcdTimeout, look, onTimeout });
 }

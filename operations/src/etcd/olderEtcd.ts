@@ -12,8 +12,7 @@ export async function assertOlderEtcdStarts(step: Step, older: string): Promise<
   const view = await tryReadEtcd(step);
   const cluster = 'waiting' in view ? undefined : new EtcdVersions(view).cluster;
   if (cluster !== undefined && !isOlderEtcd(older, cluster)) return;
-  throw new PreconditionFailed(
-    `data of etcd ${older}, for a rollback to the previous Talos`,
-    `${cluster ?? 'an unknown version'}, so the node keeps the new Talos`,
-  );
+  throw new PreconditionFailed({
+    message: `The node keeps the new Talos, because the previous one has etcd ${older}, and the data is of ${cluster === undefined ? 'an unknown version' : `etcd ${cluster}`}.`,
+  });
 }

@@ -108,6 +108,7 @@ export async function isSavedAndDeleted(
     return false;
   } catch (error) {
     throw new StepError(node.name, 'etcd', {
+      message: `Its VM is not deleted while etcd does not answer (${messageOf(error)}).`,
       expected: 'an answer from etcd before the VM is deleted',
       found: messageOf(error),
       state: `an earlier run saved etcd in ${file}`,
@@ -121,6 +122,7 @@ export async function isSavedAndDeleted(
 /** Without this error, the next VM would wait for an etcd that never starts. */
 function withoutSnapshot({ name, vmId }: NodeTarget, file: string): StepError {
   return new StepError(name, 'etcd', {
+    message: `VM ${vmId} had the only copy of etcd, and its snapshot ${file} is not on this machine.`,
     expected: `the snapshot ${file}, because VM ${vmId} had the only copy of etcd`,
     found: 'no such file',
     state: 'the cluster has no etcd',
@@ -144,9 +146,9 @@ export async function restoreSavedEtcd(
     await recoverEtcd({ talos: talos(access), name, address, snapshot, timeout, clock, signal, report: log });
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
-    const { expected, found } = error;
-    const state = `the cluster has no etcd; its data is in ${snapshot}`;
-    throw new StepError(name, 'etcd restore', { expected, found, state, next: { fix: FIX } });
+    const { message, expected, found } = error;
+    const state = `the cluster has no etcd, but its data is in ${snapshot}`;
+    throw new StepError(name, 'etcd restore', { message, expected, found, state, next: { fix: FIX } });
   }
   await fileSnapshot(inputs, clock);
 }

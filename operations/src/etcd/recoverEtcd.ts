@@ -3,6 +3,8 @@ import { UnexpectedOutput } from '../clients/talosOutput.js';
 import type { Clock } from '../runtime/contract.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
+import { counted, ended } from '../runtime/words.js';
+import { proxOps } from '../runtime/remedy.js';
 
 export interface Recovery {
   talos: EtcdRecoverer;
@@ -37,11 +39,13 @@ export async function recoverEtcd(recovery: Recovery): Promise<void> {
     await talos.recoverEtcd(address, snapshot);
     return { done: 'accepted the snapshot' };
   };
-  report(`${name} ${await waitFor(recovery, `${name} to accept the snapshot`, () => begin().catch(notYet))}`);
-  report(`${name}: ${await waitFor(recovery, `etcd to run from the snapshot on ${name}`, () => running(recovery))}`);
+  report(`${name} ${await waitFor(recovery, `${name} did not accept the snapshot`, () => begin().catch(notYet))}`);
+  report(
+    `${name}: ${await waitFor(recovery, `etcd did not start from the snapshot on ${name}`, () => running(recovery))}`,
+  );
 }
 
-function waitFor(recovery: Recovery, expected: string, look: () => Promise<Look<string>>): Promise<string> {
+function waitFor(recovery: Recovery, failure: string, look: () => Promise<Look<string>>): Promise<string> {
   const { clock, signal, timeout, report } = recovery;
   return until({
     clock,
@@ -51,7 +55,7 @@ function waitFor(recovery: Recovery, expected: string, look: () => Promise<Look<
     look,
     onWaiting: (text) => report(`waiting: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
-      throw new PreconditionFailed(`${expected} within ${seconds} s`, waiting);
+      throw new PreconditionFailed({ message: `${failure} within ${seconds} s: ${ended(waiting)}` });
     },
   });
 }
@@ -62,7 +66,7 @@ function notYet(error: unknown): Look<string> {
   if (error instanceof UnexpectedOutput) return { waiting: text };
   if (!(error instanceof TalosError)) throw error;
   if (error.trouble === 'unreachable' || error.trouble === 'foreign' || TOO_EARLY.test(text)) return { waiting: text };
-  throw new PreconditionFailed('the machine to accept the snapshot', text);
+  throw new PreconditionFailed({ message: `The machine refused the snapshot: ${ended(text)}` });
 }
 
 async function running(recovery: Recovery): Promise<Look<string>> {
@@ -71,7 +75,7 @@ async function running(recovery: Recovery): Promise<Look<string>> {
     const members = await talos.etcdMembers(address);
     const own = members.find(({ hostname, learner }) => hostname === name && !learner);
     if (own) return { done: `etcd runs from the snapshot, member ${own.id}` };
-    return { waiting: `etcd has ${members.length} member(s), none of them ${name}` };
+    return { waiting: `etcd has ${counted(members.length, 'member')}, but none of ${name}` };
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
     return recovering(recovery);
@@ -85,9 +89,8 @@ async function recovering({ talos, address, name, clock, signal }: Recovery): Pr
   // Every bootstrap takes the service through `Failed` for a moment.
   if (state.startsWith('Failed')) state = await clock.delay(LOOK_EVERY, signal).then(read);
   if (!state.startsWith('Failed')) return { waiting: `etcd is ${state}` };
-  throw new PreconditionFailed(
-    `etcd to start from the snapshot on ${name}`,
-    state,
-    'npx prox-ops destroy, then npx prox-ops rebuild with another snapshot',
-  );
+  throw new PreconditionFailed({
+    message: `etcd cannot start from the snapshot on ${name} (${state}).`,
+    remedy: `run ${proxOps('destroy')}\nThen run ${proxOps('rebuild')} with another snapshot`,
+  });
 }

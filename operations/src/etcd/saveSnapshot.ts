@@ -8,6 +8,7 @@ import type { EtcdMember } from '../clients/talosOutput.js';
 import type { ClusterAccess, NodeTarget } from '../runtime/contract.js';
 import { realClock } from '../runtime/clock.js';
 import { PreconditionFailed } from '../runtime/errors.js';
+import { ended } from '../runtime/words.js';
 
 export interface SavedSnapshot {
   path: string;
@@ -34,13 +35,13 @@ export async function saveSnapshot(
   open: (access: ClusterAccess) => Promise<Pick<Session, 'talos'>> = (of) => connect(of, realClock),
 ): Promise<SavedSnapshot> {
   if (existsSync(path))
-    throw new PreconditionFailed(`no file at ${path}`, 'an existing file, which is not overwritten');
+    throw new PreconditionFailed({ message: `The file ${path} exists already, and is not overwritten.` });
   const { talos } = await open(access);
   const addresses = controlPlanes.map(({ address }) => address);
   const before = await readEtcd(talos, addresses);
   assertMembers(before, controlPlanes);
   const source = controlPlanes.find((candidate) => !isLeader(before, candidate)) ?? controlPlanes[0];
-  if (!source) throw new PreconditionFailed('a control plane to take a snapshot from', 'none');
+  if (!source) throw new PreconditionFailed({ message: 'The stack has no control plane to take a snapshot from.' });
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await writeSnapshot(talos, source.address, path);
   const after = await readEtcd(talos, addresses);
@@ -57,12 +58,14 @@ function isLeader(view: EtcdView, node: ControlPlane): boolean {
 
 /** @throws PreconditionFailed unless the members are exactly the control planes, each a healthy voter. */
 function assertMembers(view: EtcdView, controlPlanes: ControlPlane[]): void {
-  const expected = `a healthy etcd member on each of ${controlPlanes.map(({ name }) => name).join(', ')}, and no other`;
   const missing = controlPlanes
     .filter((node) => memberOf(view, node) === undefined)
-    .map(({ name }) => `none on ${name}`);
+    .map(({ name }) => `${name} has no member`);
   const known = controlPlanes.map((node) => memberOf(view, node)?.id);
-  const strange = view.members.filter(({ id }) => !known.includes(id)).map(({ id, hostname }) => `${hostname} (${id})`);
+  const strange = view.members
+    .filter(({ id }) => !known.includes(id))
+    .map(({ id, hostname }) => `the member ${hostname} (${id}) is not a control plane of the stack`);
   const wrong = [...missing, ...strange, ...unhealthyMembers(view)];
-  if (wrong.length > 0) throw new PreconditionFailed(expected, [...wrong, ...view.troubles].join('; '));
+  if (wrong.length > 0)
+    throw new PreconditionFailed({ message: `etcd is not healthy: ${ended([...wrong, ...view.troubles].join('; '))}` });
 }

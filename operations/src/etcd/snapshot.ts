@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Talos } from '../clients/talos.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
+import { counted, ended } from '../runtime/words.js';
 
 const SHA256 = 32;
 /** bolt's magic number, in the first page of the file, after its 16-byte header. */
@@ -52,17 +53,18 @@ export async function writeSnapshot(talos: Pick<Talos, 'etcdSnapshot'>, address:
     // talosctl leaves a bad file behind.
     await rm(partial, { force: true });
     if (error instanceof PreconditionFailed) throw error;
-    throw new PreconditionFailed('an etcd snapshot', messageOf(error));
+    throw new PreconditionFailed({ message: `The etcd snapshot could not be saved: ${ended(messageOf(error))}` });
   }
 }
 
 /** @throws PreconditionFailed unless the file is a bolt database followed by its own SHA-256. */
 export async function verifySnapshot(file: string): Promise<void> {
   const { size } = await stat(file);
-  if (size <= SHA256 || size % SECTOR !== SHA256) throw broken(`${size} bytes`);
+  if (size <= SHA256 || size % SECTOR !== SHA256)
+    throw broken(`it has ${counted(size, 'byte')}, which no snapshot has`);
   const [head, sum] = await endsOf(file, size);
-  if (head.readUInt32LE(MAGIC_OFFSET) !== BOLT_MAGIC) throw broken('a file that is not a bolt database');
-  if ((await sha256Of(file, size - SHA256 - 1)) !== sum.toString('hex')) throw broken('a wrong checksum');
+  if (head.readUInt32LE(MAGIC_OFFSET) !== BOLT_MAGIC) throw broken('it is not a bolt database');
+  if ((await sha256Of(file, size - SHA256 - 1)) !== sum.toString('hex')) throw broken('it has a wrong checksum');
 }
 
 async function endsOf(file: string, size: number): Promise<[Buffer, Buffer]> {
@@ -78,8 +80,8 @@ async function endsOf(file: string, size: number): Promise<[Buffer, Buffer]> {
   }
 }
 
-function broken(found: string): PreconditionFailed {
-  return new PreconditionFailed('a complete etcd snapshot (bolt database and its checksum)', found);
+function broken(why: string): PreconditionFailed {
+  return new PreconditionFailed({ message: `The file is not a complete etcd snapshot: ${why}.` });
 }
 
 /** @param end the last byte that counts. */

@@ -43,12 +43,12 @@ async function restartKubelet(step: Step, node: Node): Promise<void> {
   const before = (await probedPods(step, name)).filter(isServing).map(podId);
   let runsSince: number | undefined;
   const look = async (): Promise<Look<string>> => {
-    if (!(await talos.machineStatus(address)).ready) return { waiting: `the kubelet of ${name}` };
+    if (!(await talos.machineStatus(address)).ready) return { waiting: `the kubelet of ${name} is not ready yet` };
     const now = step.ctx.clock.elapsed();
     runsSince ??= now;
     const pods = (await probedPods(step, name)).filter((pod) => before.includes(podId(pod)));
     const back = pods.every((pod) => isServing(pod) && now - runsSince! >= REPORTS_WITHIN);
-    return back ? { done: 'restarted' } : { waiting: `the pods of ${name}` };
+    return back ? { done: 'restarted' } : { waiting: `the pods of ${name} are not Ready yet` };
   };
   try {
     await fenced(step, () => talos.restartKubelet(address));
@@ -73,7 +73,9 @@ async function replacePods(step: Step, app: string, pods: Pod[]): Promise<void> 
     step.report(`${app} was not restarted on all nodes (${why}). Next: kubectl delete pod -A -l k8s-app=${app}`);
   if (app === 'kube-dns' && pods.length === 1) return left('it has only one pod');
   const look = async (): Promise<Look<boolean>> =>
-    (await serving(step, app)).length >= pods.length ? { done: true } : { waiting: `the pods of ${app}` };
+    (await serving(step, app)).length >= pods.length
+      ? { done: true }
+      : { waiting: `the pods of ${app} are not Ready yet` };
   const watch = [watching(step, '/api/v1/pods', selectorOf(app))];
   for (const pod of pods) {
     try {

@@ -95,8 +95,8 @@ function refuseForOthers(
   const orphan = others.some(({ step }) => step === ORPHAN_STEP);
   // Not the node of the running command, so it makes no difference which one that is.
   const finish = orphan
-    ? `${proxOps('orphans --delete')} (finishes its removal)`
-    : `${proxOps('roll')} (finishes that node) or ${proxOps('abort')} (returns it to service unchanged)`;
+    ? `finish its removal: ${proxOps('orphans --delete')}`
+    : `finish that node: ${proxOps('roll')}\nTo return it to service unchanged instead, run ${proxOps('abort')}`;
   return { kind: 'refuse', found: found.join('; '), next: lives ? `wait for ${holder}, then ${finish}` : finish };
 }
 

@@ -41,11 +41,10 @@ async function retryConflicts<T>({ ctx }: Step, attempt: () => Promise<T | undef
     await ctx.clock.delay(pause);
     paused += pause;
   }
-  throw new PreconditionFailed(
-    'to write the rollout lease',
-    `another program changed it during every attempt for ${RETRY_FOR / 1000} s`,
-    { fix: 'stop what else writes the lease', next: 'retry' },
-  );
+  throw new PreconditionFailed({
+    message: `The rollout lease could not be written, because another program changed it during every attempt for ${RETRY_FOR / 1000} s.`,
+    remedy: { fix: 'stop what else writes the lease', next: 'retry' },
+  });
 }
 
 /** A factor from 0.25 to 1 that differs between processes. It is not random, so that a simulation can be replayed. */

@@ -116,7 +116,10 @@ async function decide(
 ): Promise<{ progress: NodeInProgress | undefined; from?: string }> {
   const decision = decideLease(record, asking, (holder) => step.deps.processes.gone(holder));
   if (decision.kind === 'refuse')
-    throw new PreconditionFailed('the rollout lease to be free', decision.found, decision.next);
+    throw new PreconditionFailed({
+      message: `The rollout lease is not free: ${decision.found}.`,
+      remedy: decision.next,
+    });
   if (decision.kind !== 'observe') return decision;
   await waitUntilHolderGone(step, record as RolloutLease);
   return { progress: decision.progress, from: decision.holder };
@@ -139,10 +142,10 @@ async function waitUntilHolderGone(step: Step, record: RolloutLease): Promise<vo
     look: async () => {
       const now = await readRolloutLease(step);
       if (now?.renewedAt !== record.renewedAt || now.holder !== record.holder) {
-        const found = `${now?.holder || 'another run'} holds it and renews it`;
-        throw new PreconditionFailed('the rollout lease to be free', found, 'wait until that run has finished');
+        const message = `The rollout lease is not free: ${now?.holder || 'another run'} holds it and renews it.`;
+        throw new PreconditionFailed({ message, remedy: 'wait until that run has finished' });
       }
-      return clock.elapsed() >= end ? { done: undefined } : { waiting: `for a renewal by ${record.holder}` };
+      return clock.elapsed() >= end ? { done: undefined } : { waiting: `${record.holder} may still renew the lease` };
     },
   });
 }

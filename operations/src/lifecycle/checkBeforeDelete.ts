@@ -10,7 +10,7 @@ import { endMemberships } from '../vm/memberships.js';
 import { memberOf } from '../cluster/etcdView.js';
 import { leaveEtcd, tryReadEtcd } from '../etcd/etcd.js';
 import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
-import { plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
+import { onOtherMachine, plannedVm, OTHER_MACHINE } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
@@ -32,8 +32,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   const node = await readNode(step);
   const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
   if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
-    const expected = `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`;
-    throw new PreconditionFailed(expected, `it runs on ${uuid}`, OTHER_MACHINE);
+    throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid), remedy: OTHER_MACHINE });
   }
   if (step.node.metal) return checkBeforeRemoval(step, node);
   let isOnlyControlPlane = false;
@@ -65,7 +64,9 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is
   // off, no API answers, and no other run can take the lease.
   if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
-  step.report(vm ? 'VM and Kubernetes node are the planned ones: the VM can be deleted' : 'its VM is already gone');
+  step.report(
+    vm ? 'the VM and the Kubernetes node are the planned ones, so the VM can be deleted' : 'its VM is already gone',
+  );
 }
 
 /** A node without a VM comes here only to leave for good. Its disks stay as they are, but the cluster loses their data. */
@@ -93,8 +94,8 @@ async function hasRejoinedEtcd(step: Step): Promise<boolean> {
 export async function assertDrained(step: Step, node: Node): Promise<void> {
   const { name } = step.node;
   if (node.spec?.unschedulable !== true) {
-    const expected = `node ${name} cordoned before its ${step.name === 'last check' ? 'VM is deleted' : 'machine stops'}`;
-    throw new PreconditionFailed(expected, 'a node that accepts pods', { next: 'restart', which: 'drains it first' });
+    const message = `${name} is not cordoned any more, so it may have pods again.`;
+    throw new PreconditionFailed({ message, remedy: { next: 'restart', which: 'drains it first' } });
   }
   const { evict, refused } = sortPods(await podsOf(step), step.settings);
   if (evict.length + refused.length > 0) await drainNode(step);

@@ -86,8 +86,8 @@ function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<L
   if (olds.vm !== news.vm) return { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   if (news.size >= olds.size) return { changes: news.size !== olds.size };
   throw new Error(
-    `${olds.node}: expected a data disk of at least ${olds.size} GiB, because disks cannot shrink, found ${news.size} for ${keyOf(news)}. ` +
-      `Nothing was changed. Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
+    `The data disk ${keyOf(news)} of ${olds.node} cannot shrink from ${olds.size} to ${news.size} GiB. Nothing was changed.\n` +
+      `Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
   );
 }
 

@@ -77,16 +77,13 @@ function differs<T extends object>(olds: T, news: T, keys: readonly (keyof T)[])
 function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<NodeTarget>): void {
   // The preview does not know a node whose data disk is replaced.
   if (wanted === undefined || wanted === role) return;
-  throw new Error(
-    `${name}: expected the role ${role}, which a node keeps, found ${wanted}. Nothing was changed. Next: remove the node from the ` +
-      `stack file, and run ${proxOps('roll')}; then add it again as ${wanted}, and run ${proxOps('up')}`,
-  );
+  throw new Error(addAgain(name, `change its role from ${role} to ${wanted}`));
 }
 
 function addAgain(name: string, change: string): string {
   return (
-    `${name} cannot ${change} while it is in the cluster. Nothing was changed. Remove the node from the stack file and run ` +
-    `${proxOps('roll')}, then add it again and run ${proxOps('up')}.`
+    `${name} cannot ${change} while it is in the cluster. Nothing was changed.\n` +
+    `Next: remove the node from the stack file, and run ${proxOps('roll')}\nThen add it again, and run ${proxOps('up')}`
   );
 }
 
@@ -101,7 +98,7 @@ function refuseChangeOfMachine(olds: LifecycleInputs, news: LifecycleInputs, env
   if (planOnly === true || upgradedInPlace.includes(name) || runContext(env).changedInPlace?.[name]) return;
   if (isDeepStrictEqual(olds.release, news.release)) return;
   throw new Error(
-    `${name} has no VM, so an update cannot give it another release or image. Run ${proxOps('roll')}, which installs it in place.`,
+    `${name} has no VM, so an update cannot give it another release or image. To install it in place, run ${proxOps('roll')}`,
   );
 }
 

@@ -4,13 +4,14 @@ import type { EtcdMember } from '../clients/talosOutput.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { assertQuorumWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
 import { lastCopies } from '../storage/linstor/rules.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
 import { reach, reachTimeout } from '../storageSteps/linstor/guard.js';
 import { forgetKubernetesNode, forgetSatellite } from './removeNode.js';
+import { named } from '../runtime/words.js';
 
 /** A record in the cluster of a machine that no longer exists. */
 export type Remembered =
@@ -38,7 +39,9 @@ export async function forgetRemembered(step: Step, remembered: Remembered): Prom
 async function forgetDeadNode(step: Step): Promise<void> {
   const node = await readNode(step);
   if (node && holds(node, 'Ready'))
-    throw new PreconditionFailed(`Kubernetes node ${step.node.name} not Ready`, 'its kubelet reports it Ready');
+    throw new PreconditionFailed({
+      message: `The machine of ${step.node.name} still runs: its kubelet reports it Ready.`,
+    });
   await forgetKubernetesNode(step);
 }
 
@@ -49,18 +52,17 @@ async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
   );
   const last = lastCopies(nodes, resources, step.node.name);
   if (last.length === 0) return;
-  throw new PreconditionFailed(
-    `another UpToDate copy of everything on LINSTOR node ${step.node.name}`,
-    `no other copy of ${listed(last)}`,
-    'bring its machine back, or restore these volumes from a backup before you remove the node',
-  );
+  throw new PreconditionFailed({
+    message: `The LINSTOR node ${step.node.name} has the only UpToDate copy of ${named(last)}.`,
+    remedy: 'bring its machine back, or restore these volumes from a backup before you remove the node',
+  });
 }
 
 async function forgetDeadMember(step: Step, id: string): Promise<void> {
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = view.members.find((candidate) => candidate.id === id);
   if (!member) return step.report(`etcd member ${id} is already gone`);
-  if (view.live.has(id)) throw new PreconditionFailed(`etcd member ${id} to be dead`, 'it answers');
+  if (view.live.has(id)) throw new PreconditionFailed({ message: `The etcd member ${id} is not dead: it answers.` });
   // This computer may have no route to the address that the member advertises.
   for (const address of new Set([...hostsOf(member), step.node.address].filter((one) => one !== '')))
     await refuseAnswer(step, member, address);
@@ -79,9 +81,11 @@ async function refuseAnswer(step: Step, { id }: EtcdMember, address: string): Pr
     if (!(error instanceof TalosError)) throw error;
     // No machine, or one that was never part of this cluster: not this member.
     if (error.trouble === 'unreachable' || error.trouble === 'foreign') return;
-    throw new PreconditionFailed(`no machine of this cluster at ${address}`, `one that answers: ${error.message}`);
+    throw new PreconditionFailed({
+      message: `A machine of this cluster still answers at ${address} (${error.message}).`,
+    });
   }
-  throw new PreconditionFailed(`etcd member ${id} to be dead`, `it answers at ${address}`);
+  throw new PreconditionFailed({ message: `The etcd member ${id} is not dead: it answers at ${address}.` });
 }
 
 /** Waits until the live members no longer list this one. Other members may be dead, too. */
@@ -90,9 +94,9 @@ async function waitUntilRemoved(step: Step, id: string): Promise<void> {
     const view = await tryReadEtcd(step);
     if ('waiting' in view) return view;
     return view.members.some((member) => member.id === id)
-      ? { waiting: 'the etcd member to be removed' }
+      ? { waiting: 'etcd still lists the member' }
       : { done: undefined };
   };
-  const expected = `etcd member ${id} gone`;
-  await expectWithin(step, { expected, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
+  const failure = `The etcd member ${id} was not removed`;
+  await expectWithin(step, { failure, setting: 'rollout.etcdTimeout', timeout: step.settings.etcdTimeout, look });
 }

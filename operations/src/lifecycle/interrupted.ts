@@ -11,6 +11,7 @@ import { type Processes, realProcesses } from '../runtime/processes.js';
 import { OWN_RUN, type StepInputs } from '../step/step.js';
 import { leave } from './steps.js';
 import { isTornDown } from '../runtime/teardown.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
@@ -52,10 +53,12 @@ export async function refuseInterrupted(
   const [interrupted] = lease?.inProgress ?? [];
   if (!interrupted) return;
   if (lease?.host !== undefined)
-    throw new Error(`Host ${lease.host} is drained. Nothing was changed. Next: npx prox-ops host resume ${lease.host}`);
+    throw new Error(
+      `Host ${lease.host} is drained. Nothing was changed. Next: ${proxOps(`host resume ${lease.host}`)}`,
+    );
   throw new Error(
-    `${interrupted.node}: expected a node in service, found that its replacement was interrupted (last step: ${interrupted.step}). ` +
-      'Nothing was changed. Next: npx prox-ops roll, which checks the node again and finishes it',
+    `Nothing was changed, because the change of ${interrupted.node} was interrupted (last step: ${interrupted.step}).\n` +
+      `To check the node again and finish it, run ${proxOps('roll')}`,
   );
 }
 
@@ -79,8 +82,8 @@ export async function refuseDeletedVm(
   // Without an answer, nothing is known.
   if (!(await isDeleted().catch(() => false))) return;
   throw new Error(
-    `${node.name}: expected VM ${node.vmId}, found that it was deleted in Proxmox. Nothing was changed. ` +
-      `Next: npx prox-ops roll --replace ${node.name}, which creates a new one and lets it join`,
+    `Nothing was changed, because VM ${node.vmId} of ${node.name} was deleted in Proxmox.\n` +
+      `To create a new one and let it join, run ${proxOps(`roll --replace ${node.name}`)}`,
   );
 }
 

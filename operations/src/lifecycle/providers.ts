@@ -9,7 +9,7 @@ import { noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors
 import { refuseBareDestroy } from '../runtime/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/table.js';
-import { StepError } from '../runtime/errors.js';
+import { PreconditionFailed, StepError, withRemedy } from '../runtime/errors.js';
 import { messageWithData } from '../step/stepError.js';
 
 /**
@@ -66,6 +66,9 @@ function storingAccessOnce<T extends Pick<LifecycleInputs, 'access'>>(
   };
 }
 
+/** Only the trace of these helps anyone. */
+const DEFECTS = [TypeError, RangeError, ReferenceError, SyntaxError];
+
 /**
  * Pulumi prints `ERROR: STACK TRACE` if one of these calls fails, and then the message as the error of the resource. A
  * refusal or a stopped step is not a fault of the program, so its trace would only hide what to do next.
@@ -75,7 +78,8 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
     return await act();
   } catch (error) {
     if (error instanceof StepError) error.message = messageWithData(error);
-    if (error instanceof StepError || (error instanceof Error && error.constructor === Error))
+    if (error instanceof PreconditionFailed) error.message = withRemedy(error);
+    if (error instanceof Error && !DEFECTS.some((kind) => error instanceof kind))
       Object.assign(error, { toString: () => 'Stopped', stack: 'the error of the resource has the reason' });
     throw error;
   }

@@ -1,19 +1,20 @@
 import type { Linstor } from '../clients/linstor/client.js';
 import { describe } from '../clients/linstor/client.js';
 import { isDiskful, sameName } from '../storage/linstor/rules.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
 import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
 import { memberOf, readEtcd } from '../cluster/etcdView.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { onOtherMachine, plannedVm } from '../vm/plannedVm.js';
 import { guardedLinstor, LINSTOR_POLL, reach, reachTimeout } from '../storageSteps/linstor/guard.js';
 import { reportBackupJobs } from '../vm/memberships.js';
 import { fenced, acquireLease } from '../lease/rolloutLease.js';
 import { releaseWithRecord } from '../node/servedRecords.js';
 import { resetCommand } from '../node/metal.js';
 import { LEFT_TO_DO } from '../runtime/leftToDo.js';
+import { named, ended } from '../runtime/words.js';
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
 const SATELLITE_GONE = 120;
@@ -22,11 +23,13 @@ const SATELLITE_GONE = 120;
 export async function forgetNode(step: Step): Promise<void> {
   await acquireLease(step);
   if (await plannedVm(step))
-    throw new PreconditionFailed(`VM ${step.node.vmId} to be deleted before its node is removed`, 'it still exists');
+    throw new PreconditionFailed({
+      message: `VM ${step.node.vmId} still exists, and must be deleted before its node is removed.`,
+    });
   if (step.node.role === 'controlplane') await forgetMember(step);
   await (step.node.metal ? forgetRunningMachine(step) : forgetVm(step));
   await releaseWithRecord(step, 'removed');
-  step.report('removed from the cluster; lease released');
+  step.report('the node was removed from the cluster, and the lease released');
 }
 
 async function forgetVm(step: Step): Promise<void> {
@@ -68,7 +71,10 @@ export async function forgetSatellite(
   await waitUntilSatelliteOffline(step, linstor);
   const entries = await fenced(step, () => linstor.lose(step.node.name));
   const left = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
-  if (left) throw new PreconditionFailed(`LINSTOR node ${step.node.name} to be removed`, describe(entries));
+  if (left)
+    throw new PreconditionFailed({
+      message: `LINSTOR did not remove the node ${step.node.name}: ${ended(describe(entries))}`,
+    });
   step.report('LINSTOR node removed');
 }
 
@@ -77,33 +83,28 @@ async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
   const resources = await reach(step, reachTimeout(step), () => linstor.resources());
   const held = resources.filter((resource) => sameName(resource.node_name, step.node.name) && isDiskful(resource));
   if (held.length === 0) return;
-  const names = listed(held.map(({ name }) => name));
-  const expected = `no replica on LINSTOR node ${step.node.name} before it is removed`;
-  const fix = `check that each has enough replicas on other nodes, then linstor node lost ${step.node.name}`;
-  throw new PreconditionFailed(expected, names, { fix, next: 'retry' });
+  const message = `The LINSTOR node ${step.node.name} still has a replica of ${named(held.map(({ name }) => name))}.`;
+  const fix = `check that other nodes have enough replicas, then run: linstor node lost ${step.node.name}`;
+  throw new PreconditionFailed({ message, remedy: { fix, next: 'retry' } });
 }
 
 async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {
   const look = async (): Promise<Look<void>> => {
     const node = await linstor.node(step.node.name);
     return node?.connection_status === 'ONLINE'
-      ? { waiting: 'LINSTOR to notice that its satellite is gone' }
+      ? { waiting: 'LINSTOR still shows its satellite as ONLINE' }
       : { done: undefined };
   };
-  const expected = `the satellite of a ${step.node.metal ? 'deleted Kubernetes node' : 'deleted VM'} to be offline`;
-  await expectWithin(step, { expected, timeout: SATELLITE_GONE, every: LINSTOR_POLL, look });
+  const failure = `The satellite of the deleted ${step.node.metal ? 'Kubernetes node' : 'VM'} did not go offline`;
+  await expectWithin(step, { failure, timeout: SATELLITE_GONE, every: LINSTOR_POLL, look });
 }
 
 export async function forgetKubernetesNode(step: Step): Promise<void> {
   const node = await readNode(step);
   if (!node) return;
   const uuid = node.status?.nodeInfo?.systemUUID?.toLowerCase();
-  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase()) {
-    throw new PreconditionFailed(
-      `Kubernetes node ${step.node.name} on the machine ${step.node.uuid}`,
-      `it runs on ${uuid}`,
-    );
-  }
+  if (uuid !== undefined && uuid !== step.node.uuid.toLowerCase())
+    throw new PreconditionFailed({ message: onOtherMachine(step.node, uuid) });
   await fenced(step, () => step.session.kubernetes.delete(nodePath(step.node.name)));
   step.report('Kubernetes node removed');
 }

@@ -60,8 +60,9 @@ import {
 } from '../step/step.js';
 import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
-import { FIX, type NextAction } from '../runtime/remedy.js';
+import { FIX, type NextAction, proxOps } from '../runtime/remedy.js';
 import type { Look } from '../runtime/waiting.js';
+import { ended, sentence } from '../runtime/words.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -73,9 +74,11 @@ interface StepActions {
   leave: (step: Step, lease: HeldLease) => Promise<void>;
   /** `pendingRestore`: prox-ops took the node out of service, and it must be restored. */
   join: (step: Step, pendingRestore: boolean) => Promise<JoinResult>;
-  /** Reverts what this step's own leave did before it failed. @returns the state after that, for the operator. */
+  /** Reverts what this step's own leave did before it failed. @returns the state after that, as a clause for the operator. */
   undo: (step: Step, lease: HeldLease) => Promise<string>;
 }
+
+const LEASE_HELD = 'the rollout lease is still held for this node, so no other node is changed';
 
 /** Leaving runs from the top down, joining from the bottom up. */
 const ACTIONS: Record<LifecycleStep, StepActions> = {
@@ -83,10 +86,10 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
     leave: checkBeforeDrain,
     join: checkHealthThenRelease,
     undo: async (step, { wasInService }) => {
-      if (!wasInService) return 'the rollout lease is still held for this node';
+      if (!wasInService) return LEASE_HELD;
       await restoreSettings(step);
       await releaseLease(step);
-      return 'lease released, nothing was changed';
+      return 'nothing was changed, and the rollout lease was released';
     },
   },
   [STEP.NodeDrain]: { leave: drainNode, join: uncordonAndRegister, undo: undoDrain },
@@ -94,12 +97,15 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
   [STEP.EtcdMembership]: {
     leave: leaveEtcd,
     join: rejoinEtcd,
-    undo: () => Promise.resolve('etcd members unchanged; a member that left rejoins when its node does'),
+    undo: () => Promise.resolve('if its etcd member has left, it joins again when the node returns to service'),
   },
   [STEP.NodeReady]: {
     leave: checkBeforeDelete,
     join: joinReady,
-    undo: () => Promise.resolve('the VM still exists; its HA and replication settings return with the node'),
+    undo: () =>
+      Promise.resolve(
+        'the VM still exists, and gets its HA and replication settings back when the node returns to service',
+      ),
   },
 };
 
@@ -163,7 +169,7 @@ async function stepsUpTo(step: Step, stepName: LifecycleStep): Promise<StepActio
 async function undoAll(steps: StepActions[], step: Step, lease: HeldLease): Promise<string> {
   const undone: string[] = [];
   for (const { undo } of [...steps].reverse()) undone.push(await undo(step, lease));
-  return [...new Set(undone)].join('; ');
+  return [...new Set(undone)].map(sentence).join(' ');
 }
 
 /** Runs one step of returning a node to service. A node that never left needs no restore. @throws StepError. */
@@ -187,16 +193,16 @@ export async function join(
       if (stepName === STEP.NodeReady) await restoreFirewallFirst(step, progress.memberships);
       const boots = await restoreDataDisk(step);
       if (isDeferredToRun(step, stepName)) {
-        step.report('deferred: the run does this later, one node at a time');
+        step.report('this follows later in the run, one node at a time');
         return { run: 'left to the run' };
       }
       if (USES_DATA.includes(stepName)) await waitForData(step, boots);
       return ACTIONS[stepName].join(step, true);
     };
-    const state = 'the rollout lease is still held for this node, so no other node is replaced';
+
     // If its storage does not return, another replacement would only move more data.
     const or = USES_DATA.includes(stepName) ? undefined : 'roll back';
-    return { act, undo: () => Promise.resolve(state), next: { fix: FIX, or } };
+    return { act, undo: () => Promise.resolve(LEASE_HELD), next: { fix: FIX, or } };
   });
 }
 
@@ -214,10 +220,10 @@ export async function continueStep<T>(
   act: (step: Step) => Promise<T>,
   ...run: Run
 ): Promise<T> {
-  return withStepError(name, inputs, run, { fix: FIX, which: 'resumes here' }, async (step) => {
+  return withStepError(name, inputs, run, { fix: FIX, which: 'continues at this step' }, async (step) => {
     await assertNotRestored(step);
     await acquireLease(step);
-    return { act: () => act(step), undo: () => Promise.resolve('the rollout lease is still held for this node') };
+    return { act: () => act(step), undo: () => Promise.resolve(LEASE_HELD) };
   });
 }
 
@@ -259,7 +265,7 @@ export async function forgetOrphan(inputs: StepInputs, remembered: Remembered, .
     };
     const undo = async (): Promise<string> => {
       if (wasInService) await releaseLease(step);
-      return wasInService ? 'lease released' : 'the rollout lease is still held for this machine';
+      return wasInService ? 'the rollout lease was released' : 'the rollout lease is still held for this machine';
     };
     return { act, undo };
   });
@@ -294,7 +300,7 @@ async function runUndo(error: unknown, undo: () => Promise<string>): Promise<str
   try {
     return await undo();
   } catch (trouble) {
-    return `undo failed: ${messageOf(trouble)}`;
+    return `the step could not be undone either: ${messageOf(trouble)}`;
   }
 }
 
@@ -332,7 +338,7 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
  */
 async function isPendingRestore(step: Step): Promise<boolean> {
   const isPending = async (): Promise<Look<boolean>> => ({ done: (await ownRecord(step)) !== undefined });
-  const wait = onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API to answer' }));
+  const wait = onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API does not answer yet' }));
   return waitFor(step, { timeout: step.settings.nodeReadyTimeout, look: () => isPending().catch(wait) });
 }
 
@@ -343,7 +349,7 @@ async function ownRecord(step: Step): Promise<NodeInProgress | undefined> {
 
 async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Promise<JoinResult> {
   if (!pendingRestore) {
-    step.report('the node was not replaced: no lease to release');
+    step.report('the node was not out of service, so there is no lease to release');
     return { checks: 'not due' };
   }
   await restoreAbandonedSteps(step);
@@ -382,12 +388,13 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
   const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ subject }) => subject ?? []));
-  const expected = `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`;
-  throw new PreconditionFailed(expected, health.summary, {
+  const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout): ${ended(health.summary)}`;
+  const remedy: NextAction = {
     fix: FIX,
-    ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy: do not roll it back` }),
+    ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),
     accept: ['continue without what is missing', [...(await otherBrokenNodes(step)).map(nodeSubject), ...subjects]],
-  });
+  };
+  throw new PreconditionFailed({ message, remedy });
 }
 
 /**
@@ -431,7 +438,7 @@ async function undoDrain(step: Step): Promise<string> {
 /** Earlier steps may have drained the node, or removed its etcd member. */
 function notBegun(): Promise<string> {
   return Promise.resolve(
-    'nothing was changed by this step; npx prox-ops status shows whether a node is out of service',
+    `nothing was changed by this step. Run ${proxOps('status')} to see whether a node is out of service`,
   );
 }
 

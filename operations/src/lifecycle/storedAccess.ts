@@ -30,5 +30,5 @@ export function withAccess<T extends { access: ClusterAccess }>(inputs: T, outpu
   if (typeof stored !== 'string' || stored === UNKNOWN) return inputs;
   const access = checked.get(stored) ?? outputs?.access;
   if (access) return { ...inputs, access };
-  throw new Error('expected inputs that this update has checked, found others. Next: run the same command again');
+  throw new Error('This update lacks the credentials of the cluster for one of its steps. Run the same command again.');
 }

@@ -16,6 +16,8 @@ import { readNode } from '../node/cordon.js';
 import { withdraw } from '../drain/outOfService.js';
 import { isLearner } from '../etcd/etcd.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { onOtherMachine } from '../vm/plannedVm.js';
+import { counted, ended } from '../runtime/words.js';
 
 /**
  * A machine stays in maintenance mode for a moment after it got its configuration. After this many milliseconds it will
@@ -63,25 +65,29 @@ async function awaitMachine(step: Step, pendingRestore: boolean): Promise<Record
       if (!(error instanceof WaitTimeout)) throw error;
       if (slice === reboots) throw stalled(step, error.waiting, rebooted);
       if (await isLearner(step))
-        step.report(`stalled (${error.waiting}); no reboot while its etcd member is a learner`);
+        step.report(`the node is stuck (${error.waiting}), but is not rebooted while its etcd member is a learner`);
       else await remediate(step, machine, error.waiting, ++rebooted);
     }
   }
 }
 
 function stalled(step: Step, waiting: string, reboots: number): PreconditionFailed {
-  const expected = `${step.node.name} to be Ready within ${step.settings.nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
+  const limit = `${step.settings.nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
+  const tried = reboots === 0 ? '' : `, also after ${counted(reboots, 'reboot')}`;
   const hint = /\bext-\S+ not running/.test(waiting)
-    ? '. An extension may be waiting for its ExtensionServiceConfig'
+    ? ' An extension may be waiting for its ExtensionServiceConfig.'
     : '';
-  return new PreconditionFailed(expected, `${waiting}, after ${reboots} reboots${hint}`);
+  return new PreconditionFailed({
+    message: `The node was not Ready within ${limit}${tried}: ${ended(waiting)}${hint}`,
+  });
 }
 
 async function remediate(step: Step, machine: JoiningMachine, waiting: string, count: number): Promise<void> {
   const { rebootMode, maxRemediations } = step.settings;
-  if (!machine.reachable)
-    return step.report(`stalled (${waiting}); cannot reboot it through Talos, because its Talos API does not answer`);
-  step.report(`stalled (${waiting}): reboot ${count} of ${maxRemediations} through Talos, mode ${rebootMode}`);
+  if (!machine.reachable) return step.report(`the node is stuck, and cannot be rebooted through Talos: ${waiting}`);
+  step.report(
+    `the node is stuck (${waiting}), so Talos reboots it (reboot ${count} of ${maxRemediations}, mode ${rebootMode})`,
+  );
   try {
     await fenced(step, () => step.session.talos.reboot(step.node.address, rebootMode));
   } catch (error) {
@@ -129,7 +135,9 @@ class JoiningMachine {
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
       this.reachable = false;
-      return error.trouble === 'foreign' ? this.asksForConfiguration(error) : `its Talos API: ${error.message}`;
+      return error.trouble === 'foreign'
+        ? this.asksForConfiguration(error)
+        : `its Talos API does not answer (${error.message})`;
     }
   }
 
@@ -141,7 +149,7 @@ class JoiningMachine {
     } catch (trouble) {
       if (!(trouble instanceof TalosError)) throw trouble;
       this.maintenanceSince = undefined;
-      return `its Talos API: ${error.message}`;
+      return `its Talos API does not answer (${error.message})`;
     }
   }
 
@@ -149,10 +157,10 @@ class JoiningMachine {
     const now = this.step.ctx.clock.elapsed();
     this.maintenanceSince ??= now;
     if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return 'Talos is in maintenance mode';
-    throw new PreconditionFailed(
-      `${this.step.node.name} to apply its configuration`,
-      'Talos in maintenance mode: it has no configuration, or rejected it. The console of its VM shows why',
-    );
+    throw new PreconditionFailed({
+      message:
+        'Talos stays in maintenance mode: it has no configuration, or has rejected it. The console of its VM shows why.',
+    });
   }
 
   /** @throws PreconditionFailed at once for another version or schematic, because waiting does not change it. */
@@ -162,10 +170,13 @@ class JoiningMachine {
     const { talos } = this.step.session;
     const { address } = this.step.node;
     const [version, extensions] = await Promise.all([talos.version(address), talos.extensions(address)]);
-    if (version !== release.talos) throw new PreconditionFailed(`Talos ${release.talos}`, `Talos ${version}`);
+    if (version !== release.talos)
+      throw new PreconditionFailed({ message: `The machine runs Talos ${version} instead of ${release.talos}.` });
     const schematic = schematicOf(extensions) ?? '(none)';
     if (schematic !== release.schematic && !isOwnInstaller(release.schematic))
-      throw new PreconditionFailed(`the schematic ${release.schematic}`, schematic);
+      throw new PreconditionFailed({
+        message: `The machine runs an image with the schematic ${schematic} instead of ${release.schematic}.`,
+      });
     this.verified = true;
     this.step.report(`Talos ${version} runs`);
   }
@@ -173,27 +184,26 @@ class JoiningMachine {
   private async kubernetes(): Promise<Look<Record<string, string>>> {
     const { node, inputs, session } = this.step;
     const found = await readNode(this.step);
-    if (!found) return { waiting: 'its kubelet to register the node' };
+    if (!found) return { waiting: 'its kubelet has not registered the node yet' };
     if (this.pendingRestore) await cordonIfRecreated(this.step, found);
     // The Node object still shows the old machine until the new kubelet has updated it.
     const bootId = await session.talos.bootId(node.address);
     const info = found.status?.nodeInfo;
-    if (info === undefined || info.bootID !== bootId) return { waiting: 'its new kubelet to report' };
-    if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase()) {
-      throw new PreconditionFailed(`node ${node.name} on the machine ${node.uuid}`, `it runs on ${info.systemUUID}`);
-    }
+    if (info === undefined || info.bootID !== bootId) return { waiting: 'its new kubelet has not reported yet' };
+    if (info.systemUUID.toLowerCase() !== node.uuid.toLowerCase())
+      throw new PreconditionFailed({ message: onOtherMachine(node, info.systemUUID) });
     // Without the taint the node gets its DaemonSet pods again, for example the LINSTOR satellite.
     if (this.pendingRestore) await withdraw(this.step, found);
     const wanted = inputs.release?.kubernetes;
     if (wanted !== undefined && info.kubeletVersion !== wanted)
-      throw new PreconditionFailed(`kubelet ${wanted}`, `kubelet ${info.kubeletVersion}`);
+      throw new PreconditionFailed({ message: `The node runs kubelet ${info.kubeletVersion} instead of ${wanted}.` });
     const versions = { talos: inputs.release?.talos ?? '', kubelet: info.kubeletVersion };
     if (!holds(found, 'Ready')) {
-      if (!(await this.awaitsFirstCni(found))) return { waiting: `the node to be Ready${notReady(found)}` };
+      if (!(await this.awaitsFirstCni(found))) return { waiting: `the node is not Ready yet${notReady(found)}` };
       this.step.report(`kubelet ${info.kubeletVersion}, ${AWAITS_CNI}`);
       return { done: { ...versions, network: AWAITS_CNI } };
     }
-    this.step.report(`Ready, kubelet ${info.kubeletVersion}`);
+    this.step.report(`the node is Ready with kubelet ${info.kubeletVersion}`);
     return { done: versions };
   }
 

@@ -7,6 +7,7 @@ import type { Step } from '../step/step.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
+import { counted } from '../runtime/words.js';
 
 /*
  * If the new API server of the only control plane never starts, no guard can run and the lease cannot be read. A rollback
@@ -23,7 +24,7 @@ export async function isWithoutApi({ session, node, inputs }: Step): Promise<boo
 /** Instead of `fenced`. @throws PreconditionFailed if the API server has started after all. */
 export async function onlyWithoutApi<T>(step: Step, write: () => Promise<T>): Promise<T> {
   if (await isWithoutApi(step)) return write();
-  throw new PreconditionFailed('an API server that does not start', 'it is ready by now', { next: 'resume' });
+  throw new PreconditionFailed({ message: 'Its API server has started after all.', remedy: { next: 'resume' } });
 }
 
 /**
@@ -35,9 +36,11 @@ export async function discardNewVm(step: Step): Promise<void> {
   await waitForVmLock(step);
   const view = await readEtcd(session.talos, inputs.access.controlPlanes);
   if (!isOnlyMember(view, memberOf(view, node)))
-    throw new PreconditionFailed(`${node.name} as the only etcd member`, `${view.members.length} member(s)`);
+    throw new PreconditionFailed({
+      message: `${node.name} is not the only etcd member: etcd has ${counted(view.members.length, 'member')}.`,
+    });
   const snapshot = await takeSnapshot(step, node.address);
-  if (!(await plannedVm(step))) throw new PreconditionFailed(`VM ${node.vmId}`, 'no such VM');
+  if (!(await plannedVm(step))) throw new PreconditionFailed({ message: `VM ${node.vmId} no longer exists.` });
   await checkDataDisk(step);
   await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));
   step.report(`etcd saved for the next VM, snapshot verified: ${snapshotForNextVm(inputs)}`);

@@ -5,6 +5,7 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { until, type Look } from '../runtime/waiting.js';
 import { readWorkloads, type Component, type Workload } from './compare.js';
 import { withoutForeignFields } from './ownership.js';
+import { counted } from '../runtime/words.js';
 
 /** Objects of any kind. */
 export interface Objects {
@@ -41,8 +42,9 @@ export async function updateComponent({ name, workload, others }: Component, upd
     look: async () => progressOf(await live()),
     onWaiting: (text) => report(`${name}: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
-      const fix = `kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}; fix the problem`;
-      throw new PreconditionFailed(`new pods of ${name} within ${seconds} s (rollout.healthTimeout)`, waiting, { fix });
+      const fix = `find the cause, and fix it: kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}`;
+      const message = `The new pods of ${name} were not ready within ${seconds} s (rollout.healthTimeout): ${waiting}.`;
+      throw new PreconditionFailed({ message, remedy: { fix } });
     },
   });
 }
@@ -60,12 +62,15 @@ function podsOf({ spec, status }: Workload): number {
 function progressOf(live: Workload): Look<void> {
   const { metadata, status = {} } = live;
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 1))
-    return { waiting: 'waiting for its controller', left: { controller: 1 } };
+    return { waiting: 'its controller has not begun yet', left: { controller: 1 } };
   const pods = Math.max(podsOf(live), status.replicas ?? 0);
   const updated = status.updatedNumberScheduled ?? status.updatedReplicas ?? 0;
   const ready = status.numberAvailable ?? status.availableReplicas ?? 0;
   if (Math.min(updated, ready) >= pods) return { done: undefined };
-  return { waiting: `${updated} of ${pods} pods new, ${ready} ready`, left: { old: podsOf(live) - updated } };
+  return {
+    waiting: `${updated} of ${counted(pods, 'pod')} new, ${ready} ready`,
+    left: { old: podsOf(live) - updated },
+  };
 }
 
 /** @param kubeconfig of the administrator: the driver's own roles cannot change roles. */

@@ -13,6 +13,7 @@ import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { readNode } from './cordon.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { moveVip } from './vip.js';
+import { ended } from '../runtime/words.js';
 
 const API_SERVER = 'kube-apiserver';
 const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
@@ -33,7 +34,7 @@ export async function handOverApi(
     const problems = await apiServerProblems(session.apiServers, view, node.address);
     return problems.length === 0 ? { done: undefined } : { waiting: textOf(problems) };
   };
-  await expectWithin(step, { expected: 'all other API servers to be ready', timeout, look });
+  await expectWithin(step, { failure: 'The other API servers were not all ready', timeout, look });
   const running = [...view.live.values()].map(({ address }) => address);
   if (running.length > 1 && running.includes(node.address)) await moveVip(step, write);
 }
@@ -71,14 +72,13 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
     const missing = await missingPods(step, holdsLease).catch(asText);
     if (missing !== '') return { waiting: missing };
     const why = await session.apiServers.notReady(node.address);
-    return why === undefined ? { done: undefined } : { waiting: `its API server (${why})` };
+    return why === undefined ? { done: undefined } : { waiting: `its API server is not ready (${why})` };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
     if (holdsLease && (await isOwnFault(step))) await recordProgress(step, { fault: waiting });
-    throw new PreconditionFailed(
-      `the API server and the static pods of ${node.name} to be ready within ${seconds} s (rollout.nodeReadyTimeout)`,
-      `still waiting for ${waiting}`,
-    );
+    throw new PreconditionFailed({
+      message: `The API server and the static pods of ${node.name} were not ready within ${seconds} s (rollout.nodeReadyTimeout): ${ended(waiting)}`,
+    });
   };
   const timeout = settings.nodeReadyTimeout;
   const downloads = new Downloads(step, timeout);
@@ -93,15 +93,15 @@ async function missingPods(step: Step, holdsLease: boolean): Promise<string> {
   if (found?.status?.conditions?.some(({ message }) => message?.includes('NetworkPluginNotReady'))) return '';
   const [defined, pods] = await Promise.all([step.session.talos.staticPods(step.node.address), systemPods(step)]);
   // A machine's configuration may disable the other two.
-  if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos to define its static pods';
+  if (!defined.some(({ metadata }) => metadata.name === API_SERVER)) return 'Talos has not defined its static pods yet';
   return defined
     .filter(({ metadata }) => COMPONENTS.includes(metadata.name))
     .flatMap((wanted) => {
       const { name } = wanted.metadata;
       const pod = mirrorOf(step, pods, name);
-      if (!pod || !isCurrent(pod, wanted)) return [`${name} (not started)`];
+      if (!pod || !isCurrent(pod, wanted)) return [`${name} has not started`];
       const reason = pod.status?.containerStatuses?.[0]?.state?.waiting?.reason ?? 'not ready';
-      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} (${reason})`];
+      return isServing(pod) || awaitsNewerApi(pod, pods) ? [] : [`${name} does not serve (${reason})`];
     })
     .join(', ');
 }
@@ -134,6 +134,7 @@ function mirrorOf({ node }: Step, pods: Pod[], component: string): Pod | undefin
 }
 
 function asText(error: unknown): string {
-  if (error instanceof TalosError || error instanceof KubernetesUnreachable) return `an answer (${error.message})`;
+  if (error instanceof TalosError || error instanceof KubernetesUnreachable)
+    return `there is no answer (${error.message})`;
   throw error;
 }

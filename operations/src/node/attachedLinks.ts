@@ -40,6 +40,6 @@ async function linksOf(talos: Session['talos'], { metadata, status }: Node): Pro
   const address = talosAddress({ status }) ?? metadata.name;
   const links = (await talos.links?.(address)) ?? [];
   // Every machine has some. If a node fails, talosctl may print nothing.
-  if (links.length === 0) throw new UnexpectedOutput(`expected the links of ${address} from talosctl, found none`);
+  if (links.length === 0) throw new UnexpectedOutput(`talosctl printed no links of ${address}`);
   return links.map((link) => link.name);
 }

@@ -12,7 +12,8 @@ export async function readNode(step: Step): Promise<Node | undefined> {
 }
 
 export async function cordon(step: Step, node: Node): Promise<void> {
-  if (node.spec?.unschedulable === true && !cordonedByUs(node)) return step.report('already cordoned, not by prox-ops');
+  if (node.spec?.unschedulable === true && !cordonedByUs(node))
+    return step.report('someone else has cordoned the node already');
   await mark(step, true, step.ctx.runId);
   step.report('cordoned');
 }
@@ -22,9 +23,11 @@ export async function uncordon(step: Step): Promise<string> {
   const node = await readNode(step);
   if (!node) return 'the Kubernetes node does not exist';
   if (!cordonedByUs(node))
-    return node.spec?.unschedulable === true ? 'node still cordoned, not by prox-ops' : 'node not cordoned';
+    return node.spec?.unschedulable === true
+      ? 'the node stays cordoned, because prox-ops did not cordon it'
+      : 'the node is not cordoned';
   await mark(step, null, null);
-  return 'node uncordoned';
+  return 'the node was uncordoned';
 }
 
 async function mark(step: Step, unschedulable: boolean | null, run: string | null): Promise<void> {

@@ -32,9 +32,9 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
     every: LOOK_EVERY,
     look: () => downloads.with({ waiting: image }),
     onTimeout: () => {
-      const found = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes`;
-      const next = { fix: `find out why with talosctl -n ${node.address} logs machined` };
-      throw new PreconditionFailed('the download of the image to advance', found, next);
+      const message = `${node.name} has downloaded nothing of ${image} for ${PULL_RESTS / 60} minutes.`;
+      const fix = `find out why: talosctl -n ${node.address} logs machined`;
+      throw new PreconditionFailed({ message, remedy: { fix } });
     },
   });
   try {

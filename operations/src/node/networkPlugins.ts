@@ -45,10 +45,11 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
   await expectWithin<void>(step, {
     timeout: settings.healthTimeout,
     // The address of the API moves while a control plane joins.
-    look: () => look().catch(onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API to answer' }))),
-    expected: `the network plugins of ${node.name} to run`,
+    look: () =>
+      look().catch(onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API does not answer yet' }))),
+    failure: `${node.name} gets no pods, because its network plugins did not start`,
     setting: 'rollout.healthTimeout',
-    why: 'before it gets pods',
+
     remedy: () => ({ fix: FIX, or: 'roll back', accept: ['continue without it', subjects] }),
   });
 }

@@ -70,7 +70,7 @@ function beginsReboot(step: Step, before: string): Promise<boolean> {
       if (!(error instanceof TalosError)) throw error;
       answers = false;
     }
-    return { waiting: 'the machine to begin its reboot' };
+    return { waiting: 'the machine has not begun its reboot yet' };
   };
   return waitFor(step, { timeout: REBOOTS_WITHIN, look, onTimeout: () => !answers });
 }
@@ -82,14 +82,14 @@ async function awaitBoot(step: Step, before: string): Promise<void> {
   const look = async (): Promise<Look<void>> => {
     try {
       const now = await session.talos.bootId(node.address);
-      return now === before ? { waiting: 'the machine to reboot' } : { done: undefined };
+      return now === before ? { waiting: 'the machine has not rebooted yet' } : { done: undefined };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      return { waiting: `its Talos API: ${messageOf(error)}` };
+      return { waiting: `its Talos API does not answer (${messageOf(error)})` };
     }
   };
   await expectWithin(step, {
-    expected: 'the machine to reboot',
+    failure: 'The machine was not back from its reboot',
     setting: 'rollout.nodeReadyTimeout',
     timeout: settings.nodeReadyTimeout,
     look,

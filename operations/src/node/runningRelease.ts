@@ -26,8 +26,9 @@ export async function runningRelease(
     ownInstallers[version] ?? schematicOf(extensions),
     node?.status?.nodeInfo?.kubeletVersion,
   ];
-  if (kubelet === undefined) throw new PreconditionFailed(`${name} registered in Kubernetes`, 'no node of that name');
-  if (schematic === undefined) throw new PreconditionFailed(`the schematic of ${name}`, 'none reported by Talos');
+  if (kubelet === undefined) throw new PreconditionFailed({ message: `Kubernetes has no node ${name}.` });
+  if (schematic === undefined)
+    throw new PreconditionFailed({ message: `Talos does not report the schematic of ${name}.` });
   return { talos: version, kubernetes: kubelet, schematic };
 }
 

@@ -60,7 +60,7 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
       missing = await reviewEarlier(step, node);
       return missing.length === 0 ? { done: true } : { waiting: textOf(missing), left: { missing: missing.length } };
     },
-    expected: 'what earlier nodes of this rollout served to be back',
+    failure: 'What earlier nodes of this rollout served was not back',
     setting: 'rollout.healthTimeout',
     remedy: () => ({ fix: 'fix it', accept: ['continue without what is missing', missing.map((one) => one.subject)] }),
   });

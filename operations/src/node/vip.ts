@@ -21,7 +21,7 @@ const ELECTED_WITHIN = 90;
 export async function moveVip(step: Step, write: typeof fenced): Promise<void> {
   const { session, node } = step;
   const resigned = async (): Promise<Look<boolean>> =>
-    (await session.apiServers.holdsVip(node.address)) ? { waiting: 'it to give up the VIP' } : { done: true };
+    (await session.apiServers.holdsVip(node.address)) ? { waiting: 'it still has the VIP' } : { done: true };
   try {
     if ('done' in (await resigned())) return;
     step.report('it has the VIP: restarting its kubelet, so that another control plane takes it');
@@ -40,7 +40,9 @@ export async function moveVip(step: Step, write: typeof fenced): Promise<void> {
 async function awaitNextHolder(step: Step): Promise<void> {
   const look = async (): Promise<Look<string>> => {
     const why = await step.session.apiServers.notReady();
-    return why === undefined ? { done: 'another control plane has the VIP' } : { waiting: `the VIP (${why})` };
+    return why === undefined
+      ? { done: 'another control plane has the VIP' }
+      : { waiting: `no API server is ready at the VIP yet (${why})` };
   };
   const onTimeout = (): string => 'it gave up the VIP, where no API server answers yet';
   step.report(await waitFor(step, { timeout: ELECTED_WITHIN, look, onTimeout }));

@@ -1,12 +1,14 @@
 import { messageOf, StepError } from '../runtime/errors.js';
 import {
   decideRecovery,
+  notRolledBack,
   rollbackMayHelp,
   type Decision,
   type Facts,
   type Progress,
   type RollbackFacts,
 } from './recovery.js';
+import { ended } from '../runtime/words.js';
 
 /** One way to change one node. It throws when something fails, and makes no decision about what follows. */
 export interface Method {
@@ -48,6 +50,8 @@ export interface Run {
   isLocked?: (error: unknown) => Promise<boolean>;
 }
 
+const STOPPED = 'The change was stopped by Ctrl-C.';
+
 /** A node that has begun to leave. */
 interface Open {
   method: Method;
@@ -72,7 +76,7 @@ export async function takeOutOfService(batch: Method[], run: Run): Promise<Endin
     const node = await attempt(method, () => method.leave?.());
     open.push(node);
     if (node.cause || run.signal?.aborted) {
-      const why = node.cause ? `${method.name} of the same batch could not be drained` : 'stopped by Ctrl-C';
+      const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
       return conclude(
         open.map((one): Open => ({ cause: 'stop', error: why, ...one })),
         run,
@@ -106,14 +110,14 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   for (const node of due('refuse')) end(node, (await run.isLocked?.(node.error)) ? 'locked' : 'refused');
 
   const restore = async (node: Open): Promise<void> => {
-    run.report('abort: returning the node to service', node.method.name);
+    run.report('returning the node to service', node.method.name);
     const { cause, error } = await attempt(node.method, () => node.method.restore());
     // The steps do not know that the node has kept its release.
     if (cause)
       end(
         node,
         'unfinished',
-        `abort failed: ${messageOf(stoppedStep(error)?.with({ next: 'resume', or: undefined }) ?? error)}`,
+        `The node could not be returned to service. ${messageOf(stoppedStep(error)?.with({ next: 'resume', or: undefined }) ?? error)}`,
       );
     else end(node, 'restored');
   };
@@ -122,7 +126,7 @@ async function conclude(open: Open[], run: Run): Promise<Ending> {
   const failed: (Open & Partial<Decision>)[] = due('hold');
   for (const { method, error, reason } of due('finish')) {
     if (error !== undefined && reason !== undefined)
-      run.report(`${reasonOf(error)}: ${reason}, so this node is finished first`, method.name);
+      run.report(`${ended(reasonOf(error))} This node is finished first. ${reason}`, method.name);
     const node = await attempt(method, () => method.join().then(method.record));
     if (!node.cause) end(node, 'changed');
     else if (method.isReversible === true && (await decide(node, run)).action === 'restore') await restore(node);
@@ -143,7 +147,7 @@ async function decide({ method, cause }: Open, { signal }: Run): Promise<Decisio
   try {
     const progress = { ...(await method.inspect()), isReversible: method.isReversible };
     if (cause === 'failure' && signal?.aborted)
-      return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: 'stopped by Ctrl-C' };
+      return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: STOPPED };
     return decideRecovery(method.name, { ...progress, cause });
   } catch (error) {
     // What cannot be decided counts as unsafe.
@@ -161,9 +165,9 @@ async function rollBackOrHold({ method, error }: Open, othersOut: boolean, run: 
     if (action !== 'roll back') return 'unfinished';
     const ending = await rollback.run(reasonOf(error));
     if (ending !== 'refused' && ending !== 'locked') return ending === 'changed' ? 'rolled back' : ending;
-    run.report('not rolled back: the rollback could not start. The rollout lease is still held for it', method.name);
+    run.report(notRolledBack('The rollback could not start.'), method.name);
   } catch (trouble) {
-    run.report(`not rolled back: ${messageOf(trouble)}`, method.name);
+    run.report(notRolledBack(messageOf(trouble)), method.name);
   }
   return 'unfinished';
 }
@@ -190,5 +194,5 @@ function reasonOf(error: unknown): string {
 /** The node is in service, so there is nothing to resume or to abort. Its problem must still be fixed. */
 function afterRestore(error: unknown): string {
   const stopped = stoppedStep(error)?.with({ next: 'retry', which: '', or: undefined });
-  return stopped ? `${stopped.reason}. Next: ${stopped.details.next}` : messageOf(error);
+  return stopped ? `${stopped.reason}\nNext: ${stopped.details.next}` : messageOf(error);
 }

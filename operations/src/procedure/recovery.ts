@@ -13,7 +13,7 @@ export interface Progress {
   machine: 'untouched' | 'old' | 'deleting' | 'changed' | 'off';
   /** The phase in which the node itself failed. Undefined: the engine or another node of its batch has failed. */
   failed?: Phase | undefined;
-  /** Why its old machine cannot return to service. */
+  /** Why its old machine cannot return to service, in sentences. */
   onlyForwards?: string | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface RollbackFacts {
   atFault: boolean;
   /** `rollout.rollback: manual` */
   manual: boolean;
-  /** Why it cannot get its previous release. */
+  /** Why it cannot get its previous release, in sentences. */
   obstacle?: string | undefined;
 }
 
@@ -61,13 +61,17 @@ export function rollbackMayHelp(failed: Phase | undefined): boolean {
   return failed === 'create VM' || failed === 'configure' || KNOWS_FAULT.includes(failed);
 }
 
+/** @param why in sentences. */
+export function notRolledBack(why: string): string {
+  return `The node was not rolled back, and the rollout lease is still held for it. ${why}`;
+}
+
 /** What happens to a node whose change did not simply succeed. The first row that applies decides. */
 export function decideRecovery(node: string, facts: Facts): Decision {
   const { cause, machine, failed, onlyForwards, isReversible, othersOut, rollback } = facts;
   const { next, hasOldConfiguration, restoreFailed } = facts;
   const { atFault, manual, obstacle } = rollback ?? {};
-  const noRestore = `cannot be restored: ${onlyForwards ?? 'its VM was deleted'}. To finish its replacement: ${proxOps('roll')}`;
-  const kept = (why = ''): string => `not rolled back: ${why}. The rollout lease is still held for it`;
+  const noRestore = `${node} cannot be restored. ${onlyForwards ?? 'Its VM was deleted.'}\nTo finish its replacement, run ${proxOps('roll')}`;
   const table: [applies: boolean | undefined, action: Decision['action'], reason?: string | undefined][] = [
     [cause === 'rollback' && obstacle !== undefined, 'refuse', obstacle],
     [cause === 'rollback', 'roll back'],
@@ -81,15 +85,15 @@ export function decideRecovery(node: string, facts: Facts): Decision {
     [cause === 'abort', 'hold', noRestore],
     // A failed shutdown starts no machine: the power may end at any moment.
     [cause === 'failure' && machine === 'off', 'hold'],
-    [cause !== 'failure' || failed === undefined, 'finish', onlyForwards ?? 'its machine is changed already'],
+    [cause !== 'failure' || failed === undefined, 'finish', onlyForwards ?? 'Its machine is changed already.'],
     [machine === 'old', 'hold', noRestore],
     // Someone else has deleted it.
     [failed === 'delete VM' && machine === 'changed', 'finish'],
     [!rollback || !rollbackMayHelp(failed), 'hold'],
-    [othersOut, 'hold', kept('another node of its batch is out of service, too')],
-    [KNOWS_FAULT.includes(failed) && !atFault, 'hold', kept(`the failure is not caused by ${node} itself`)],
-    [manual, 'hold', kept('rollout.rollback is manual')],
-    [obstacle !== undefined, 'hold', kept(obstacle)],
+    [othersOut, 'hold', notRolledBack('Another node of its batch is out of service, too.')],
+    [KNOWS_FAULT.includes(failed) && !atFault, 'hold', notRolledBack(`The failure is not caused by ${node} itself.`)],
+    [manual, 'hold', notRolledBack('The setting rollout.rollback is manual.')],
+    [obstacle !== undefined, 'hold', notRolledBack(obstacle ?? '')],
   ];
   const [, action = 'roll back', reason] = table.find(([applies]) => applies) ?? [];
   return { action, reason };

@@ -1,4 +1,5 @@
 import { type NextAction, type Remedy, remedyText, runningCommand } from './remedy.js';
+import { ended, sentence } from './words.js';
 
 /** The base of a plan's findings, a stack file's problems, failed checks and the errors of steps. */
 export interface Mismatch {
@@ -8,14 +9,14 @@ export interface Mismatch {
   message?: string;
 }
 
-const FORMS = { value: ['expected', ', found'], check: ['expected', '; found'], step: ['Expected:', '. Found:'] };
+const FORMS = { value: ['expected', ', found'], check: ['expected', '; found'] };
 
 /** What is wrong, for a person. */
 export function mismatchText({ expected, found, message }: Mismatch, form: keyof typeof FORMS = 'value'): string {
   return message ?? `${FORMS[form][0]} ${expected}${FORMS[form][1]} ${found}`;
 }
 
-/** Why an action refuses to go on. `expected` and `found` are needed only where JSON shows them. */
+/** Why an action refuses to continue. `expected` and `found` are needed only where JSON shows them. */
 export interface Refusal extends Partial<Mismatch> {
   /** Whole sentences, with the last full stop: what happened and why. What to do belongs in `remedy`. */
   message: string;
@@ -28,6 +29,8 @@ export class PreconditionFailed extends Error implements Mismatch {
   readonly expected: string;
   readonly found: string;
   readonly remedy?: Remedy | undefined;
+  /** What happened and why, without the remedy. */
+  readonly reason: string;
   /** The remedy in words. */
   readonly next: string | undefined;
 
@@ -41,11 +44,39 @@ export class PreconditionFailed extends Error implements Mismatch {
         : first;
     super(refusal.message);
     this.name = 'PreconditionFailed';
+    this.reason = refusal.message;
     this.expected = refusal.expected ?? 'the step to finish';
     this.found = refusal.found ?? refusal.message;
     this.remedy = refusal.remedy;
     this.next = refusal.remedy && remedyText(refusal.remedy);
   }
+}
+
+/** What it means for a node that a step has stopped, by the name of the step. */
+function consequence(node: string, step: string): string {
+  const byStep: Record<string, string> = {
+    preflight: `The change of ${node} cannot begin.`,
+    drain: `${node} could not be drained.`,
+    evacuate: `The LINSTOR replicas of ${node} could not be moved.`,
+    'etcd leave': `${node} could not leave etcd.`,
+    'last check': `${node} did not pass the last check before its machine is deleted.`,
+    join: `${node} could not join the cluster.`,
+    'etcd restore': `etcd could not be restored on ${node}.`,
+    'etcd join': `${node} could not join etcd.`,
+    restore: `The storage of ${node} did not come back.`,
+    uncordon: `${node} could not be uncordoned.`,
+    health: `The health checks for ${node} did not pass.`,
+    remove: `${node} could not be removed from the cluster.`,
+    orphan: `${node} could not be removed from the cluster.`,
+    taints: `The taints of ${node} could not be changed.`,
+    pull: `${node} could not download its new image.`,
+    reboot: `${node} could not be rebooted.`,
+    shutdown: `${node} could not be shut down.`,
+    start: `${node} could not be started.`,
+    'roll back': `${node} could not be rolled back.`,
+    'take back': `${node} could not get its previous settings back.`,
+  };
+  return byStep[step] ?? `The change of ${node} has stopped.`;
 }
 
 /** Why a step stopped, in what state that leaves the node, and what to do. */
@@ -63,9 +94,9 @@ export class StepError extends Error {
   ) {
     super();
     this.name = 'StepError';
-    this.reason = `${node}: ${step} stopped. ${mismatchText(facts, 'step')}`;
+    this.reason = `${consequence(node, step)} ${ended(mismatchText(facts, 'check'))}`;
     this.details = { ...facts, next: remedyText(facts.next, command, node) };
-    this.message = `${this.reason}. State: ${facts.state}. Next: ${this.details.next}`;
+    this.message = `${this.reason} ${sentence(facts.state)}\nNext: ${this.details.next}`;
   }
 
   /** The same error with another next action, for a caller that knows what has happened since. */
@@ -82,7 +113,7 @@ export class StepError extends Error {
  */
 export class LeaseLost extends Error {
   constructor(readonly found: string) {
-    super(`no longer allowed to write: ${found}`);
+    super(`This run may no longer change the cluster, because ${found}.`);
     this.name = 'LeaseLost';
   }
 }
@@ -93,6 +124,12 @@ export function messageOf(error: unknown): string {
   const { cause } = error;
   // fetch reports only 'fetch failed'; the reason is in its cause.
   return cause instanceof Error ? `${error.message}: ${cause.message || cause.name}` : error.message;
+}
+
+/** The text of anything thrown, with the remedy of a refusal. */
+export function withRemedy(error: unknown): string {
+  const hasRemedy = error instanceof PreconditionFailed && error.next !== undefined;
+  return hasRemedy ? `${error.reason}\nNext: ${error.next}` : messageOf(error);
 }
 
 export type ErrorClass = new (...args: never[]) => Error;

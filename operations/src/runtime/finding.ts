@@ -87,11 +87,11 @@ export function refuseBlockers(findings: readonly Finding[], then?: NextAction):
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
   const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
-  const fix = all(({ remedy }) => remedy);
+  const fix = [...new Set(blockers.map(adviceOf))].filter(Boolean).slice(0, 8).join('\n');
   const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
   const message = firstMessages(
     blockers.map((one) => mismatchText(one)),
     8,
   ).join(' ');
-  throw new PreconditionFailed({ message, expected, found, remedy: then ? { ...then, fix } : fix });
+  throw new PreconditionFailed({ message, expected, found, remedy: then ? { ...then, fix } : fix || undefined });
 }

@@ -4,15 +4,15 @@ import { type Environment, runContext, type RunningCommand } from './runContext.
 export type Remedy = string | NextAction;
 
 export interface NextAction {
-  /** What the user does first. */
+  /** What the user does first. A command may only be at its end, after a colon. */
   fix?: string;
   /** resume, the default: finish the node. retry: run the same command again. restart: abort, then resume. */
   next?: 'resume' | 'retry' | 'restart';
-  /** What that command does. */
+  /** What that command does, to follow the words "That command". */
   which?: string;
   /** Another way out. */
   or?: 'abort' | 'roll back' | undefined;
-  /** A further sentence. */
+  /** A further sentence, without its full stop. */
   note?: string;
   /** What the user achieves with these entries of `rollout.acceptMissing`. */
   accept?: [purpose: string, subjects: readonly string[]];
@@ -51,24 +51,28 @@ export function howToAccept(subjects: readonly string[], command = runningComman
   return withSetting(`rollout.acceptMissing=${[...new Set(subjects)].join(',')}`, command);
 }
 
-/** Words a remedy for the running command. It leaves out what is refused or useless after that command. */
+/**
+ * Words a remedy for the running command. It leaves out what is refused or useless after that command.
+ * Each command ends its line, so that it can be pasted.
+ */
 export function remedyText(remedy: Remedy, command = runningCommand(), node = 'NODE'): string {
   if (typeof remedy === 'string') return remedy;
   const { fix, next = 'resume', which, or, note, accept: [purpose, subjects = []] = [] } = remedy;
   const retry = 'run the same command again';
-  const resume = resumes(command) ? retry : proxOps('roll', command);
-  const restart = offers(command, 'abort') ? `${proxOps(`abort ${node}`, command)}, then ${resume}` : resume;
+  const run = (words: string): string => `run ${proxOps(words, command)}`;
+  const resume = resumes(command) ? retry : run('roll');
+  const restart = offers(command, 'abort') ? `${run(`abort ${node}`)}\nThen ${resume}` : resume;
   const others = {
-    abort: `${proxOps('abort', command)}, which returns the node to service unchanged`,
-    'roll back': `${proxOps(`rollback ${node}`, command)}, which gives it the previous release`,
+    abort: `To return the node to service unchanged instead, ${run('abort')}`,
+    'roll back': `To give the node its previous release instead, ${run(`rollback ${node}`)}`,
   };
-  const parts = [
-    fix && `${fix}${/[,;:.]/.test(fix) ? ';' : ','} then `,
-    { resume, retry, restart }[next],
-    which && `, which ${which}`,
-    or && offers(command, or) && `; or ${others[or]}`,
-    note && `. ${note}`,
-    subjects.length > 0 && `. To ${purpose}: ${howToAccept(subjects, command)}`,
+  const first = fix ? `${fix}${/[,;:.]/.test(fix) ? '\nThen ' : ', then '}` : '';
+  const lines = [
+    first + { resume, retry, restart }[next],
+    which && `That command ${which}.`,
+    or && offers(command, or) && others[or],
+    note && `${note}.`,
+    subjects.length > 0 && `To ${purpose}: ${howToAccept(subjects, command)}`,
   ];
-  return parts.filter(Boolean).join('');
+  return lines.filter(Boolean).join('\n');
 }

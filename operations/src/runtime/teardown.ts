@@ -1,4 +1,5 @@
 import { realProcesses, type Processes } from './processes.js';
+import { proxOps } from './remedy.js';
 
 /** Environment variable with the name of the cluster that `pulumi destroy` deletes as a whole. */
 export const TEARDOWN = 'PROX_OPS_TEARDOWN';
@@ -26,8 +27,8 @@ export function refuseBareDestroy(
 ): void {
   if (!processes.engineDestroys() || isTornDown(cluster, env, processes)) return;
   throw new Error(
-    `pulumi destroy would delete the cluster ${cluster}. No node was changed. If you want that: npx prox-ops destroy, ` +
-      'which shows what is deleted, and asks first',
+    `pulumi destroy would delete the cluster ${cluster}. No node was changed.\n` +
+      `To see what would be deleted, and to confirm it, run ${proxOps('destroy')}`,
   );
 }
 
@@ -39,7 +40,7 @@ export function teardownLeftBehind(
   const value = env[TEARDOWN] ?? '';
   if (value === '' || processes.engineDestroys()) return undefined;
   return (
-    `${TEARDOWN}=${value} is set. Expected it for a destroy only: it skips the steps by which a node leaves the ` +
-    `cluster. Nothing was changed. Next: unset ${TEARDOWN}`
+    `Nothing was changed, because ${TEARDOWN}=${value} is set. That variable is only for a destroy: it skips the steps ` +
+    `by which a node leaves the cluster.\nNext: unset ${TEARDOWN}`
   );
 }

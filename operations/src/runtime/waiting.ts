@@ -4,7 +4,10 @@ import type { Clock } from './contract.js';
 /** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
 export type Left = Record<string, number>;
 
-/** Result of one check: done, or what it still waits for, in words for the operator. Without `left`, nothing was measured. */
+/**
+ * Result of one check: done, or why not yet, as a clause for the operator: `its kubelet has not reported yet`.
+ * Without `left`, nothing was measured.
+ */
 export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined };
 
 /** Watches something: calls `onChange` on every change, and resolves when the stream ends. */
@@ -34,7 +37,7 @@ export class WaitTimeout extends Error {
     readonly waiting: string,
     readonly seconds: number,
   ) {
-    super(`timed out after ${seconds} s, waiting for: ${waiting}`);
+    super(`Gave up waiting after ${seconds} s: ${waiting}`);
     this.name = 'WaitTimeout';
   }
 }

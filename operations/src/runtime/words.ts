@@ -13,3 +13,8 @@ export function named(names: readonly string[], most = 5): string {
 export function ended(text: string): string {
   return /[.!?]$/.test(text.trimEnd()) ? text.trimEnd() : `${text.trimEnd()}.`;
 }
+
+/** Makes a sentence of a clause that does not begin with a name. */
+export function sentence(clause: string): string {
+  return ended(clause.charAt(0).toUpperCase() + clause.slice(1));
+}

@@ -19,7 +19,7 @@ export async function assertOwnCluster(step: Step): Promise<void> {
   const nodes = await ownNodes(session, inputs.access);
   const uuid = nodes.find(({ metadata }) => metadata.name === node.name)?.status?.nodeInfo?.systemUUID?.toLowerCase();
   if (uuid && uuid !== node.uuid.toLowerCase())
-    throw wrong(`node ${node.name} on the machine ${node.uuid}`, `it runs on ${uuid}`);
+    throw otherCluster(`its node ${node.name} runs on the machine ${uuid}, not on ${node.uuid}`);
   known.add(session);
 }
 
@@ -33,13 +33,13 @@ export async function ownNodes(session: Session, { controlPlanes }: ClusterAcces
   const addresses = all.flatMap(({ type, address }) => (type === 'InternalIP' ? [address] : []));
   if (addresses.some((address) => controlPlanes.includes(address))) return nodes;
   const found = addresses.length === 0 ? 'no node' : `nodes at ${addresses.slice(0, 3).join(', ')}`;
-  throw wrong(`a control plane at ${controlPlanes.join(' or ')}`, found);
+  throw otherCluster(`it has ${found}, but no control plane at ${controlPlanes.join(' or ')}`);
 }
 
-function wrong(expected: string, found: string): PreconditionFailed {
+function otherCluster(evidence: string): PreconditionFailed {
   const remedy = {
     fix: `set ${IDENTITY_VARIABLE} to a kubeconfig of this cluster, or unset it`,
     next: 'retry',
   } as const;
-  return new PreconditionFailed(`the cluster in ${IDENTITY_VARIABLE} to have ${expected}`, found, remedy);
+  return new PreconditionFailed({ message: `${IDENTITY_VARIABLE} points to another cluster: ${evidence}.`, remedy });
 }

@@ -1,6 +1,8 @@
 import type { LifecycleInputs } from '../runtime/contract.js';
 import { type Environment, runContext } from '../runtime/runContext.js';
 import type { Settled } from './step.js';
+import { named } from '../runtime/words.js';
+import { proxOps } from '../runtime/remedy.js';
 
 /** Nodes that this update replaces. A provider host serves exactly one preview or update. */
 const announced = new Set<string>();
@@ -17,11 +19,9 @@ export function announceReplacement(node: string, env: Environment = process.env
   const { planOnly = false, batch = [] } = runContext(env);
   if (announced.size < 2 || planOnly) return;
   if ([...announced].every((name) => batch.includes(name))) return;
-  const [first] = announced;
-  const others = [...announced].filter((name) => name !== first).join(', ');
   throw new Error(
-    `one update may replace or upgrade only one node: expected only ${first ?? node}, found also ${others}. ` +
-      'Nothing was changed. Next: npx prox-ops roll, which replaces them one by one',
+    `Nothing was changed, because one update may replace or upgrade only one node, and this one has ${named([...announced])}.\n` +
+      `To change them one by one, run ${proxOps('roll')}`,
   );
 }
 
@@ -29,7 +29,7 @@ export function announceReplacement(node: string, env: Environment = process.env
 export function refuseUnplanned(node: string, env: Environment = process.env): void {
   if (runContext(env).changedInPlace?.[node] === undefined) return;
   throw new Error(
-    `${node} keeps its VM, as planned, although the stack file now asks for a new one. Run npx prox-ops plan to see why.`,
+    `${node} keeps its VM, as planned, although the stack file now asks for a new one. To see why, run ${proxOps('plan')}`,
   );
 }
 
@@ -46,8 +46,8 @@ export function noteGuard(node: string, made: Settled, now: Settled): void {
 export function refuseUnguarded(node: string, env: Environment = process.env): void {
   if (isOfARun(env) || !unguarded.has(node)) return;
   throw new Error(
-    `${node}: expected the LINSTOR guard, as set in the stack file, found that the node joined without it. ` +
-      'Nothing was changed. Next: npx prox-ops roll, which replaces the node with the guard',
+    `Nothing was changed, because ${node} would be deleted without the LINSTOR guard: it joined before the stack file had ` +
+      `that guard.\nTo replace the node with the guard, run ${proxOps('roll')}`,
   );
 }
 
@@ -61,9 +61,9 @@ export function refuseOldDelete(
 ): void {
   if (deletesOnlyItself === true || isOfARun(env)) return;
   throw new Error(
-    `${node.name}: expected a VM whose deletion destroys only its own disks, found a state entry of an earlier version. ` +
-      'Proxmox would also destroy unreferenced disks with its VM id, even those of another Proxmox cluster on shared ' +
-      'storage. Nothing was changed. Next: npx prox-ops roll, which deletes only its own disks',
+    `Nothing was changed, because deleting the VM of ${node.name} could destroy other disks. An earlier version of prox-ops ` +
+      'created it, so Proxmox would also destroy unreferenced disks with its VM id, even those of another Proxmox cluster ' +
+      `on shared storage.\nTo delete only its own disks, run ${proxOps('roll')}`,
   );
 }
 
@@ -77,8 +77,8 @@ export function refuseOnlyControlPlane(
 ): void {
   if (node.role !== 'controlplane' || access.controlPlanes.length > 1 || isOfARun(env)) return;
   throw new Error(
-    `${node.name}: expected another control plane that keeps the data of etcd, found that it is the only one. Nothing was ` +
-      'changed. Next: npx prox-ops roll, which saves etcd and restores it on the new VM',
+    `Nothing was changed, because ${node.name} is the only control plane, and its VM has the only copy of etcd.\n` +
+      `To save etcd and restore it on the new VM, run ${proxOps('roll')}`,
   );
 }
 

@@ -12,6 +12,7 @@ import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/stopNote.js';
 import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
 import type { Remedy } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
 
 /** External dependencies of a step. Tests replace them. */
 export interface StepDeps {
@@ -161,25 +162,26 @@ export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (wait
     }
     if (end === undefined || clock.elapsed() < end) return;
     const fix = 'wait until the storage has finished, which it does without prox-ops';
-    throw new StoppedWaiting(`the storage to finish within ${AFTER_CTRL_C} s after Ctrl-C`, waiting, { fix });
+    const message = `The storage did not finish within ${AFTER_CTRL_C} s after Ctrl-C: ${ended(waiting)}`;
+    throw new StoppedWaiting({ message, remedy: { fix } });
   };
 }
 
 /** A wait that fails with a message after its timeout. */
 export interface Deadline<T> extends WaitOptions<T> {
-  expected: string;
+  /** What did not happen, to precede "within 60 s": `The machine did not reboot`. */
+  failure: string;
   /** The setting that has the timeout. */
   setting?: string;
-  /** Why it is awaited. */
-  why?: string;
+
   remedy?: () => Remedy;
 }
 
 /** Like `waitFor`. @throws PreconditionFailed after the timeout. */
-export function expectWithin<T>(step: Step, { expected, setting, why, remedy, ...options }: Deadline<T>): Promise<T> {
+export function expectWithin<T>(step: Step, { failure, setting, remedy, ...options }: Deadline<T>): Promise<T> {
   const onTimeout = ({ seconds, waiting }: WaitTimeout): never => {
-    const within = `${expected} within ${seconds} s${setting === undefined ? '' : ` (${setting})`}`;
-    throw new PreconditionFailed(why ? `${within}, ${why}` : within, waiting, remedy?.());
+    const limit = setting === undefined ? `${seconds} s` : `${seconds} s (${setting})`;
+    throw new PreconditionFailed({ message: `${failure} within ${limit}: ${ended(waiting)}`, remedy: remedy?.() });
   };
   return waitFor(step, { ...options, onTimeout });
 }

@@ -1,10 +1,11 @@
-import { KubernetesUnreachable } from '../clients/kubernetes.js';
+import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { ProxmoxError } from '../clients/proxmox/client.js';
 import { TalosError } from '../clients/talos.js';
 import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
 import { LinstorError } from '../clients/linstor/client.js';
 import type { Step } from './step.js';
 import { type NextAction, proxOps, runningCommand } from '../runtime/remedy.js';
+import { ended } from '../runtime/words.js';
 
 /**
  * Describes any error of a step. Secrets are redacted.
@@ -17,10 +18,11 @@ export function stepError(step: Step, error: unknown, state: string, usual: Next
   const command = { ...runningCommand(step.deps.env), ...(name && { name }) };
   // A step uses the API token of the last update.
   if (error instanceof ProxmoxError && error.status === 401)
-    usual = { ...usual, fix: `${proxOps('up', command)}, which stores the current API token` };
+    usual = { ...usual, fix: `store the current API token: ${proxOps('up', command)}` };
   const { expected = expectedOf(error), found = messageOf(error), remedy: next = usual } = stop ?? {};
+  const message = stop?.reason ?? sentenceOf(error);
   const clean = (_key: string, value: unknown): unknown => (typeof value === 'string' ? step.redact(value) : value);
-  const facts = JSON.parse(JSON.stringify({ expected, found, state, next }), clean) as StepError['facts'];
+  const facts = JSON.parse(JSON.stringify({ expected, found, message, state, next }), clean) as StepError['facts'];
   return new StepError(node.name, step.name, facts, command);
 }
 
@@ -39,6 +41,17 @@ export function splitData(text: string): { message: string; stopped?: StepError 
   } catch {
     return { message };
   }
+}
+
+/** Clients name only the request and its answer. */
+function sentenceOf(error: unknown): string {
+  const text = messageOf(error);
+  if (error instanceof KubernetesUnreachable) return `The Kubernetes API did not answer (${text}).`;
+  if (error instanceof KubernetesError) return `Kubernetes refused a request (${text}).`;
+  if (error instanceof ProxmoxError && error.status !== undefined) return `A request was refused (${text}).`;
+  if (error instanceof TalosError) return `A request to Talos failed (${text}).`;
+  if (error instanceof LinstorError) return `LINSTOR refused a request (${text}).`;
+  return ended(text);
 }
 
 function expectedOf(error: unknown): string {

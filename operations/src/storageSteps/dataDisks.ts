@@ -12,7 +12,7 @@ import {
 } from '../dataDisk/handOver.js';
 import { attachedVolume, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
 import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
-import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/finding.js';
@@ -24,6 +24,7 @@ import type { NodeInProgress } from '../lease/leaseRecord.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { eachDisk, keyOf } from '../clients/diskSlots.js';
+import { named, ended } from '../runtime/words.js';
 
 /** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
 const FOUND_WITHIN = 120;
@@ -160,11 +161,13 @@ async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
     // Earlier releases also recorded the UUIDs of swap, which never return.
     const swaps = before.deletedDevices ? 0 : volumes.filter(({ id, disk }) => id.startsWith('s-') && disk).length;
     if (lost.length > Math.min(swaps, before.contents.length - 1) && lost.length > 0)
-      return { waiting: `its data disk with the UUIDs ${listed(lost)}; found ${listed(contents) || 'none'}` };
+      return {
+        waiting: `its data disk lacks the UUIDs that it had (missing: ${named(lost)}; present: ${named(contents) || 'none'})`,
+      };
     const missing = missingVolumes(volumes).filter((volume) => before.paths.includes(mountPointOf(volume)));
     if (missing.length === 0) return { done: undefined };
     const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
-    return { waiting: `${listed(missing.map(mountPointOf))} to be mounted${errors}` };
+    return { waiting: `Talos has not mounted ${named(missing.map(mountPointOf))}${errors}` };
   } catch (error) {
     if (error instanceof TalosError) return { waiting: messageOf(error) };
     throw error;
@@ -180,7 +183,7 @@ export async function reportMissingVolumes(step: Step): Promise<void> {
   const look = async (): Promise<Look<void>> => {
     missing = missingVolumes(await step.session.talos.volumes(step.node.address).catch(noVolumes));
     const due = missing.filter(({ phase }) => phase !== 'failed').map(mountPointOf);
-    return due.length === 0 ? { done: undefined } : { waiting: `${listed(due)} to be mounted` };
+    return due.length === 0 ? { done: undefined } : { waiting: `Talos has not mounted ${named(due)}` };
   };
   await waitFor(step, {
     timeout: Math.min(MOUNTED_WITHIN, step.settings.nodeReadyTimeout),
@@ -197,16 +200,18 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
   const { name, vmId, address, metal } = step.node;
   const note = 'The node stays cordoned, and nothing was deleted';
   if (metal) {
-    const fix = `check its disks with talosctl -n ${address} get discoveredvolumes`;
-    throw new PreconditionFailed(`the data of ${name} within ${seconds} s`, waiting, { fix, note });
+    const fix = `check its disks: talosctl -n ${address} get discoveredvolumes`;
+    const message = `The data of ${name} was not found within ${seconds} s: ${ended(waiting)}`;
+    throw new PreconditionFailed({ message, remedy: { fix, note } });
   }
   const disks = eachDisk(userOf(step, step.node));
   const volumes = await Promise.all(
     disks.map(async (disk) => (await attachedVolume(step.session.proxmox.writer, disk, disk)) ?? 'no disk'),
   );
-  const expected = `the data of ${name} on ${disks.map(keyOf).join(', ')} of VM ${vmId} (${volumes.join(', ')}) within ${seconds} s`;
-  const fix = `check the disk in Proxmox and talosctl -n ${step.node.address} get discoveredvolumes`;
-  throw new PreconditionFailed(expected, waiting, { fix, note });
+  const place = `${named(disks.map(keyOf))} of VM ${vmId} (${volumes.join(', ')})`;
+  const message = `The data of ${name} was not found on ${place} within ${seconds} s: ${ended(waiting)}`;
+  const fix = `check the disk in Proxmox, and in Talos: talosctl -n ${address} get discoveredvolumes`;
+  throw new PreconditionFailed({ message, remedy: { fix, note } });
 }
 
 /** With the disks that the node's next VM gets, unless others are given. */

@@ -10,6 +10,7 @@ import { readNode } from '../node/cordon.js';
 import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { holdSettings } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
+import { counted, ended } from '../runtime/words.js';
 
 /*
  * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
@@ -85,7 +86,7 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
 function describeKept(system: StorageSystem, node: string): string {
   const copies = system.copies(node);
   const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
-  return `${system.name}: ${copies.length} copies${bytes > 0 ? ` (${gib(bytes)})` : ''} stay on its data disk`;
+  return `${system.name} keeps ${counted(copies.length, 'copy', 'copies')}${bytes > 0 ? ` (${gib(bytes)})` : ''} on its data disk`;
 }
 
 /**
@@ -136,16 +137,15 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
 /** @returns the storage systems when no obstacle is left. */
 async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Obstacle[]): Promise<StorageSystem[]> {
   let systems: StorageSystem[] = [];
-  await waitWhileMoving(step, 'every volume to be available without this node', async () => {
+  await waitWhileMoving(step, 'Some volumes are not yet available without this node', async () => {
     systems = (await trustedStorage(step)).systems;
     const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
     if (lasting.length === 0) return [obstacles.map(describeObstacle), systems];
-    throw new PreconditionFailed(
-      `every volume to stay available while ${step.node.name} is away`,
-      listed(lasting.map(describeObstacle)),
-      { fix: listed([...new Set(lasting.map(({ remedy }) => remedy))]) },
-    );
+    throw new PreconditionFailed({
+      message: `Not every volume would stay available while ${step.node.name} is away: ${ended(listed(lasting.map(describeObstacle)))}`,
+      remedy: { fix: listed([...new Set(lasting.map(({ remedy }) => remedy))]) },
+    });
   });
   return systems;
 }
@@ -162,7 +162,7 @@ export async function waitUntilComplete(step: Step): Promise<number> {
   const { keeps = [] } = (await requireLease(step)).progress;
   if (keeps.length === 0) return 0;
   const progress = new CopiedBytes();
-  await waitWhileMoving(step, `complete copies on ${step.node.name}`, async () => {
+  await waitWhileMoving(step, `The copies on ${step.node.name} are not complete`, async () => {
     const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
     return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
   });
@@ -194,7 +194,7 @@ class CopiedBytes {
  */
 async function waitWhileMoving(
   step: Step,
-  expected: string,
+  failure: string,
   look: () => Promise<[open: string[], systems: StorageSystem[]]>,
 ): Promise<void> {
   let waiting = '';
@@ -212,7 +212,8 @@ async function waitWhileMoving(
     onTimeout: ({ seconds }) => {
       const next = { fix: 'repair the storage system', note: 'A rollback of the node does not help' };
       const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
-      throw new PreconditionFailed(expected, `no progress for ${seconds} s${setting}: ${waiting}`, next);
+      const message = `${failure}, and the storage has made no progress for ${seconds} s${setting}: ${ended(waiting)}`;
+      throw new PreconditionFailed({ message, remedy: next });
     },
   });
 }

@@ -1,6 +1,6 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import type { Metadata, Node } from '../clients/kubernetesObjects.js';
-import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { Look, WaitTimeout } from '../runtime/waiting.js';
 import { isOnDataDisk } from '../storage/dataDisk.js';
 import { readObjects } from '../storage/guard.js';
@@ -20,6 +20,7 @@ import { readNode } from '../node/cordon.js';
 import { Downloads } from '../node/downloads.js';
 import { keepsDataDisk, keptPlacesOf } from './keptStorage.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { named } from '../runtime/words.js';
 
 /** Seconds for Longhorn's manager to start on the new machine, look at its disks, and accept the changes. */
 const TIMEOUT = 300;
@@ -70,7 +71,7 @@ async function renew(step: Step, uuids: string[]): Promise<Look<void>> {
     if (!(error instanceof KubernetesError)) throw error;
     return { waiting: messageOf(error) };
   }
-  return { waiting: `Longhorn to use the new disk of ${listed(old.map(([name]) => name))}` };
+  return { waiting: `Longhorn does not use the new disk of ${named(old.map(([name]) => name))} yet` };
 }
 
 /** One change at a time: Longhorn removes only disks that it may not use, and that have no replicas. */
@@ -116,11 +117,10 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
   const volumes = refused
     .map((volume) => `${identify(volume, cluster).name} (Longhorn volume ${volume.name})`)
     .join(', ');
-  throw new PreconditionFailed(
-    `Longhorn to use the new disk of ${step.node.name}`,
-    `it still lists the last replica of ${volumes}, which was deleted with the old disk`,
-    { fix: `delete the claim and the volume of ${volumes}` },
-  );
+  throw new PreconditionFailed({
+    message: `Longhorn cannot use the new disk of ${step.node.name}, because it still lists the last replica of ${volumes}, which was deleted with the old disk.`,
+    remedy: { fix: `delete the claim and the volume of ${volumes}` },
+  });
 }
 
 async function readLonghornNode({ session, node }: Step): Promise<LonghornNode | undefined> {

@@ -1,4 +1,4 @@
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
@@ -9,6 +9,7 @@ import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../step/batch.js';
 import { refuseBlockers } from '../runtime/finding.js';
 import { proxOps } from '../runtime/remedy.js';
+import { named, ended } from '../runtime/words.js';
 
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
@@ -23,15 +24,18 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   if (lost.length === 0) {
     reportLosses(step, sorted.lost);
     if (sorted.waiting.length > 0)
-      step.report(`not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`);
+      step.report(
+        `these volumes are not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`,
+      );
     return;
   }
   const isSilent = kept && !(await requireLease(step)).progress.dataDisk && lost.every(mayBeOnDataDisk);
-  throw new PreconditionFailed(
-    `another copy of every volume on ${node.name}, whose disks ${node.metal ? 'leave the cluster' : 'are deleted with its VM'}`,
-    lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; '),
-    isSilent ? wayOutOfSilence(lost) : `${proxOps('roll')}, after one of these: ${waysOut(lost)}`,
-  );
+  const fate = node.metal ? 'leave the cluster' : 'are deleted with its VM';
+  const volumes = lost.map((copy) => `${describeCopy(copy)}: ${copy.why}`).join('; ');
+  throw new PreconditionFailed({
+    message: `Data would be lost, because the disks of ${node.name} ${fate}. ${ended(volumes)}`,
+    remedy: isSilent ? wayOutOfSilence(lost) : `${waysOut(lost)}\nThen run ${proxOps('roll')}`,
+  });
 }
 
 /**
@@ -47,15 +51,18 @@ export async function assertEvacuated(step: Step, { systems, cluster }: StorageS
     const absence = { node, excused, away: batchOf(step), kept: false, begun: false };
     if (batchOf(step).length > 0) refuseBlockers(system.faults?.(absence) ?? []);
     const left = system.evacuation.left(node, step.settings);
-    const which = 'finishes the join; then the node can be evacuated and replaced';
-    if (left.length > 0) throw new PreconditionFailed(`no replica left on ${node}`, listed(left), { which });
+    const which = 'finishes the join, after which the node can be evacuated and replaced';
+    if (left.length > 0)
+      throw new PreconditionFailed({ message: `${node} still has a replica of ${named(left)}.`, remedy: { which } });
   }
 }
 
 function reportLosses({ settings: { expendableVolumes = [] }, report }: Step, copies: readonly LastCopy[]): void {
-  const named = copies.filter((copy) => acceptedBy(copy, { expendableVolumes }) !== undefined);
-  const others = copies.filter((copy) => !named.includes(copy) && copy.dispensable !== undefined);
-  if (named.length > 0)
-    report(`lost with the VM, as rollout.expendableVolumes accepts: ${named.map(describeCopy).join('; ')}`);
-  if (others.length > 0) report(`lost with the VM: ${others.map(describeCopy).join('; ')}`);
+  const accepted = copies.filter((copy) => acceptedBy(copy, { expendableVolumes }) !== undefined);
+  const others = copies.filter((copy) => !accepted.includes(copy) && copy.dispensable !== undefined);
+  if (accepted.length > 0)
+    report(
+      `this data is lost with the VM, as rollout.expendableVolumes accepts: ${accepted.map(describeCopy).join('; ')}`,
+    );
+  if (others.length > 0) report(`this data is lost with the VM: ${others.map(describeCopy).join('; ')}`);
 }

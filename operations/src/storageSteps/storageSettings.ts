@@ -3,6 +3,7 @@ import type { HeldSetting, Setting } from '../storage/backend.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { counted } from '../runtime/words.js';
 
 /**
  * Changes the settings with which storage systems would copy or delete data while the node is away. Their old values are
@@ -19,7 +20,7 @@ export async function holdSettings(step: Step, wanted: readonly Setting[]): Prom
   await recordProgress(step, { held });
   for (const setting of held) await change(step, setting, setting.away);
   const names = [...new Set(held.map(({ system, key, away }) => `${system} ${key}=${away}`))].join(', ');
-  step.report(`${held.length} storage settings changed until its copies are complete again: ${names}`);
+  step.report(`${counted(held.length, 'storage setting')} changed until its copies are complete again: ${names}`);
 }
 
 /** Restores the old values. A setting that someone has changed since stays as it is. */
@@ -32,7 +33,7 @@ export async function restoreSettings(step: Step): Promise<void> {
     await change(step, setting, setting.was);
   }
   await recordProgress(step, { held: [] });
-  step.report(`${progress.held.length} storage settings restored`);
+  step.report(`${counted(progress.held.length, 'storage setting')} restored`);
 }
 
 /** LINSTOR may answer with an error although it has made the change, so the value is read again. */
@@ -43,11 +44,10 @@ async function change(step: Step, setting: HeldSetting, value: string | null): P
   if (now === undefined || equal(now, value)) return;
   const { system, object, key } = setting;
   const next = { fix: 'find out what sets it back, for example a GitOps tool' };
-  throw new PreconditionFailed(
-    `${system} ${object} to have ${key}=${value ?? 'no value'}`,
-    `${now ?? 'no value'}`,
-    next,
-  );
+  throw new PreconditionFailed({
+    message: `${system} did not keep a setting: ${key} of ${object} has ${now ?? 'no value'} instead of ${value ?? 'no value'}.`,
+    remedy: next,
+  });
 }
 
 function isSame(one: Setting, other: Setting): boolean {

@@ -8,6 +8,7 @@ import { entryOf, STEP } from '../runtime/table.js';
 import { until, type Look } from '../runtime/waiting.js';
 import type { HalfMadeVm } from './halfMadeVm.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
+import { counted } from '../runtime/words.js';
 
 /** A VM whose creation never finished, according to the state. */
 export interface HalfMadeSuspect extends HalfMadeVm {
@@ -83,5 +84,5 @@ async function inCluster(
   const held = ((await linstor?.resources()) ?? []).filter(
     (resource) => sameName(resource.node_name, name) && isDiskful(resource),
   );
-  return held.length > 0 ? `LINSTOR has ${held.length} replica(s) on it` : undefined;
+  return held.length > 0 ? `LINSTOR has ${counted(held.length, 'replica')} on it` : undefined;
 }

@@ -32,8 +32,8 @@ export async function removeHalfMadeVm(
   const name = await nameOf(api, row);
   if (name !== vm.name)
     throw new ForeignVmError(
-      `VM ${vm.vmId} on ${row.node}: expected the half-made ${vm.name}, found ${name ?? 'a VM without a name'}, ` +
-        `which is not ours. Nothing was changed. Next: set another id for ${vm.name} in the stack file, then ${proxOps('roll')}`,
+      `VM ${vm.vmId} on ${row.node} is not the half-made ${vm.name}, but ${name ?? 'a VM without a name'}, which is not ours. ` +
+        `Nothing was changed.\nNext: set another id for ${vm.name} in the stack file, then run ${proxOps('roll')}`,
     );
   await api.untilUnlocked(path);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);

@@ -3,6 +3,7 @@ import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import type { Talos } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../runtime/contract.js';
 import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
+import { ended } from '../runtime/words.js';
 
 /** Milliseconds between two checks. */
 const LOOK_EVERY = 2_000;
@@ -132,7 +133,10 @@ class StoppingMachine {
   }
 
   failure(): PreconditionFailed {
-    return new PreconditionFailed('its machine to be off', [...this.troubles.values()].join('; ') || 'it still runs');
+    const troubles = [...this.troubles.values()].join('; ');
+    return new PreconditionFailed({
+      message: troubles ? `Its machine may still run: ${ended(troubles)}` : 'Its machine still runs.',
+    });
   }
 
   /** Talos accepts the request while it boots, but ignores it. So it is repeated. @returns whether Talos answers. */
@@ -180,10 +184,11 @@ class StoppingMachine {
 async function ownVm({ name, vmId, uuid }: NodeTarget, proxmox: Proxmox): Promise<{ host: string; path: string }> {
   const vm = await proxmox.vm(vmId);
   if (vm?.uuid === uuid.toLowerCase()) return { host: vm.host, path: `/nodes/${vm.host}/qemu/${vmId}` };
-  throw new PreconditionFailed(
-    `VM ${vmId} of ${name} with UUID ${uuid.toLowerCase()}`,
-    vm ? `VM ${vmId} named ${vm.name} with UUID ${vm.uuid || '(none)'}` : 'no such VM',
-  );
+  throw new PreconditionFailed({
+    message: vm
+      ? `VM ${vmId} is another machine: it is ${vm.name} with UUID ${vm.uuid || '(none)'}, not ${name} with UUID ${uuid.toLowerCase()}.`
+      : `VM ${vmId} of ${name} does not exist.`,
+  });
 }
 
 async function expectVm(
@@ -195,7 +200,7 @@ async function expectVm(
   const end = clock.elapsed() + SWITCHES_WITHIN;
   while ((await proxmox.isOff(vmId)) !== (state === 'stopped')) {
     if (clock.elapsed() >= end)
-      throw new PreconditionFailed(`VM ${vmId} to be ${state} within ${SWITCHES_WITHIN / 1000} s`, 'it is not');
+      throw new PreconditionFailed({ message: `VM ${vmId} was not ${state} within ${SWITCHES_WITHIN / 1000} s.` });
     await clock.delay(LOOK_EVERY);
   }
 }

@@ -59,24 +59,28 @@ export async function waitUntilReleased(
       look,
       onWaiting: (text) => report(`waiting: ${text}`),
       onTimeout: ({ waiting }) => {
-        const then = { fix: next, next: 'retry' } as const;
-        throw new PreconditionFailed(`${waiting} within ${seconds} s`, `VM ${vmId} cannot be deleted yet`, then);
+        const message = `VM ${vmId} cannot be deleted yet, because ${waiting} after ${seconds} s.`;
+        throw new PreconditionFailed({ message, remedy: { fix: next, next: 'retry' } });
       },
     });
   if (ha)
-    await wait(HA_LETS_GO, 'on a Proxmox host, ha-manager status shows why', async () =>
-      (await memberships.isManaged(vmId)) ? { waiting: 'the HA manager to release the VM' } : { done: undefined },
+    await wait(HA_LETS_GO, 'find out why on a Proxmox host: ha-manager status', async () =>
+      (await memberships.isManaged(vmId)) ? { waiting: 'the HA manager has not released the VM' } : { done: undefined },
     );
   if (replication)
-    await wait(REPLICATION_ENDS, `on the host of the VM, pvesr status shows why. ${withoutTarget(vmId)}`, async () => {
-      const targets = (await memberships.readAll([vmId]))
-        .get(vmId)
-        ?.replication?.map(({ target }) => target)
-        .join(', ');
-      return targets === undefined
-        ? { done: undefined }
-        : { waiting: `Proxmox to delete the replicated disks on ${targets}` };
-    });
+    await wait(
+      REPLICATION_ENDS,
+      `find out why on the host of the VM: pvesr status\n${withoutTarget(vmId)}`,
+      async () => {
+        const targets = (await memberships.readAll([vmId]))
+          .get(vmId)
+          ?.replication?.map(({ target }) => target)
+          .join(', ');
+        return targets === undefined
+          ? { done: undefined }
+          : { waiting: `Proxmox has not deleted the replicated disks on ${targets}` };
+      },
+    );
 }
 
 /** What to do about a replication job whose copies Proxmox cannot delete. */

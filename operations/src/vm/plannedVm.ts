@@ -14,16 +14,28 @@ export async function plannedVm(step: Step): Promise<boolean> {
   if (!vm) {
     // A VM that is not listed may still exist on a host that is offline.
     if ((await proxmox.hostState(host)) !== 'offline') return false;
-    throw new PreconditionFailed(
-      `VM ${vmId} or an answer from its host ${host}`,
-      `the VM is not listed and ${host} is offline`,
-      `start ${host}; if it never returns: ${DEAD_HOST}`,
-    );
+    throw new PreconditionFailed({
+      message: `Proxmox cannot show whether VM ${vmId} still exists, because its host ${host} is offline.`,
+      remedy: `start ${host}. If it never returns, see ${DEAD_HOST}`,
+    });
   }
-  const wanted = `VM ${vmId} named ${name} on ${host} with UUID ${uuid.toLowerCase()}`;
-  const found = `VM ${vmId} named ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}`;
+
   const same = vm.name === name && vm.uuid === uuid.toLowerCase();
   if (same && vm.host === host) return true;
-  const fix = `move VM ${vmId} back to ${host} in Proxmox`;
-  throw new PreconditionFailed(wanted, found, same ? { fix, next: 'retry' } : OTHER_MACHINE);
+  if (same)
+    throw new PreconditionFailed({
+      message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
+      remedy: { fix: `move VM ${vmId} back to ${host} in Proxmox`, next: 'retry' },
+    });
+  throw new PreconditionFailed({
+    message:
+      `VM ${vmId} is another machine: it is ${vm.name} on ${vm.host} with UUID ${vm.uuid || '(none)'}, ` +
+      `not ${name} on ${host} with UUID ${uuid.toLowerCase()}.`,
+    remedy: OTHER_MACHINE,
+  });
+}
+
+/** @param uuid of the machine that Kubernetes reports for the node. */
+export function onOtherMachine(node: Step['node'], uuid: string): string {
+  return `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`;
 }

@@ -44,7 +44,7 @@ export async function assertImageExists(url: string, slot?: string): Promise<voi
   const isRelease = slot !== undefined && /^version \S+ is not available/.test(reason);
   const keys = url.includes('/image/') ? 'talos.extensions or releases' : 'disk.url below releases';
   const next = isRelease ? correctRelease(slot) : `correct ${keys} in the stack file`;
-  throw new Error(`${url}: expected an image, found: ${reason}. Next: ${next}`);
+  throw new Error(`There is no image at ${url} (${reason}).\nNext: ${next}`);
 }
 
 /** What to do about a Talos release that does not exist. */

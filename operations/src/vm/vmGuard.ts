@@ -5,15 +5,17 @@ import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import { uuidIn, sizeIn } from '../clients/proxmox/options.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
-import { ATTACHED, fileIn, isCsiVolume, otherUser } from '../dataDisk/holder.js';
+import { ATTACHED, fileIn, isCsiVolume, otherUser, sharedDiskText } from '../dataDisk/holder.js';
 import { creationProblems } from '../preflight/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/proxmox.js';
 import { LOST_STATE } from '../runtime/runbooks.js';
 import { realClock } from '../runtime/clock.js';
+import { adviceOf } from '../runtime/finding.js';
 import { messageOf, mismatchText } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/hostDevices.js';
 import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
 import { proxOps, remedyText } from '../runtime/remedy.js';
+import { named } from '../runtime/words.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -65,8 +67,7 @@ export async function assertDisksAreFree({ endpoint, token }: ProxmoxAccess, vm:
     const other = path === '' ? undefined : await otherUser(api, await machines(api), vm, volume);
     if (!other) continue;
     throw new Error(
-      `${vm.name}: expected no other VM to use its data disk (${volume}), because two running VMs destroy its file system, ` +
-        `found VM ${other.row.vmid} on ${other.row.node}. No VM was created. Next: ${remedyText({ fix: other.detach })}`,
+      `No VM was created for ${vm.name}. ${sharedDiskText(vm.name, volume, other.row)}\nNext: ${remedyText({ fix: other.detach })}`,
     );
   }
 }
@@ -123,8 +124,8 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
     ...creationProblems(known, vm),
   ];
   if (missing.length === 0) return;
-  const lines = missing.map((one) => `${one.object}: ${mismatchText(one)}. Next: ${one.remedy}`);
-  throw new Error(`${name}: its VM was not created.\n${lines.join('\n')}`);
+  const lines = missing.map((one) => `${mismatchText(one)} ${adviceOf(one)}`);
+  throw new Error(`The VM of ${name} was not created.\n${lines.join('\n')}`);
 }
 
 /** An adopted machine may have another name, so its SMBIOS UUID decides. */
@@ -151,11 +152,10 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
     : 'a machine that the API token may not see';
   const next =
     holder?.name === vm.name
-      ? 'Next: if a run was killed, npx prox-ops up, which removes a half-made VM. If the VM is in use, the state was lost: ' +
-        LOST_STATE
+      ? `If a killed run has left that VM half made, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`
       : `Next: ${vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`}`;
   return new Error(
-    `VM id ${vm.vmId}: expected it to be free for ${vm.name}, found ${who}. It was not touched. ${next}.`,
+    `${vm.name} cannot get the VM id ${vm.vmId}, because ${who} has it. That machine was not touched.\n${next}`,
   );
 }
 
@@ -180,15 +180,14 @@ export async function assertComplete(access: ProxmoxAccess, vm: GuardedVm): Prom
   // Never suggest `pulumi up --replace`: no check would keep it from deleting a person's VM that has the id of a template.
   if (vm.template && config?.['name'] === vm.name)
     throw new Error(
-      `The template ${vm.name} (VM ${vm.vmId}) is incomplete, because its creation failed: ${missing.join('; ')}. ` +
-        `Next: npx prox-ops up, which removes it and creates it again. If that stops here, too, first run qm destroy ${vm.vmId} on ${vm.host}`,
+      `The template ${vm.name} (VM ${vm.vmId}) is incomplete, because its creation failed: ${missing.join('; ')}.\n` +
+        `To remove it and create it again, run ${proxOps('up')}\nIf that stops here, too, first run on ${vm.host}: qm destroy ${vm.vmId}`,
     );
   const next = vm.template
-    ? `if you do not need this VM, delete it in Proxmox; then ${proxOps('up')}`
-    : `${proxOps('up')}, which removes a half-made VM; or ${proxOps('roll --replace NODE')}, which replaces a VM in use`;
+    ? `If you do not need this VM, delete it in Proxmox, then run ${proxOps('up')}`
+    : `To remove a half-made VM, run ${proxOps('up')}\nTo replace a VM in use, run ${proxOps(`roll --replace ${vm.name}`)}`;
   throw new Error(
-    `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed. ` +
-      `Next: ${next}`,
+    `VM ${vm.vmId} (${String(config?.['name'])}) is not a complete ${vm.name}: ${missing.join('; ')}. It was not changed.\n${next}`,
   );
 }
 
@@ -206,23 +205,23 @@ export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm:
     .map((slot) => `${slot} (${fileIn(config[slot])})`);
   if (others.length === 0) return;
   throw new Error(
-    `VM ${vmId} (${name}): expected only the disks of the stack file, because a change of one detaches all others from the ` +
-      `running machine, found also ${others.join(', ')}. The VM was not changed. Next: undo the change of its disks in the ` +
-      `stack file; or ${proxOps(`roll --replace ${name}`)}, which drains the node first`,
+    `VM ${vmId} (${name}) was not changed, because a change of its disks would detach ${named(others)} from the running ` +
+      'machine. The stack file does not have these.\nNext: undo the change of its disks in the stack file.\n' +
+      `To drain and replace the node instead, run ${proxOps(`roll --replace ${name}`)}`,
   );
 }
 
 /** Planned settings that a VM lacks, usually because its creation failed. */
 function missingParts(config: Record<string, unknown>, vm: GuardedVm): string[] {
   const missing: string[] = [];
-  if (vm.template && Number(config['template'] ?? 0) !== 1) missing.push('expected a template, found a machine');
+  if (vm.template && Number(config['template'] ?? 0) !== 1) missing.push('it is not a template');
   const uuid = uuidIn(config['smbios1']);
   if (vm.uuid !== undefined && uuid !== vm.uuid.toLowerCase())
-    missing.push(`expected the UUID ${vm.uuid}, found ${uuid ?? 'none'}`);
+    missing.push(`it has ${uuid === undefined ? 'no UUID' : `the UUID ${uuid}`} instead of ${vm.uuid}`);
   for (const disk of vm.disks) {
     const found = sizeIn(config[disk.interface]);
-    if (found === undefined) missing.push(`expected the disk ${disk.interface}, found none`);
-    else if (found < disk.size) missing.push(`expected ${disk.interface} of ${disk.size} GiB, found ${found} GiB`);
+    if (found === undefined) missing.push(`it lacks the disk ${disk.interface}`);
+    else if (found < disk.size) missing.push(`its disk ${disk.interface} has ${found} GiB instead of ${disk.size}`);
   }
   return missing;
 }

@@ -71,7 +71,7 @@ describe('health checks', () => {
     it('report a node that is not Ready even if etcd does not answer', async () => {
       world.ready('w1', false);
       for (const name of ['c1', 'c2', 'c3']) world.machine(name).reachable = false;
-      assert.match(await look('nodes'), /^fail: w1 is not Ready; expected the etcd member list from a control plane/);
+      assert.match(await look('nodes'), /^fail: w1 is not Ready; No control plane lists the members of etcd/);
     });
   });
 

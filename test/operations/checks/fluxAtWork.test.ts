@@ -67,7 +67,7 @@ describe('Flux during a rollout', () => {
   }))
     it(`keeps the node in service while an object ${title}, until that is accepted`, async () => {
       prepare();
-      await expectStepError(begin(), /Flux to finish its work within 60 s/, /acceptMissing=flux\/photos/);
+      await expectStepError(begin(), /Flux has not finished its work within 60 s/, /acceptMissing=flux\/photos/);
       assert.equal(out(), undefined);
       world.set({ acceptMissing: ['flux/photos'] });
       await begin();

@@ -77,7 +77,7 @@ describe('rollout.checks', () => {
     world.set({ checks: [VELERO] });
     put(VELERO, { phase: 'InProgress' });
     assert.match(await home.plan(), /^blocker - rollout.checks.0: Backup default\/one: false/);
-    await assert.rejects(home.firstStep(), /to pass within 3600 s.*nothing was changed/s);
+    await assert.rejects(home.firstStep(), /did not pass within 3600 s.*Nothing was changed/);
     world.clock.after(1_800_000, () => put(VELERO, { phase: 'Completed' }));
     await home.firstStep();
     assert.match(world.log, /rollout.checks: 1\/1/);

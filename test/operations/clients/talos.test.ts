@@ -238,7 +238,7 @@ describe('talosctl client', () => {
     });
 
     it('a table with other columns causes an error', () => {
-      assert.throws(() => parseMembers('NODE   NAME\na   b\n'), /expected talosctl to print the columns ID, HOSTNAME/);
+      assert.throws(() => parseMembers('NODE   NAME\na   b\n'), /talosctl printed a table without ID, HOSTNAME/);
       assert.throws(() => parseMembers(''), UnexpectedOutput);
     });
 

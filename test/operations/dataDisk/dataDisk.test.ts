@@ -152,7 +152,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     it('is not deleted with the VM if the next VM wants it, or if a holder waits for it', async () => {
       create('Talos v1.11.3');
       await refuseOwnedDisk(api, user, false);
-      await assert.rejects(refuseOwnedDisk(api, user, true), { found: 'VM 8004 owns it, so Proxmox would delete it' });
+      await assert.rejects(refuseOwnedDisk(api, user, true), {
+        message: /^Proxmox would delete the data disk of k8s-work-1 .*, because VM 8004 owns it\.$/,
+      });
       await provide();
       await assert.rejects(refuseOwnedDisk(api, user, false), { found: /k8s-work-1-data\) was created to keep it/ });
       lab.cluster.byHand.snapshot(8004, 'monday');
@@ -193,12 +195,12 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.create({ ...user, name, options });
     await assert.rejects(
       takeBack(api, ORDER),
-      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) as scsi1 .*found no disk/,
+      /has no disk as scsi1, instead of the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/,
     );
     lab.cluster.byHand.remove(8004);
     const foreign = await provide({ node: 'k8s-work-2', vmId: 8005 });
     lab.cluster.byHand.create({ ...user, name, options: { ...options, scsi1: foreign } });
-    await assert.rejects(takeBack(api, ORDER), /found local-lvm:vm-1008005-disk-0/);
+    await assert.rejects(takeBack(api, ORDER), /has local-lvm:vm-1008005-disk-0 as scsi1/);
   });
 
   it('is not that of a VM whose data is on another disk, or on none', async () => {
@@ -226,7 +228,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const back = 'mv /etc/pve/nodes/thor/qemu-server/1008004.conf /etc/pve/nodes/odin/qemu-server/';
     assert.equal(
       await next(),
-      `VM 1008004 on thor, with an old copy of the disk: on odin: ${back}; then npx prox-ops roll`,
+      `VM 1008004 on thor, with an old copy of the disk: on odin: ${back}\nThen run npx prox-ops roll`,
     );
     // A directory storage deletes the file although the node's VM still has it open.
     volumes.free(volumes.get(VOLUME, 'odin'));
@@ -235,7 +237,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     delete holder.config['tags'];
     assert.equal(
       await next(),
-      "VM 1008004 on odin, without its tags: on odin: qm set 1008004 --tags 'prox-ops;home;data-of-k8s-work-1'; then npx prox-ops roll",
+      "VM 1008004 on odin, without its tags: on odin: qm set 1008004 --tags 'prox-ops;home;data-of-k8s-work-1'\nThen run npx prox-ops roll",
     );
     holder.config['name'] = 'nas';
     assert.match(await next(), /^VM 1008004 on odin: correct this in Proxmox/);
@@ -252,7 +254,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
         const drive = config[key]!;
         delete config[key];
         config[key] = drive;
-        await assert.rejects(handOver(api, ORDER), new RegExp(`no other disks of VM 8004 .*found ${disks.join(', ')}`));
+        await assert.rejects(handOver(api, ORDER), new RegExp(`k8s-work-1 would lose ${disks.join(' and ')}, because`));
       }
     };
     await found('scsi2 \\(local-lvm:vm-8004-disk-\\d\\)');
@@ -295,7 +297,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const options = { scsi0: 'vms-ceph:8', scsi1 };
     lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running: true });
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
-    const included = /no snapshot of VM 8004 that includes the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/;
+    const included = /VM 8004 has 1 snapshot of the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/;
     await assert.rejects(handOver(api, ORDER), included);
     assert.equal(lab.cluster.running(8004), true);
     lab.cluster.byHand.snapshot(8004);
@@ -309,11 +311,11 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const vm = lab.cluster.site.vms.find(HOLDER)!;
     delete vm.config['unused0'];
     const lost =
-      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) to outlive its VM: it as unused0 of VM 1008004; found no disk/;
+      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\) could be lost .* VM 1008004, .* as unused0, has no disk/;
     await assert.rejects(handOver(api, ORDER), lost);
     lab.cluster.byHand.remove(HOLDER);
-    await assert.rejects(handOver(api, ORDER), /VM k8s-work-1-data, which owns it; found no such VM/);
-    await assert.rejects(provide(), /expected the owner of .*\(local-lvm:vm-1008004-disk-0\), found no such VM/);
+    await assert.rejects(handOver(api, ORDER), /VM k8s-work-1-data that keeps it does not exist/);
+    await assert.rejects(provide(), /which kept .*\(local-lvm:vm-1008004-disk-0\), no longer exists/);
     assert.equal(lab.cluster.running(8004), true);
   });
 
@@ -362,7 +364,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.remove(HOLDER);
     await assert.rejects(
       provide(),
-      /owner of local-lvm:vm-1008004-disk-0, found no such VM.*qm disk rescan --vmid 1008004/,
+      /local-lvm:vm-1008004-disk-0 may have .* no longer exists.*\n.*qm disk rescan --vmid 1008004/,
     );
   });
 
@@ -373,7 +375,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     assert.equal(await provide(), scsi1);
     await assert.rejects(
       provide({ vmId: 9004 }),
-      /data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\): expected VM 9004 or none to use it, found VM 8004/,
+      /VM 8004 on odin also uses the data disk of k8s-work-1 \(local-lvm:vm-1008004-disk-0\)/,
     );
   });
 
@@ -383,7 +385,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     delete site.vms.find(HOLDER)!.config['unused0'];
     await assert.rejects(
       provide(),
-      /VM 1008004 \(k8s-work-1-data\) on odin: expected the data disk of k8s-work-1, found none/,
+      /data disk of k8s-work-1 is missing: VM 1008004 \(k8s-work-1-data\) on odin should keep it/,
     );
   });
 
@@ -401,7 +403,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     assert.match(String((await config(8004))['scsi1']), /size=30G/);
     const size = (size: number) => ({ node: 'k8s-work-1', vm: '8004', size }) as DataDiskSizeInputs;
     await assert.rejects(dataDiskSizeProvider().diff('', size(30), size(10)), (error: Error) => {
-      assert.match(error.message, /at least 30 GiB, because disks cannot shrink/);
+      assert.match(error.message, /cannot shrink from 30 to 10 GiB/);
       return !error.stack?.includes('providers.ts');
     });
   });

@@ -80,12 +80,12 @@ describe("a data disk in Proxmox's backups", () => {
     });
 
   const REFUSALS: [string, () => void, RegExp][] = [
-    ['the node runs', () => lab.cluster.byHand.start(8004), /VM 8004 to be off/],
-    ['the backup is of another node', () => lab.cluster.byHand.edit(900, { name: 'w2' }), /found w2/],
+    ['the node runs', () => lab.cluster.byHand.start(8004), /VM 8004 must be off/],
+    ['the backup is of another node', () => lab.cluster.byHand.edit(900, { name: 'w2' }), /is not w1 of home, but w2/],
     ['it is of another cluster', () => lab.cluster.byHand.edit(900, { tags: 'prox-ops;test' }), /w1 of home/],
-    ['it lacks the disk', () => lab.cluster.byHand.edit(900, { scsi1: undefined }), /a restored disk as scsi1/],
-    ['it is on another host', () => lab.cluster.byHand.move(900, 'thor'), /found it on thor/],
-    ['it is on another storage', () => (lab.cluster.byHand.remove(900), restoreAs(900, 'vms-ceph')), /can become/],
+    ['it lacks the disk', () => lab.cluster.byHand.edit(900, { scsi1: undefined }), /no restored disk as scsi1/],
+    ['it is on another host', () => lab.cluster.byHand.move(900, 'thor'), /is on thor, not on odin/],
+    ['it is on another storage', () => (lab.cluster.byHand.remove(900), restoreAs(900, 'vms-ceph')), /cannot become/],
   ];
   for (const [name, arrange, message] of REFUSALS)
     it(`is refused if ${name}`, async () => {

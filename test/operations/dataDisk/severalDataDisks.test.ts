@@ -50,7 +50,7 @@ describe('several data disks of a node', () => {
   it('are all checked before the VM is shut down', async () => {
     create({ scsi1: await provide(1), scsi2: await provide(2) });
     create({ scsi5: await provide(2) }, 500);
-    await assert.rejects(handOver(api, BOTH), /no other VM to use .*vm-2008004-disk-0/);
+    await assert.rejects(handOver(api, BOTH), /also uses .*vm-2008004-disk-0/);
     assert.equal(lab.cluster.running(8004), true);
   });
 
@@ -58,7 +58,7 @@ describe('several data disks of a node', () => {
     create({ scsi1: await provide(1), scsi2: await provide(2) });
     assert.equal(await handOverProblem(api, { ...NODE, slots: [1, 2, 3] }), undefined);
     assert.match((await handOverProblem(api, NODE))?.next ?? '', /qm set 8004 --delete scsi2/);
-    await assert.rejects(handOver(api, NODE), /which the stack file does not have/);
+    await assert.rejects(handOver(api, NODE), /and the stack file does not have/);
   });
 
   it('must all exist for a rebuild, and be attached before the node returns to service', async () => {
@@ -66,7 +66,7 @@ describe('several data disks of a node', () => {
     assert.deepEqual(await withDataDisk(api, [BOTH]), []);
     await provide(2);
     assert.deepEqual(await withDataDisk(api, [BOTH]), ['work-1']);
-    await assert.rejects(takeBack(api, BOTH), /as scsi2 of VM 8004.*no disk/);
+    await assert.rejects(takeBack(api, BOTH), /VM 8004 has no disk as scsi2/);
   });
 
   it('are recognised by their contents, unlike volumes of pods in other slots', () => {

@@ -75,7 +75,7 @@ describe('drain', () => {
       drain(),
       /within 3 attempts of 300 s/,
       /default\/a \(Cannot evict/,
-      /State: node uncordoned/,
+      /The node was uncordoned/,
       /prox-ops roll/,
     );
     assert.equal(cordoned(), false);
@@ -115,7 +115,7 @@ describe('drain', () => {
       collected();
       await drain();
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable', OUT]);
-      assert.match(world.log, /its kubelet does not report and its VM is off: tainted out-of-service/);
+      assert.match(world.log, /its kubelet does not report and its VM is off\. The node got the taint out-of-service/);
       assert.ok(!world.kubernetes.writes.some((line) => line.startsWith('DELETE')), 'prox-ops deletes no pods');
       await rejoin();
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);
@@ -144,7 +144,7 @@ describe('drain', () => {
     });
 
     it('is not drained by force while its VM runs, and the error says to stop the VM', async () => {
-      await expectStepError(drain(), /default\/a \(terminating\)/, /State: node uncordoned/, /stop its VM in Proxmox/);
+      await expectStepError(drain(), /default\/a \(terminating\)/, /The node was uncordoned/, /stop its VM in Proxmox/);
       assert.match(world.log, /does not report but its VM runs: .*stop its VM in Proxmox/);
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);
     });
@@ -174,7 +174,7 @@ describe('drain', () => {
     world.set({ drainAttempts: 1, drainTimeout: 60 });
     world.pod('a', 'w1');
     world.kubernetes.grace = Infinity;
-    await expectStepError(drain(), /default\/a \(terminating\)/, /node uncordoned/);
+    await expectStepError(drain(), /default\/a \(terminating\)/, /The node was uncordoned/);
     assert.equal(evictions().length, 1);
   });
 
@@ -193,7 +193,7 @@ describe('drain', () => {
     await expectStepError(
       drain(),
       /default\/bare: no controller would recreate it; set rollout\.evictUnmanagedPods/,
-      /node uncordoned/,
+      /The node was uncordoned/,
     );
     assert.deepEqual(evictions(), []);
     world.set({ evictUnmanagedPods: true });
@@ -231,7 +231,12 @@ describe('drain', () => {
     world.kubernetes.onEvict = () => {
       throw new KubernetesError(500, '', 'This pod has more than one PodDisruptionBudget', 'POST');
     };
-    await expectStepError(drain(), /default\/a to be evicted/, /more than one PodDisruptionBudget/, /node uncordoned/);
+    await expectStepError(
+      drain(),
+      /refused to evict default\/a/,
+      /more than one PodDisruptionBudget/,
+      /The node was uncordoned/,
+    );
   });
 
   it('waits until volumes are detached, except those of pods that stay', async () => {
@@ -251,7 +256,7 @@ describe('drain', () => {
     });
     world.clock.after(7_000, () => world.kubernetes.remove('/apis/storage.k8s.io/v1/volumeattachments/moving'));
     await drain();
-    assert.match(world.log, /volumes to be detached: pv-moving/);
+    assert.match(world.log, /1 volume is still attached: pv-moving/);
     assert.doesNotMatch(world.log, /pv-staying|pv-elsewhere/);
   });
 
@@ -274,7 +279,7 @@ describe('drain', () => {
 
   it('fails if a volume is never detached', async () => {
     world.kubernetes.put('/apis/storage.k8s.io/v1/volumeattachments/stuck', { spec: { nodeName: 'w1' } });
-    await expectStepError(drain(), /all volumes to be detached within 300 s/, /stuck/, /node uncordoned/);
+    await expectStepError(drain(), /volumes were not detached within 300 s/, /stuck/, /The node was uncordoned/);
   });
 
   it('does nothing for a node that never joined', async () => {
@@ -287,7 +292,7 @@ describe('drain', () => {
     const node = world.kubernetes.at('/api/v1/nodes/w1');
     world.kubernetes.put('/api/v1/nodes/w1', { ...node, spec: { unschedulable: true } });
     world.pod('bare', 'w1', { metadata: { ownerReferences: undefined } });
-    await expectStepError(drain(), /still cordoned, not by prox-ops/);
+    await expectStepError(drain(), /stays cordoned, because prox-ops did not cordon it/);
     assert.equal(cordoned(), true);
     world.kubernetes.remove('/api/v1/namespaces/default/pods/bare');
     await drain();
@@ -308,7 +313,7 @@ describe('drain', () => {
   describe('join', () => {
     it('uncordons the node', async () => {
       await drain();
-      assert.deepEqual(await rejoin(), { node: 'node uncordoned' });
+      assert.deepEqual(await rejoin(), { node: 'the node was uncordoned' });
       assert.equal(cordoned(), false);
     });
 

@@ -101,7 +101,7 @@ describe('the evictions of a drain', () => {
     afterEviction((name) => world.pod(name, 'w1', { metadata }));
     await drain();
     assert.deepEqual(story, ['shop-0']);
-    assert.match(world.log, /returned despite the cordon.*shop-0x/);
+    assert.match(world.log, /tolerate the cordon, so they have returned.*shop-0x/);
   });
 
   it('do not leave a returned successor that has a volume', async () => {
@@ -129,6 +129,6 @@ describe('the evictions of a drain', () => {
     world.pod('ended', 'w1', { metadata: { ...deleted, finalizers: ['a/b'] }, status: { phase: 'Failed' } });
     world.clock.after(5_000, () => world.kubernetes.remove(`${PODS}/stopping`));
     await drain();
-    assert.match(world.log, /1 pods left: default\/stopping/);
+    assert.match(world.log, /1 pod left: default\/stopping/);
   });
 });

@@ -62,7 +62,7 @@ describe('after an etcd snapshot was restored', () => {
       'Kustomization flux-system/apps: resumed, a rollout had suspended it',
     ]);
     assert.deepEqual(toDecide, [
-      'the old rollout had changed a setting of Longhorn for its time: when it runs, ' +
+      'a rollout in the snapshot had changed a setting of Longhorn. When Longhorn runs, ' +
         'set value of longhorn-system/node-drain-policy from allow-if-replica-is-stopped back to block-if-contains-last-replica',
     ]);
     const lease = world.kubernetes.at(LEASE) as Lease;

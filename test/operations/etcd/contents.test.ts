@@ -81,9 +81,9 @@ describe('contents of an etcd snapshot', () => {
     const changed = Buffer.from(whole);
     changed.writeUInt8(changed.readUInt8(5000) ^ 1, 5000);
     const bad: [Buffer | undefined, RegExp][] = [
-      [whole.subarray(0, -100), /expected a complete etcd snapshot/],
+      [whole.subarray(0, -100), /not a complete etcd snapshot/],
       [changed, /a wrong checksum/],
-      [Buffer.from('nonsense'), /expected a complete etcd snapshot/],
+      [Buffer.from('nonsense'), /not a complete etcd snapshot/],
       [undefined, /no such file/],
     ];
     for (const [bytes, says] of bad) {

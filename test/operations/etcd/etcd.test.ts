@@ -58,8 +58,8 @@ describe('etcd membership (I2)', () => {
     world.machine('c3').reachable = false;
     await expectStepError(
       leaveEtcd(),
-      /at least 2 healthy etcd voters without this node/,
-      /1 of 2 healthy/,
+      /lose its quorum without this node\. It needs 2 healthy voters/,
+      /has 1 of 2/,
       /10\.0\.0\.3/,
     );
     assert.deepEqual(world.talos.writes, []);
@@ -67,10 +67,14 @@ describe('etcd membership (I2)', () => {
 
   it('does not count members with errors or learners for the quorum', async () => {
     member('c3').errors = 'NOSPACE';
-    await expectStepError(leaveEtcd(), /1 of 2 healthy/);
+    await expectStepError(leaveEtcd(), /has 1 of 2/);
     member('c3').errors = '';
     member('c3').learner = true;
-    await expectStepError(leaveEtcd(), /etcd to be healthy without this node within 600 s/, /c3 is still a learner/);
+    await expectStepError(
+      leaveEtcd(),
+      /etcd did not become healthy without this node within 600 s/,
+      /c3 is still a learner/,
+    );
   });
 
   it('checks the member list if the call failed but worked', async () => {
@@ -81,7 +85,7 @@ describe('etcd membership (I2)', () => {
 
   it('fails if the member stays in the list', async () => {
     world.talos.leaveIgnored = true;
-    await expectStepError(leaveEtcd(), /its etcd member to be removed/);
+    await expectStepError(leaveEtcd(), /etcd still lists its member/);
   });
 
   it('only checks the other members if the node is not a member', async () => {
@@ -105,7 +109,7 @@ describe('etcd membership (I2)', () => {
     world.talos.dead.push({ id: 'ff', hostname: 'c1', peerUrls: ['https://10.9.9.9:2380'], learner: false });
     await expectStepError(
       leaveEtcd(),
-      /one etcd member with the name c1 and the address 10\.0\.0\.1/,
+      /not clear which etcd member is that of c1 at 10\.0\.0\.1/,
       /c1 at https:\/\/10\.9\.9\.9:2380/,
     );
     assert.deepEqual(world.talos.writes, []);
@@ -114,7 +118,7 @@ describe('etcd membership (I2)', () => {
   it('does not remove a member with the node’s address and another name', async () => {
     delete world.machine('c1').member;
     world.talos.dead.push({ id: 'ff', hostname: 'other', peerUrls: ['https://10.0.0.1:2380'], learner: false });
-    await expectStepError(leaveEtcd(), /one etcd member with the name c1/, /other at/);
+    await expectStepError(leaveEtcd(), /not clear which etcd member is that of c1/, /other at/);
   });
 
   it('finds a member that never started by its address, because it has no name', async () => {
@@ -144,12 +148,12 @@ describe('etcd membership (I2)', () => {
     const { talos } = world;
     const members = talos.etcdMembers.bind(talos);
     talos.etcdMembers = async (address) => (await members(address)).slice(address === '10.0.0.2' ? 1 : 0);
-    await expectStepError(leaveEtcd(), /the same etcd members on every control plane/);
+    await expectStepError(leaveEtcd(), /The control planes list different etcd members/);
   });
 
   it('fails if no control plane answers', async () => {
     for (const node of ['c1', 'c2', 'c3']) world.machine(node).reachable = false;
-    await expectStepError(leaveEtcd(), /member list from a control plane/, /connection refused/);
+    await expectStepError(leaveEtcd(), /No control plane lists the members of etcd/, /connection refused/);
   });
 
   it('does nothing for a worker', async () => {
@@ -167,7 +171,7 @@ describe('etcd membership (I2)', () => {
       world.clock.after(10_000, () => void (mine.learner = false));
       world.clock.after(20_000, () => void (mine.raftAppliedIndex = 100));
       assert.deepEqual(await rejoin(), { etcd: 'voter a1' });
-      for (const line of ['its etcd member to appear', 'still a learner', 'to catch up (10 of 100)']) {
+      for (const line of ['etcd does not list its member yet', 'still a learner', 'is catching up (10 of 100)']) {
         assert.ok(world.log.includes(line), line);
       }
     });
@@ -192,8 +196,8 @@ describe('etcd membership (I2)', () => {
       await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
       Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
       const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
-      await expectStepError(joining, /after 0 reboots/);
-      assert.match(world.log, /no reboot while its etcd member is a learner/);
+      await expectStepError(joining, /not Ready within 600 s \(rollout\.nodeReadyTimeout\): Talos/);
+      assert.match(world.log, /is not rebooted while its etcd member is a learner/);
       assert.doesNotMatch(world.talos.writes.join(), /reboot/);
     });
 

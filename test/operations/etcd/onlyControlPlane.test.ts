@@ -126,7 +126,7 @@ describe('replacing the only control plane', () => {
 
   it('is refused in an update without prox-ops, which could not resume it', async () => {
     run = { ...run, deps: { ...run.deps, env: {} } };
-    await expectStepError(take('turn'), /at least 1 healthy etcd voters without this node/);
+    await expectStepError(take('turn'), /etcd would stop without this node, because it has no other voter/);
   });
 
   it('is refused in a CI job and in a pod, which could lose the snapshot', async () => {
@@ -136,13 +136,17 @@ describe('replacing the only control plane', () => {
       ['KUBERNETES_SERVICE_HOST', 'a pod'],
     ] as const) {
       run = { ...run, deps: { ...run.deps, env: { ...env, [variable]: '1' } } };
-      await expectStepError(take('turn'), new RegExp(`runs in ${found}.* State: lease released`), /your own machine/);
+      await expectStepError(
+        take('turn'),
+        new RegExp(`cannot be replaced from ${found}.* the rollout lease was released`),
+        /your own machine/,
+      );
     }
   });
 
   it('is refused if the node leaves for good', async () => {
     run.ctx.successor = null;
-    await expectStepError(take('turn'), /at least 1 healthy etcd voters without this node/);
+    await expectStepError(take('turn'), /etcd would stop without this node, because it has no other voter/);
   });
 
   it('restores exactly this snapshot before the new node joins, and keeps the file', async () => {
@@ -192,7 +196,7 @@ describe('replacing the only control plane', () => {
     world.proxmox.vms.clear();
     await expectStepError(
       take('turn'),
-      /the snapshot .*for-next-vm\.db/,
+      /its snapshot .*for-next-vm\.db/,
       /copy your latest etcd snapshot to that path/,
     );
   });
@@ -200,7 +204,7 @@ describe('replacing the only control plane', () => {
   it('does not count as deleted while its host is offline', async () => {
     world.proxmox.vms.clear();
     world.proxmox.offline.add('pve1');
-    await expectStepError(take('turn'), /VM 8001 or an answer from its host pve1/);
+    await expectStepError(take('turn'), /whether VM 8001 still exists, because its host pve1 is offline/);
   });
 
   it('does not repeat the leave steps after its VM was deleted, when no cluster answers', async () => {

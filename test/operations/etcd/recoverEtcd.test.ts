@@ -100,14 +100,14 @@ describe('restoring etcd from a snapshot', () => {
 
   it('does not retry if the machine rejects the snapshot', async () => {
     machine.takes.unshift(other('snapshot file integrity check failed'));
-    await stopped(/expected the machine to accept the snapshot; found .*integrity/);
+    await stopped(/The machine refused the snapshot: .*integrity/);
     assert.equal(recoveries(), 1);
   });
 
   it('reports the state of the etcd service if the snapshot is invalid', async () => {
     machine.runs.splice(0, 1, away);
     machine.service = 'Failed: error recovering from the snapshot: invalid database';
-    await stopped(/found Failed: error recovering from the snapshot/);
+    await stopped(/cannot start from the snapshot on c1 \(Failed: error recovering from the snapshot/);
   });
 
   it('continues if the etcd service is Failed only for a moment', async () => {
@@ -120,7 +120,7 @@ describe('restoring etcd from a snapshot', () => {
 
   it('fails if the machine never answers', async () => {
     machine.up.splice(0, 1, away);
-    await stopped(/expected c1 to accept the snapshot within 60 s; found connection refused/);
+    await stopped(/c1 did not accept the snapshot within 60 s: connection refused/);
     assert.equal(recoveries(), 0);
   });
 });

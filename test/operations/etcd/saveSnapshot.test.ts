@@ -40,7 +40,7 @@ describe('saving an etcd snapshot', () => {
   it('never overwrites a file', async () => {
     await save();
     const before = statSync(path).mtimeMs;
-    await assert.rejects(save(), /expected no file at .*; found an existing file, which is not overwritten/);
+    await assert.rejects(save(), /The file .* exists already, and is not overwritten/);
     assert.equal(statSync(path).mtimeMs, before);
   });
 
@@ -52,13 +52,13 @@ describe('saving an etcd snapshot', () => {
 
   it('fails if a member is unhealthy, missing or unknown', async () => {
     world.talos.dead.push({ id: 'ff', hostname: 'c9', peerUrls: ['https://192.0.2.9:2380'], learner: false });
-    await assert.rejects(save(), /a healthy etcd member on each of c1, c2, c3, and no other; found c9 \(ff\)/);
+    await assert.rejects(save(), /the member c9 \(ff\) is not a control plane of the stack/);
     world.talos.dead.pop();
     world.machine('c2').reachable = false;
     await assert.rejects(save(), /etcd member c2 is not healthy/);
     world.machine('c2').reachable = true;
     delete world.machine('c3').member;
-    await assert.rejects(save(), /none on c3/);
+    await assert.rejects(save(), /c3 has no member/);
     assert.equal(existsSync(path), false);
   });
 });

@@ -132,7 +132,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       // The first request succeeded, but the connection broke. So the client's retry finds the new lease.
       return create(path, body);
     };
-    await expectStepError(leaveTurn('w1'), /node w3: not Ready/, /lease released/);
+    await expectStepError(leaveTurn('w1'), /while w3 is not Ready/, /rollout lease was released/);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
   });
 
@@ -145,7 +145,11 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
   describe('preflight', () => {
     it('releases the lease if another node is not Ready', async () => {
       world.ready('c2', false);
-      await expectStepError(leaveTurn('w1'), /node c2: not Ready/, /lease released, nothing was changed/);
+      await expectStepError(
+        leaveTurn('w1'),
+        /while c2 is not Ready/,
+        /Nothing was changed, and the rollout lease was released/,
+      );
       assert.equal(world.lease()?.spec['holderIdentity'], '');
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
@@ -171,7 +175,10 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         world.pod('web-1', 'w1', owned('web'));
         world.kubernetes.put(KUSTOMIZATION, { metadata: { namespace: 'flux' }, status: { conditions: [] } });
         await leaveTurn('w1');
-        assert.match(world.log, /already failing before this replacement, ignored: pods: default\/web-1: Crash/);
+        assert.match(
+          world.log,
+          /will ignore what already fails before this change\. The pod default\/web-1 does not start \(Crash/,
+        );
         world.kubernetes.remove('/api/v1/namespaces/default/pods/web-1');
         world.pod('web-2', 'w2', owned('web'));
         await joinTurn();
@@ -203,7 +210,11 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
           metadata: { namespace: 'rook' },
           status: { ceph: { health: 'HEALTH_WARN', details: { OSD_DOWN: { message: '1 osds down' } } } },
         });
-        await expectStepError(leaveTurn('w1'), /ceph: Ceph rook\/rook: HEALTH_WARN, OSD_DOWN/, /nothing was changed/);
+        await expectStepError(
+          leaveTurn('w1'),
+          /The Ceph cluster rook\/rook reports HEALTH_WARN, OSD_DOWN/,
+          /Nothing was changed/,
+        );
       });
     });
 
@@ -215,17 +226,21 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if any other node is cordoned', async () => {
       const node = world.kubernetes.at('/api/v1/nodes/w2');
       world.kubernetes.put('/api/v1/nodes/w2', { ...node, spec: { unschedulable: true } });
-      await expectStepError(leaveTurn('w1'), /node w2: not cordoned by prox-ops/);
+      await expectStepError(leaveTurn('w1'), /w2 is cordoned\. prox-ops did not cordon it/);
       world.kubernetes.put('/api/v1/nodes/w2', {
         ...node,
         metadata: { ...node.metadata, annotations: { 'prox-ops.io/cordoned-by': 'x' } },
       });
-      await expectStepError(leaveTurn('w1'), /node w2: still cordoned by prox-ops/);
+      await expectStepError(leaveTurn('w1'), /w2 is still marked as cordoned by an earlier run/);
     });
 
     it('fails if etcd would lose its quorum', async () => {
       world.machine('c2').reachable = false;
-      await expectStepError(leaveTurn('c1'), /at least 2 healthy etcd voters without this node/, /1 of 2 healthy/);
+      await expectStepError(
+        leaveTurn('c1'),
+        /lose its quorum without this node\. It needs 2 healthy voters/,
+        /has 1 of 2/,
+      );
     });
 
     it('fails if an etcd member is still a learner', async () => {
@@ -236,7 +251,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if another control plane has a Kubernetes node, but no etcd member', async () => {
       delete world.machine('c3').member;
       world.machine('c3').reachable = false;
-      await expectStepError(leaveTurn('c2'), /no etcd member answers at 10\.0\.0\.3/);
+      await expectStepError(leaveTurn('c2'), /does not answer at 10\.0\.0\.3/);
     });
 
     it('ignores a control plane that was removed for good, but is still in the inputs', async () => {
@@ -248,7 +263,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails if another control plane has an etcd member, but no Kubernetes node', async () => {
       world.machine('c3').reachable = false;
       world.kubernetes.remove('/api/v1/nodes/c3');
-      await expectStepError(leaveTurn('w1'), /etcd member c3 is not healthy/, /no etcd member answers at 10\.0\.0\.3/);
+      await expectStepError(leaveTurn('w1'), /etcd member c3 is not healthy/, /does not answer at 10\.0\.0\.3/);
     });
 
     it('fails if any LINSTOR resource is faulty', async () => {
@@ -269,7 +284,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     it('fails soon if the LINSTOR controller does not answer', async () => {
       world.linstor.down = true;
       const before = world.clock.now();
-      await expectStepError(leaveTurn('w1'), /without which no node is safe to delete/, /lease released/);
+      await expectStepError(leaveTurn('w1'), /No node is safe to delete/, /rollout lease was released/);
       assert.ok(world.clock.now() - before <= 15_000);
     });
 
@@ -331,8 +346,8 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
         await expectStepError(
           joining,
-          /no longer allowed to write/,
-          /nothing was undone, because this run no longer holds the rollout lease/,
+          /may no longer change the cluster/,
+          /Nothing was undone, because this run no longer holds the rollout lease/,
         );
         assert.deepEqual(jobs.made, []);
         assert.ok(world.clock.now() - began < 10_000);
@@ -359,7 +374,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       await leaveTurn('w1');
       world.ready('w3', false);
       const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-      await expectStepError(joining, /nodes: w3 is not Ready/, /w1 itself is healthy: do not roll it back/);
+      await expectStepError(joining, /nodes: w3 is not Ready/, /w1 itself is healthy, so do not roll it back/);
       await expectStepError(leaveTurn('w2'), /node w1 is out/);
     });
 
@@ -416,7 +431,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       world.kubernetes.down = true;
       world.clock.after(60_000, () => void (world.kubernetes.down = false));
       await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-      assert.match(world.log, /waiting: the Kubernetes API to answer/);
+      assert.match(world.log, /waiting: the Kubernetes API does not answer yet/);
     });
   });
 
@@ -435,8 +450,8 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       const draining = world.clock.run(leave('drain', world.inputs('w1'), run.ctx, run.deps));
       await expectStepError(
         draining,
-        /no longer allowed to write/,
-        /nothing was undone, because this run no longer holds the rollout lease/,
+        /may no longer change the cluster/,
+        /Nothing was undone, because this run no longer holds the rollout lease/,
       );
       assert.equal(world.node('w1').spec?.unschedulable, true);
     });

@@ -28,7 +28,7 @@ describe('gate', () => {
 
     it('accepts the planned machine', async () => {
       await check();
-      assert.match(world.log, /\[w1\] last check: VM and Kubernetes node are the planned ones/);
+      assert.match(world.log, /\[w1\] last check: the VM and the Kubernetes node are the planned ones/);
     });
 
     it('stops if a data disk that should stay would be deleted with the VM', async () => {
@@ -38,8 +38,8 @@ describe('gate', () => {
       const deleted = world.clock.run(leave('gate', inputs, run.ctx, run.deps));
       await expectStepError(
         deleted,
-        /data disk of w1 \(local-lvm:vm-8011-disk-1\) to outlive its VM: VM w1-data/,
-        /no such VM/,
+        /data disk of w1 \(local-lvm:vm-8011-disk-1\) could be lost with its VM, because the VM w1-data/,
+        /that keeps it does not exist/,
         /qm create 1008011 --name w1-data/,
       );
       assert.deepEqual(world.proxmox.writes, []);
@@ -48,14 +48,18 @@ describe('gate', () => {
     it('stops if Proxmox has a holder that waits for a disk which the state does not keep', async () => {
       world.proxmox.answers.set('/qemu/9001/config', {});
       world.proxmox.answers.set('/qemu/8011/config', { scsi1: 'local-lvm:vm-8011-disk-1,size=20G' });
-      await expectStepError(check(), /to outlive its VM/, /VM 8011 owns it/, /roll --replace w1/);
+      await expectStepError(check(), /would delete the data disk of w1/, /VM 8011 owns it/, /roll --replace w1/);
       assert.deepEqual(world.proxmox.writes, []);
     });
 
     it('stops if a disk was detached from the VM, whose data nothing in the cluster shows', async () => {
       const detached = 'local-lvm:vm-8011-disk-1';
       world.proxmox.answers.set('/qemu/8011/config', { scsi0: 'local-lvm:vm-8011-disk-0', unused0: detached });
-      await expectStepError(check(), /no detached disk of VM 8011/, /unused0 \(local-lvm:vm-8011-disk-1\)/);
+      await expectStepError(
+        check(),
+        /would delete 1 detached disk with VM 8011/,
+        /unused0 \(local-lvm:vm-8011-disk-1\)/,
+      );
       // Proxmox deletes only disks that belong to the VM.
       world.proxmox.answers.set('/qemu/8011/config', { unused0: 'local-lvm:vm-300-disk-1' });
       await check();
@@ -78,22 +82,27 @@ describe('gate', () => {
     ] as const) {
       it(`refuses a VM with the same id, but another ${what}`, async () => {
         Object.assign(vm(), change);
-        await expectStepError(check(), /VM 8011 named w1 on pve1 with UUID/, /find out whose machine it is/);
+        await expectStepError(
+          check(),
+          /VM 8011 is another machine: .* not w1 on pve1 with UUID/,
+          /find out whose machine it is/,
+        );
       });
     }
 
     it('refuses a VM that was moved to another host, and reports the right host', async () => {
       Object.assign(vm(), { host: 'pve2' });
-      await expectStepError(check(), /w1 on pve1 with UUID/, /w1 on pve2/, /move VM 8011 back to pve1/);
+      await expectStepError(
+        check(),
+        /VM 8011 \(w1\)/,
+        /\(w1\) was moved from pve1 to pve2/,
+        /move VM 8011 back to pve1/,
+      );
     });
 
     it('does not delete the VM of a node that was restored', async () => {
       world.node('w1').spec = {};
-      await expectStepError(
-        check(),
-        /node w1 cordoned before its VM is deleted\. Found: a node that accepts pods/,
-        /abort w1/,
-      );
+      await expectStepError(check(), /w1 is not cordoned any more, so it may have pods again/, /abort w1/);
     });
 
     it('evicts a pod that returned to the cordoned node', async () => {
@@ -107,7 +116,7 @@ describe('gate', () => {
 
     it('does not delete a VM with a pod that must not be evicted', async () => {
       world.pod('alone', 'w1', { metadata: { ownerReferences: [] } });
-      await expectStepError(check(), /pods that may be evicted/, /default\/alone/);
+      await expectStepError(check(), /1 pod must not be evicted/, /default\/alone/);
     });
 
     it('does not delete the VM if another run took the lease during the check', async () => {
@@ -116,7 +125,7 @@ describe('gate', () => {
       memberships.managed.add(8011);
       world.clock.after(20_000, () => world.kubernetes.remove(LEASE));
       world.clock.after(30_000, () => void memberships.managed.delete(8011));
-      await expectStepError(check(), /no longer allowed to write: the lease is free/);
+      await expectStepError(check(), /may no longer change the cluster, because the lease is free/);
     });
 
     it('refuses if the Kubernetes node runs on another machine', async () => {
@@ -128,12 +137,12 @@ describe('gate', () => {
     it('does not delete a machine with a guarded replica (I3)', async () => {
       world.linstor.replica('pvc-1', 'w1');
       world.linstor.replica('pvc-1', 'w2');
-      await expectStepError(check(), /Expected: no replica left on w1\. Found: pvc-1/, /prox-ops roll/);
+      await expectStepError(check(), /w1 still has a replica of pvc-1/, /prox-ops roll/);
     });
 
     it('fails if LINSTOR does not answer', async () => {
       world.linstor.down = true;
-      await expectStepError(check(), /an answer from the LINSTOR controller/);
+      await expectStepError(check(), /the LINSTOR controller has not answered/);
     });
 
     it('accepts a VM that is already deleted, and reports it', async () => {
@@ -145,7 +154,7 @@ describe('gate', () => {
     it('fails if the VM is not listed and its host is offline', async () => {
       world.proxmox.vms.delete(8011);
       world.proxmox.offline.add('pve1');
-      await expectStepError(check(), /the VM is not listed and pve1 is offline.*if it never returns: docs\/outages/);
+      await expectStepError(check(), /its host pve1 is offline.*\nNext: start pve1\. If it never returns, see docs\/outages/);
     });
 
     it('fails if the host does not answer', async () => {
@@ -156,10 +165,7 @@ describe('gate', () => {
 
     it('names the command that stores the current API token if Proxmox does not know the old one', async () => {
       world.proxmox.vm = () => Promise.reject(new ProxmoxError('GET /cluster/resources: 401 no such token', 401));
-      await expectStepError(
-        check(),
-        /401 no such token.*Next: npx prox-ops up, which stores the current API token; then/,
-      );
+      await expectStepError(check(), /401 no such token.*\nNext: store the current API token: npx prox-ops up\nThen/);
     });
   });
 
@@ -184,7 +190,7 @@ describe('gate', () => {
       world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
       world.clock.after(30_000, () => world.ready('w1', true));
       await joinNode();
-      for (const line of ['connection refused', 'Talos is booting', 'the node to be Ready (kubelet is down)']) {
+      for (const line of ['connection refused', 'Talos is booting', 'the node is not Ready yet (kubelet is down)']) {
         assert.ok(world.log.includes(line), line);
       }
     });
@@ -199,22 +205,18 @@ describe('gate', () => {
       const start = world.clock.now();
       await joinNode();
       assert.ok(world.clock.now() - start >= 40_000);
-      assert.match(world.log, /its new kubelet to report/);
+      assert.match(world.log, /its new kubelet has not reported yet/);
     });
 
     it('fails immediately for another Talos version, schematic or kubelet', async () => {
       const start = world.clock.now();
       machine().version = 'v1.12.0';
-      await expectStepError(
-        joinNode(),
-        /Expected: Talos v1\.13\.0\. Found: Talos v1\.12\.0/,
-        /run the same command again/,
-      );
+      await expectStepError(joinNode(), /runs Talos v1\.12\.0 instead of v1\.13\.0/, /run the same command again/);
       Object.assign(machine(), { version: 'v1.13.0', schematic: 'other' });
-      await expectStepError(joinNode(), /the schematic abc123/, /other/);
+      await expectStepError(joinNode(), /instead of abc123/, /other/);
       machine().schematic = 'abc123';
       world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.kubeletVersion = 'v1.35.0';
-      await expectStepError(joinNode(), /Expected: kubelet v1\.36\.3\. Found: kubelet v1\.35\.0/);
+      await expectStepError(joinNode(), /runs kubelet v1\.35\.0 instead of v1\.36\.3/);
       assert.ok(world.clock.now() - start < 5_000);
     });
 
@@ -240,7 +242,7 @@ describe('gate', () => {
       world.talos.onReboot = () => world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
       await joinNode();
       assert.deepEqual(world.talos.writes, ['reboot 10.0.1.1 powercycle']);
-      assert.match(world.log, /stalled \(Talos is booting\): reboot 1 of 2 through Talos, mode powercycle/);
+      assert.match(world.log, /stuck \(Talos is booting\), so Talos reboots it \(reboot 1 of 2, mode powercycle\)/);
     });
 
     it('fails after maxRemediations reboots, within nodeReadyTimeout', async () => {
@@ -249,8 +251,8 @@ describe('gate', () => {
       const start = world.clock.now();
       await expectStepError(
         joinNode(),
-        /w1 to be Ready within 600 s/,
-        /Talos is booting, after 2 reboots/,
+        /w1 could not join .* not Ready within 600 s/,
+        /also after 2 reboots: Talos is booting/,
         /prox-ops rollback/,
       );
       assert.equal(world.talos.writes.length, 2);
@@ -265,12 +267,12 @@ describe('gate', () => {
       machine().reachable = false;
       await expectStepError(joinNode(), /connection refused/);
       assert.deepEqual(world.talos.writes, []);
-      assert.match(world.log, /cannot reboot it through Talos/);
+      assert.match(world.log, /cannot be rebooted through Talos/);
     });
 
     it('never reboots a node that prox-ops has not drained', async () => {
       machine().stage = 'booting';
-      await expectStepError(joinNode(), /after 0 reboots/);
+      await expectStepError(joinNode(), /not Ready within 600 s \(rollout\.nodeReadyTimeout\): Talos/);
       assert.deepEqual(world.talos.writes, []);
     });
 
@@ -292,17 +294,17 @@ describe('gate', () => {
       });
 
       it('waits in any other cluster', async () => {
-        await expectStepError(joinWith(false), /w1 to be Ready within 600 s/);
+        await expectStepError(joinWith(false), /w1 could not join .* not Ready within 600 s/);
       });
 
       it('waits if the cluster already has a network', async () => {
         world.ready('c1', true);
-        await expectStepError(joinWith(true), /w1 to be Ready within 600 s/);
+        await expectStepError(joinWith(true), /w1 could not join .* not Ready within 600 s/);
       });
 
       it('waits for a replaced node', async () => {
         await left();
-        await expectStepError(joinWith(true), /w1 to be Ready within 600 s/);
+        await expectStepError(joinWith(true), /w1 could not join .* not Ready within 600 s/);
       });
     });
 

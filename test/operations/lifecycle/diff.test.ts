@@ -59,7 +59,10 @@ describe('the diff of a lifecycle resource', () => {
     const olds = new World(['c1']).inputs('c1');
     const replace = (env: Record<string, string>) =>
       diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env).replaces;
-    assert.throws(() => replace({}), /found that it is the only one\. Nothing was changed\. Next: npx prox-ops roll/);
+    assert.throws(
+      () => replace({}),
+      /Nothing was changed, because c1 is the only control plane.*\n.*npx prox-ops roll$/,
+    );
     assert.deepEqual(replace(runEnvironment({ planOnly: true })), ['vm']);
   });
 
@@ -67,7 +70,7 @@ describe('the diff of a lifecycle resource', () => {
     const turn = (node: string): unknown => diff('turn', inputs(node), inputs(node, { vm: UNKNOWN }));
     turn('w1');
     turn('w1');
-    assert.throws(() => turn('w2'), /expected only w1, found also w2.*npx prox-ops roll/);
+    assert.throws(() => turn('w2'), /this one has w1 and w2\.\n.*npx prox-ops roll$/);
   });
 
   it('refuses another Kubernetes version for a second node in one update', () => {
@@ -75,7 +78,7 @@ describe('the diff of a lifecycle resource', () => {
     const turn = (node: string): unknown =>
       diff('turn', inputs(node), inputs(node, { release: { ...olds.release, kubernetes: 'v1.36.4' } }));
     turn('w1');
-    assert.throws(() => turn('w2'), /expected only w1, found also w2.*npx prox-ops roll/);
+    assert.throws(() => turn('w2'), /this one has w1 and w2\.\n.*npx prox-ops roll$/);
   });
 
   it('checks this only for the first step of a node', () => {
@@ -90,17 +93,14 @@ describe('the diff of a lifecycle resource', () => {
     replaced(guarded);
     assert.equal(diffIdentity(unguarded, guarded, processes).changes, true);
     assert.equal(diff('evacuation', unguarded, guarded).changes, true);
-    assert.throws(() => replaced(unguarded), /w1: .*the node joined without it.*npx prox-ops roll/);
+    assert.throws(() => replaced(unguarded), /w1 would be deleted without the LINSTOR guard.*\n.*npx prox-ops roll$/);
     replaced(inputs('w2'));
   });
 
   it('refuses a direct update that would also destroy unreferenced disks', () => {
     const old = inputs('w1');
     delete old.deletesOnlyItself;
-    assert.throws(
-      () => diff('turn', old, { ...old, vm: UNKNOWN }),
-      /w1: expected a VM whose deletion destroys only its own disks/,
-    );
+    assert.throws(() => diff('turn', old, { ...old, vm: UNKNOWN }), /deleting the VM of w1 could destroy other disks/);
     assert.equal(diff('turn', old, { ...old, deletesOnlyItself: true }).changes, true, 'an update in place stores it');
   });
 
@@ -109,7 +109,7 @@ describe('the diff of a lifecycle resource', () => {
     const promoted = { ...worker, node: { ...worker.node, role: 'controlplane' as const } };
     assert.throws(
       () => diffIdentity(worker, promoted, processes),
-      /w1: expected the role worker, .*found controlplane\. Nothing was changed\. Next: remove the node/,
+      /w1 cannot change its role from worker to controlplane .*Nothing was changed\.\nNext: remove the node/,
     );
     assert.equal(diffIdentity(worker, { ...worker, node: UNKNOWN as never }, processes).changes, true);
   });
@@ -127,12 +127,12 @@ describe('the diff of a lifecycle resource', () => {
     for (const node of ['w1', 'w2']) assert.deepEqual(deleted(node), ['vm']);
     assert.throws(() => {
       for (const node of ['w1', 'w2']) diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), processes, env);
-    }, /expected only w1/);
+    }, /only one node, and this one has w1/);
   });
 
   it('refuses a second node even if the variable of a destroy is still set in the shell', () => {
     const env = { PROX_OPS_TEARDOWN: 'test' };
     announceReplacement('w1', env);
-    assert.throws(() => announceReplacement('w2', env), /expected only w1/);
+    assert.throws(() => announceReplacement('w2', env), /only one node, and this one has w1/);
   });
 });

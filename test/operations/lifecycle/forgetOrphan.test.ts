@@ -40,7 +40,11 @@ describe('removing the records of a machine that no longer exists', () => {
   });
 
   it('does not remove a Kubernetes node that is Ready or runs on another machine', async () => {
-    await expectStepError(forget('w1', { what: 'Kubernetes node' }), /w1 not Ready/, /lease released/);
+    await expectStepError(
+      forget('w1', { what: 'Kubernetes node' }),
+      /The machine of w1 still runs/,
+      /rollout lease was released/,
+    );
     gone('w1');
     world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.systemUUID = 'ffffffff-0000-4000-8000-000000000000';
     await expectStepError(forget('w1', { what: 'Kubernetes node' }), /it runs on ffffffff/);
@@ -61,7 +65,11 @@ describe('removing the records of a machine that no longer exists', () => {
     world.linstor.replica('pvc-1', 'w1');
     world.linstor.replica('pvc-2', 'w1');
     world.linstor.replica('pvc-2', 'w2');
-    await expectStepError(forget('w1', { what: 'LINSTOR node' }), /another UpToDate copy/, /no other copy of pvc-1/);
+    await expectStepError(
+      forget('w1', { what: 'LINSTOR node' }),
+      /LINSTOR node w1 has the only/,
+      /only UpToDate copy of pvc-1/,
+    );
     assert.deepEqual(world.linstor.writes, []);
   });
 
@@ -87,17 +95,20 @@ describe('removing the records of a machine that no longer exists', () => {
   });
 
   it('does not remove an etcd member that answers, or that the quorum needs', async () => {
-    await expectStepError(forget('c1', { what: 'etcd member', id: 'a1' }), /etcd member a1 to be dead/);
+    await expectStepError(forget('c1', { what: 'etcd member', id: 'a1' }), /etcd member a1 is not dead/);
     const id = deadMember('c1');
     world.machine('c2').reachable = false;
-    await expectStepError(forget('c1', { what: 'etcd member', id }), /at least 2 healthy etcd voters/);
+    await expectStepError(forget('c1', { what: 'etcd member', id }), /It needs 2 healthy voters/);
     assert.deepEqual(world.talos.writes, []);
   });
 
   it('does not remove an etcd member if a machine of this cluster answers at its address', async () => {
     const id = deadMember('c1');
     world.machine('c1').reachable = true;
-    await expectStepError(forget('c1', { what: 'etcd member', id }), /no machine of this cluster at 10\.0\.0\.1/);
+    await expectStepError(
+      forget('c1', { what: 'etcd member', id }),
+      /A machine of this cluster still answers at 10\.0\.0\.1/,
+    );
     assert.deepEqual(world.talos.writes, []);
   });
 

@@ -18,7 +18,7 @@ describe('operations/interrupted', () => {
     for (const node of ['w1', 'w2'])
       await assert.rejects(
         refuseInterrupted(world.inputs(node), {}, open),
-        /^Error: w1: .*last step: preflight.*prox-ops roll/,
+        /the change of w1 was interrupted \(last step: preflight\)\.\n.*prox-ops roll$/,
       );
     await refuseInterrupted(world.inputs('w1'), runEnvironment({ planOnly: true }), open);
   });
@@ -73,10 +73,7 @@ describe('operations/interrupted', () => {
     const refuse = (env = {}) => refuseDeletedVm(world.inputs('w1'), env, open);
     await refuse();
     world.proxmox.vms.delete(8011);
-    await assert.rejects(
-      refuse(),
-      /^Error: w1: expected VM 8011, found that it was deleted.*prox-ops roll --replace w1/,
-    );
+    await assert.rejects(refuse(), /VM 8011 of w1 was deleted in Proxmox\.\n.*prox-ops roll --replace w1$/);
     await refuse(runEnvironment({ planOnly: true }));
     // An interrupted first build has not created the VM yet.
     world.kubernetes.remove('/api/v1/nodes/w1');
@@ -110,7 +107,7 @@ describe('operations/interrupted', () => {
 
     it('does not delete the VM if its id belongs to another machine now', async () => {
       Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
-      await expectStepError(repeat(), /VM 8011 named nas/);
+      await expectStepError(repeat(), /VM 8011 is another machine: it is nas/);
     });
   });
 });

@@ -37,7 +37,7 @@ describe('leave steps', () => {
       await leaveTurn('w1');
       takeOver();
       world.proofs.set('run-1', true);
-      await expectStepError(next(), /no longer allowed to write/);
+      await expectStepError(next(), /may no longer change the cluster/);
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/run'], 'run-2');
     });
   });
@@ -57,13 +57,13 @@ describe('leave steps', () => {
 
     it('changes nothing and releases the lease if another node is not Ready', async () => {
       world.ready('w2', false);
-      await expectStepError(gate(), /node w2: not Ready/, /lease released/);
+      await expectStepError(gate(), /while w2 is not Ready/, /rollout lease was released/);
       assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], undefined);
     });
 
     it('stops if another node is under pressure, because the health checks would fail afterwards', async () => {
       world.fillDisk('w2');
-      await expectStepError(gate(), /node w2: DiskPressure/, /lease released/);
+      await expectStepError(gate(), /while w2 has DiskPressure/, /rollout lease was released/);
     });
   });
 
@@ -77,7 +77,12 @@ describe('leave steps', () => {
 
   it('refuses a VM that was moved to another host before the drain', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { host: 'pve2' });
-    await expectStepError(leaveTurn('w1'), /w1 on pve2/, /move VM 8011 back to pve1/, /lease released/);
+    await expectStepError(
+      leaveTurn('w1'),
+      /\(w1\) was moved from pve1 to pve2/,
+      /move VM 8011 back to pve1/,
+      /rollout lease was released/,
+    );
   });
 
   describe('the destroy of a whole cluster', () => {
@@ -127,7 +132,11 @@ describe('leave steps', () => {
     it('does not delete a foreign VM with the id of a node, even if Kubernetes does not answer', async () => {
       world.kubernetes.down = true;
       Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas', uuid: 'ffffffff-0000-4000-8000-000000000000' });
-      await expectStepError(gate(), /VM 8011 named nas on pve1 with UUID ffffffff/, /find out whose machine it is/);
+      await expectStepError(
+        gate(),
+        /VM 8011 is another machine: it is nas on pve1 with UUID ffffffff/,
+        /find out whose machine it is/,
+      );
     });
   });
 });

@@ -45,7 +45,7 @@ describe('a node without a VM', () => {
 
     it('stays in Kubernetes while LINSTOR has a replica on it', async () => {
       world.linstor.replica('pvc-1', 'w1');
-      await expectStepError(forget('w1'), /no replica on LINSTOR node w1/);
+      await expectStepError(forget('w1'), /LINSTOR node w1 still has a replica/);
       assert.ok(world.node('w1'));
     });
 
@@ -60,7 +60,7 @@ describe('a node without a VM', () => {
         },
         status: { phase: 'Bound' },
       });
-      await expectStepError(leaveForGood('turn', 'w1'), /whose disks leave the cluster/, /photos/);
+      await expectStepError(leaveForGood('turn', 'w1'), /the disks of w1 leave the cluster/, /photos/);
     });
   });
 

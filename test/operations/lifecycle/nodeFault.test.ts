@@ -38,7 +38,7 @@ describe('health checks after a join', () => {
   it('blame the node for a crashing DaemonSet pod on it', async () => {
     await leaveTurn();
     world.pod('cni', 'w1', { metadata: ownedBy('DaemonSet'), status: crashing });
-    await expectStepError(joinTurn(), /prox-ops rollback w1, which gives it the previous release/);
+    await expectStepError(joinTurn(), /its previous release instead, run npx prox-ops rollback w1\n/);
     assert.equal(fault(), 'default/cni: CrashLoopBackOff');
   });
 
@@ -51,7 +51,7 @@ describe('health checks after a join', () => {
     it(`do not blame the node for ${title}`, async () => {
       await leaveTurn();
       breakIt();
-      await expectStepError(joinTurn(), /w1 itself is healthy: do not roll it back/);
+      await expectStepError(joinTurn(), /w1 itself is healthy, so do not roll it back/);
       assert.equal(fault(), undefined);
     });
 

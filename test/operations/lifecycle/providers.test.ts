@@ -31,7 +31,7 @@ describe('the provider of a lifecycle step', () => {
   it('shows no stack trace when it refuses an update', async () => {
     await diff('', inputs('w1', '101'), inputs('w1', '102'));
     await assert.rejects(diff('', inputs('w2', '201'), inputs('w2', '202')), (error: Error) => {
-      assert.match(error.message, /^one update may replace or upgrade only one node/);
+      assert.match(error.message, /^Nothing was changed, because one update may replace or upgrade only one node/);
       assert.equal(printed(error), 'Stopped: the error of the resource has the reason');
       return true;
     });

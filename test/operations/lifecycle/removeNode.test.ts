@@ -56,14 +56,14 @@ describe('removing a node for good', () => {
   });
 
   it('refuses while its VM exists', async () => {
-    await expectStepError(forget('w1'), /VM 8011 to be deleted before its node is removed/);
+    await expectStepError(forget('w1'), /VM 8011 still exists, and must be deleted before its node is removed/);
     assert.ok(world.node('w1'));
   });
 
   it('refuses while LINSTOR has a replica on it, because LINSTOR would delete even the last copy', async () => {
     vmGone(8011, 'w1');
     world.linstor.replica('pvc-1', 'w1');
-    await expectStepError(forget('w1'), /no replica on LINSTOR node w1/, /pvc-1/);
+    await expectStepError(forget('w1'), /LINSTOR node w1 still has a replica/, /pvc-1/);
     assert.deepEqual(world.linstor.writes, []);
     assert.ok(world.node('w1'));
   });
@@ -73,7 +73,7 @@ describe('removing a node for good', () => {
     world.linstor.find('w1').connection_status = 'ONLINE';
     world.clock.after(12_000, () => void (world.linstor.find('w1').connection_status = 'OFFLINE'));
     await forget('w1');
-    assert.match(world.log, /LINSTOR to notice that its satellite is gone/);
+    assert.match(world.log, /LINSTOR still shows its satellite as ONLINE/);
   });
 
   it('does not remove a Kubernetes node that runs on another machine', async () => {

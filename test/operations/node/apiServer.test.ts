@@ -30,13 +30,13 @@ describe('the API server of a control plane', () => {
     for (const node of ['c1', 'w1'])
       it(`must be ready on all other control planes (${node})`, async () => {
         world.machine('c3').apiTrouble = REFUSED;
-        await expectStepError(take('turn', node), /API server of c3: connection refused/, /lease released/);
+        await expectStepError(take('turn', node), /API server of c3: connection refused/, /rollout lease was released/);
       });
 
     it('is checked again before the member leaves etcd', async () => {
       await take('turn');
       world.machine('c3').apiTrouble = REFUSED;
-      await expectStepError(take('etcd'), /all other API servers to be ready/);
+      await expectStepError(take('etcd'), /The other API servers were not all ready/);
       assert.deepEqual(world.talos.writes, []);
     });
 
@@ -84,7 +84,7 @@ describe('the API server of a control plane', () => {
 
     it("must answer at the node's own address, although its pod is Ready", async () => {
       world.machine('c1').apiTrouble = REFUSED;
-      await expectStepError(rejoin('etcd'), /its API server \(connection refused\)/);
+      await expectStepError(rejoin('etcd'), /its API server is not ready \(connection refused\)/);
       assert.match(fault() ?? '', /its API server/);
     });
 
@@ -96,7 +96,7 @@ describe('the API server of a control plane', () => {
 
     it('needs the other static pods', async () => {
       world.kubernetes.remove(`${POD}/kube-scheduler-c1`);
-      await expectStepError(rejoin('etcd'), /kube-scheduler \(not started\)/);
+      await expectStepError(rejoin('etcd'), /kube-scheduler has not started/);
     });
 
     it('does not count a pod with older settings', async () => {

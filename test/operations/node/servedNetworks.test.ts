@@ -59,7 +59,7 @@ describe('the networks and claimed devices that a node served', () => {
       links('ens19');
       await begin();
       links();
-      await expectStepError(finish(), /expected the links of/);
+      await expectStepError(finish(), /talosctl printed no links of/);
       assert.equal(noted('fault'), undefined);
       world.set({ acceptMissing: ['w1:default/iot'] });
       await finishes();

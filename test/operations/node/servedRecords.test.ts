@@ -112,7 +112,7 @@ describe('what a node served (I10)', () => {
     w1().allocatable = { [GPU]: '0', cpu: '4' };
     drivers('w1', []);
     world.pod('speaker', 'w1', { metadata, status: STARTING });
-    await expectStepError(finish(), /rollback w1.*acceptMissing=w1:gpu.intel.com\/i915,w1:nfs,default\/speaker$/);
+    await expectStepError(finish(), /rollback w1\n.*acceptMissing=w1:gpu.intel.com\/i915,w1:nfs,default\/speaker$/);
     assert.match(noted('fault') ?? '', /^w1 offers 0 of 1 gpu.*; CSI driver nfs .*; DaemonSet default\/speaker/);
   });
 
@@ -164,7 +164,11 @@ describe('what a node served (I10)', () => {
     });
 
     it('stops the next node, also in later runs, but not the repair of the node that served it', async () => {
-      await expectStepError(begin('w2'), /earlier nodes of this rollout.*CrashLoopBackOff/, /lease released/);
+      await expectStepError(
+        begin('w2'),
+        /earlier nodes of this rollout.*CrashLoopBackOff/,
+        /rollout lease was released/,
+      );
       nextRun();
       await expectStepError(begin('w2'), /shop has 1 of 2/);
       await begin();

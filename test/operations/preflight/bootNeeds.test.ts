@@ -147,7 +147,11 @@ describe('what a machine needs to boot', () => {
 
     it('returns the node to service if the name server does not start there', async () => {
       moves(3_600_000);
-      await expectStepError(drain(), /name server 10.0.2.53 .* is not Ready on another node/, /node uncordoned/);
+      await expectStepError(
+        drain(),
+        /name server 10.0.2.53 .* is not Ready on another node/,
+        /The node was uncordoned/,
+      );
     });
 
     it('continues if the role of an earlier release may not read Services', async () => {

@@ -36,7 +36,10 @@ describe('a mapped device that its host no longer has', () => {
 
   it('stops a replacement before the drain', async () => {
     unplug();
-    await expectStepError(stepsWith({ usb0: { mapping: 'zigbee' } })('turn'), /USB mapping zigbee: usb device/);
+    await expectStepError(
+      stepsWith({ usb0: { mapping: 'zigbee' } })('turn'),
+      /USB mapping zigbee is not usable on pve1: usb device/,
+    );
   });
 
   it('stops a restart before the VM is shut down', async () => {
@@ -44,7 +47,7 @@ describe('a mapped device that its host no longer has', () => {
     const nextVm = { usb0: { mapping: 'zigbee' } };
     const settings = { method: 'restart' as const, nextVm, updateVm: () => assert.fail(), timeout: 60 };
     const restart = new SettingsChange(world.inputs('w1'), world.run('run-1'), settings);
-    await expectStepError(world.clock.run(restart.leave()), /USB mapping zigbee: usb device/);
+    await expectStepError(world.clock.run(restart.leave()), /USB mapping zigbee is not usable on pve1: usb device/);
   });
 
   it('stops the deletion of the VM if it was unplugged during the drain, unless the next VM does without it', async () => {
@@ -52,7 +55,11 @@ describe('a mapped device that its host no longer has', () => {
     await step('turn');
     await step('drain');
     unplug();
-    await expectStepError(step('gate'), /USB mapping zigbee: usb device/, /remove zigbee from w1/);
+    await expectStepError(
+      step('gate'),
+      /USB mapping zigbee is not usable on pve1: usb device/,
+      /remove zigbee from w1/,
+    );
     await stepsWith({})('gate');
   });
 });

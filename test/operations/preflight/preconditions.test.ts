@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { findProblems } from '../../../operations/src/index';
 import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { mismatchText } from '../../../operations/src/runtime/errors';
+import { adviceOf } from '../../../operations/src/runtime/finding';
 import { LivedIn } from '../storage/livedIn';
 import { blockers, change } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
@@ -31,7 +33,7 @@ describe('the plan and the first step of a node', () => {
       const planned = (await home.findings()).filter(({ severity }) => severity === 'blocker');
       assert.notDeepEqual(planned, []);
       await assert.rejects(home.firstStep(), ({ message }: Error) =>
-        planned.every(({ found, remedy }) => message.includes(found) && message.includes(remedy)),
+        planned.every((one) => message.includes(mismatchText(one)) && message.includes(adviceOf(one))),
       );
     });
 

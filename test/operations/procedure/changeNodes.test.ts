@@ -63,7 +63,13 @@ describe('the procedure for a batch of nodes', () => {
   });
 
   const stopped = (or: 'abort' | 'roll back') =>
-    new StepError('a', 'drain', { expected: 'x', found: 'y', state: 'z', next: { fix: 'fix it', or } });
+    new StepError('a', 'drain', {
+      message: 'A pod stays.',
+      expected: 'x',
+      found: 'y',
+      state: 'z',
+      next: { fix: 'fix it', or },
+    });
   /** As it is thrown in this process, and as the driver throws it for an update. */
   const bothWays = (error: StepError) => [error, Object.assign(new Error(error.message), { stopped: error })];
 
@@ -72,7 +78,10 @@ describe('the procedure for a batch of nodes', () => {
       const unchanged = method('a', { machine: 'old', failed: 'drain' }, 'leave');
       unchanged.restore = () => Promise.reject(error);
       assert.equal(await changeNodes([unchanged], run), 'unfinished');
-      assert.match(messages.at(-1) ?? '', /^leave failed\nabort failed: a: .*Next: fix it, then npx prox-ops roll$/);
+      assert.match(
+        messages.at(-1) ?? '',
+        /^leave failed\nThe node could not be returned to service\. a could not .*\nNext: fix it, then run npx prox-ops roll$/,
+      );
     }
   });
 
@@ -83,7 +92,7 @@ describe('the procedure for a batch of nodes', () => {
       assert.equal(await changeNodes([restored], run), 'restored');
       assert.equal(
         messages.at(-1),
-        'a: drain stopped. Expected: x. Found: y. Next: fix it, then run the same command again',
+        'a could not be drained. A pod stays.\nNext: fix it, then run the same command again',
       );
     }
   });
@@ -151,7 +160,7 @@ describe('the procedure for a batch of nodes', () => {
   it('never restores a node that can only go forwards: abort holds it, and resume finishes it', async () => {
     const batch = [method('a', { machine: 'old', onlyForwards: 'etcd is newer' })];
     assert.equal(await returnToService(batch, run, 'abort'), 'unfinished');
-    assert.match(messages.join(), /cannot be restored: etcd is newer/);
+    assert.match(messages.join(), /cannot be restored\. etcd is newer/);
     assert.equal(await returnToService(batch, run, 'resume'), 'changed');
     assert.deepEqual(calls, ['a unfinished', 'join a', 'a changed']);
   });

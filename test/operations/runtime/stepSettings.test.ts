@@ -58,7 +58,7 @@ describe('operations/stepSettings', () => {
       forgetAnnouncements();
       noteGuard('w1', before, after);
     };
-    const refused = /^Error: w1: expected .*LINSTOR.* found .*joined without it.*npx prox-ops roll/;
+    const refused = /w1 would be deleted without the LINSTOR guard: it joined before.*\n.*npx prox-ops roll$/;
     for (const before of [made(undefined, 'thick'), off]) {
       noted(before, now);
       assert.throws(() => {

@@ -13,13 +13,16 @@ describe('the variable that belongs to a destroy', () => {
   });
 
   it('is required for a destroy, because a direct one would not ask before it deletes the cluster', () => {
-    assert.throws(() => refuseBareDestroy('test', {}, engine(true)), /No node was changed\..*prox-ops destroy/);
+    assert.throws(() => refuseBareDestroy('test', {}, engine(true)), /No node was changed\.\n.*prox-ops destroy$/);
     refuseBareDestroy('test', left, engine(true));
     refuseBareDestroy('test', {}, engine(false));
   });
 
   it('is refused in every update and preview, with the command that removes it', () => {
-    assert.match(teardownLeftBehind(left, engine(false)) ?? '', /^PROX_OPS_TEARDOWN=test is set\..*Next: unset PROX/);
+    assert.match(
+      teardownLeftBehind(left, engine(false)) ?? '',
+      /because PROX_OPS_TEARDOWN=test is set\..*\nNext: unset PROX/,
+    );
     assert.equal(teardownLeftBehind(left, engine(true)), undefined);
     assert.equal(teardownLeftBehind({}, engine(false)), undefined);
   });

@@ -121,12 +121,12 @@ describe('a preview that replaces several nodes', () => {
     const env = runEnvironment({ batch: ['w1', 'w2'] });
     announceReplacement('w1', env);
     announceReplacement('w2', env);
-    assert.throws(() => announceReplacement('w3', env), /expected only w1, found also w2, w3/);
+    assert.throws(() => announceReplacement('w3', env), /this one has w1, w2 and w3/);
   });
 
   it('is refused in a direct pulumi up', () => {
     announceReplacement('w1', {});
-    assert.throws(() => announceReplacement('w2', {}), /expected only w1, found also w2/);
+    assert.throws(() => announceReplacement('w2', {}), /this one has w1 and w2/);
   });
 });
 
@@ -205,7 +205,11 @@ describe('a batch, step by step', () => {
   it('refuses the second worker if a node outside of the batch is not Ready', async () => {
     await drainWorker('w1');
     world.ready('w3', false);
-    await expectStepError(drainWorker('w2'), /node w3: not Ready/, /lease released, nothing was changed/);
+    await expectStepError(
+      drainWorker('w2'),
+      /while w3 is not Ready/,
+      /Nothing was changed, and the rollout lease was released/,
+    );
     assert.deepEqual(open(), ['w1']);
   });
 
@@ -221,13 +225,13 @@ describe('a batch, step by step', () => {
     await leaveStep('evacuation', 'w2');
     await leaveStep('gate', 'w2');
     Object.assign(world.linstor.list[0] ?? {}, { flags: ['INACTIVE'] });
-    await expectStepError(leaveStep('gate', 'w2'), /no faulty resources/);
+    await expectStepError(leaveStep('gate', 'w2'), /LINSTOR has 1 faulty replica/);
   });
 
   it('refuses a node if LINSTOR leaves any resource on it', async () => {
     world.linstor.replica('client', 'w1', 1, { flags: ['DISKLESS', 'DRBD_DISKLESS'] });
     world.linstor.answers = [[]];
-    await expectStepError(drainWorker('w1'), /no LINSTOR resource left on a node that is replaced in a batch/);
+    await expectStepError(drainWorker('w1'), /cannot be replaced in a batch, because LINSTOR still has/);
   });
 
   it('restores pods, storage and the lease in the run, one node at a time, and not in the engine', async () => {

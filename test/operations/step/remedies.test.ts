@@ -15,30 +15,30 @@ const AGAIN = 'run the same command again';
 describe('a remedy', () => {
   const ABORT: NextAction = { fix: 'fix it', or: 'abort' };
   const ROLL_BACK: NextAction = { or: 'roll back', accept: ['continue', ['a/b', 'a/b', 'c']] };
-  const OR_ABORT = '; or npx prox-ops abort, which returns the node to service unchanged';
-  const OR_ROLL_BACK = '; or npx prox-ops rollback w1, which gives it the previous release';
+  const OR_ABORT = '\nTo return the node to service unchanged instead, run npx prox-ops abort';
+  const OR_ROLL_BACK = '\nTo give the node its previous release instead, run npx prox-ops rollback w1';
   const SETTING = 'rollout.acceptMissing=a/b,c';
   const texts = (command: RunningCommand) => [ABORT, ROLL_BACK].map((remedy) => remedyText(remedy, command, 'w1'));
 
   it('names roll after roll, up and a direct pulumi up', () => {
     for (const command of [{ name: 'roll' }, { name: 'up' }, {}])
       assert.deepEqual(texts(command), [
-        `fix it, then npx prox-ops roll${OR_ABORT}`,
-        `npx prox-ops roll${OR_ROLL_BACK}. To continue: npx prox-ops roll --set ${SETTING}`,
+        `fix it, then run npx prox-ops roll${OR_ABORT}`,
+        `run npx prox-ops roll${OR_ROLL_BACK}\nTo continue: npx prox-ops roll --set ${SETTING}`,
       ]);
   });
 
   it('offers no rollback after a reboot, and not --set, which reboot does not have', () =>
     assert.deepEqual(texts({ name: 'reboot' }), [
       `fix it, then ${AGAIN}${OR_ABORT}`,
-      `${AGAIN}. To continue: set ${SETTING} in the stack file`,
+      `${AGAIN}\nTo continue: set ${SETTING} in the stack file`,
     ]));
 
   it('names no command of a rollout for a host or a shutdown', () => {
     for (const name of ['host drain', 'host resume'])
       assert.deepEqual(texts({ name }), [
         `fix it, then ${AGAIN}`,
-        `${AGAIN}. To continue: the same command with --set ${SETTING}`,
+        `${AGAIN}\nTo continue: the same command with --set ${SETTING}`,
       ]);
     for (const name of ['shutdown', 'start']) assert.doesNotMatch(texts({ name }).join(), /prox-ops/);
   });
@@ -50,7 +50,7 @@ describe('a remedy', () => {
 
   it('is still text in the field that programs read', () => {
     assert.equal(new PreconditionFailed('a', 'b', 'call Bob').next, 'call Bob');
-    assert.equal(new PreconditionFailed('a', 'b', { fix: 'fix it' }).next, 'fix it, then npx prox-ops roll');
+    assert.equal(new PreconditionFailed('a', 'b', { fix: 'fix it' }).next, 'fix it, then run npx prox-ops roll');
     assert.equal(new StepError('w1', 'drain', { expected: 'a', found: 'b', state: 'c', next: 'd' }).details.next, 'd');
   });
 });
@@ -74,11 +74,11 @@ describe('the error of a step', () => {
   it('advises abort for a node that was uncordoned', () =>
     expectStepError(
       stopWithoutCordon(),
-      /Next: npx prox-ops abort w1, then npx prox-ops roll, which drains it first$/,
+      /Next: run npx prox-ops abort w1\nThen run npx prox-ops roll\nThat command drains it first\.$/,
     ));
 
   it('does not advise abort while a host is drained, when abort is refused', () =>
-    expectStepError(stopWithoutCordon(HOST), /Next: run the same command again, which drains it first$/));
+    expectStepError(stopWithoutCordon(HOST), /Next: run the same command again\nThat command drains it first\.$/));
 
   it('does not advise abort for another machine with the id of the VM, while a host is drained', async () => {
     Object.assign(world.proxmox.vms.get(8011)!, { name: 'nas' });
@@ -95,13 +95,16 @@ describe('the error of a step', () => {
     const sent = await failInProvider({ name: 'roll', stackFlags: ['--stack prod'] });
     assert.doesNotMatch(sent, /12345678-aaaa/);
     const { message, stopped } = splitData(sent);
-    assert.match(message, /^w1: preflight stopped\..*abort --stack prod, which returns the node to service unchanged$/);
+    assert.match(message, /^The change of w1 cannot begin\..*\n.*\nTo return .* run npx prox-ops abort --stack prod$/);
     assert.equal(stopped?.message, message);
-    assert.equal(stopped.with({ or: undefined }).details.next, 'try [secret], then npx prox-ops roll --stack prod');
+    assert.equal(stopped.with({ or: undefined }).details.next, 'try [secret], then run npx prox-ops roll --stack prod');
   });
 
   it('is only its message in a direct pulumi up', async () => {
     world.proxmox.vm = () => Promise.reject(new Error('no route'));
-    assert.match(await failInProvider({}), /^w1: preflight stopped\..*unchanged$/);
+    assert.match(
+      await failInProvider({}),
+      /^The change of w1 cannot begin\..*\n.*\nTo return .* run npx prox-ops abort$/,
+    );
   });
 });

@@ -37,8 +37,8 @@ describe('a node with LINSTOR data', () => {
       lastCopy({ layer_object: { type: 'STORAGE' }, state: {} });
       await expectStepError(
         evacuate(),
-        /photos: not replicated by DRBD, so LINSTOR cannot move it/,
-        /LINSTOR unchanged/,
+        /photos cannot move .*not replicated by DRBD, so LINSTOR cannot move it/,
+        /LINSTOR was not changed/,
       );
       assert.deepEqual(asked(), []);
     });
@@ -47,7 +47,7 @@ describe('a node with LINSTOR data', () => {
       await evacuate();
       lastCopy();
       const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
-      await expectStepError(world.clock.run(gate), /no replica left on w1/, /photos/);
+      await expectStepError(world.clock.run(gate), /w1 still has a replica/, /photos/);
     });
   });
 
@@ -72,9 +72,9 @@ describe('a node with LINSTOR data', () => {
       world.linstor.rest = '1.26.0';
       await expectStepError(
         evacuate(),
-        /pvc-1\/daily: this node has its only copy/,
-        /update LINSTOR to 1\.33/,
-        /LINSTOR unchanged/,
+        /pvc-1\/daily would be lost, because only w1 has it/,
+        /Update LINSTOR to 1\.33/,
+        /LINSTOR was not changed/,
       );
       snapshot('w1', 'w2');
       await evacuate();
@@ -84,7 +84,7 @@ describe('a node with LINSTOR data', () => {
       snapshot('w1');
       world.linstor.list = [];
       const gate = leave('gate', world.inputs('w1'), run.ctx, run.deps);
-      await expectStepError(world.clock.run(gate), /no replica left on w1/, /snapshot pvc-1\/daily/);
+      await expectStepError(world.clock.run(gate), /w1 still has a replica/, /snapshot pvc-1\/daily/);
     });
   });
 
@@ -121,10 +121,10 @@ describe('a node with LINSTOR data', () => {
       world.withoutLinstor = true;
       run = world.run('run-1');
       volume('pvc-1');
-      await refused(/1 PersistentVolumes of linstor.csi.linbit.com, but no linstor section/, /add the section/);
+      await refused(/1 PersistentVolume of linstor.csi.linbit.com, but no linstor section/, /Add the section/);
       world.kubernetes.remove('/api/v1/persistentvolumes/pvc-1');
       world.kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
-      await refused(/1 LinstorSatellites, but no linstor section/);
+      await refused(/1 LinstorSatellite, but no linstor section/);
     });
   });
 });

@@ -132,7 +132,7 @@ describe('data counts as kept only if that is proven', () => {
       Object.assign(machine(), { dataDisk: 'a1', userVolumes: ['data'] });
       await steps(leave, 'turn', 'drain', 'evacuation', 'gate');
       Object.assign(machine(), { userVolumes: [], moreVolumes: [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }] });
-      await assert.rejects(steps(join, 'drain'), /\/var\/mnt\/data to be mounted/);
+      await assert.rejects(steps(join, 'drain'), /Talos has not mounted \/var\/mnt\/data/);
     });
 
     it('is not held back by the UUID of swap in the lease of an earlier release', async () => {
@@ -141,7 +141,7 @@ describe('data counts as kept only if that is proven', () => {
       const { annotations } = home.world.kubernetes.at(LEASE).metadata;
       annotations['prox-ops.io/data-disk'] = JSON.stringify({ paths: [], contents: ['a1', 'swap'] });
       machine().dataDisk = 'b1';
-      await assert.rejects(steps(join, 'drain'), /its data disk with the UUIDs a1/);
+      await assert.rejects(steps(join, 'drain'), /its data disk lacks the UUIDs that it had \(missing: a1/);
       machine().dataDisk = 'a1';
       await steps(join, 'drain');
     });

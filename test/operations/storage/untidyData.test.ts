@@ -74,7 +74,7 @@ describe('data on the disks of a node', () => {
     it(`blocks the plan and the step for ${title}, until the proposed entry accepts it`, async () => {
       prepare();
       assert.equal(await blocked(), nodes);
-      await assert.rejects(home.firstStep(), /another copy of every volume on w1/);
+      await assert.rejects(home.firstStep(), /Data would be lost, because the disks of w1/);
       const entry = /expendableVolumes: \['(.+)'\]/.exec(await home.plan())?.[1];
       home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
       assert.equal(await blocked(), '');

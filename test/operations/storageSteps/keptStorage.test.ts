@@ -38,7 +38,7 @@ describe('a node whose data disk outlives its VM', () => {
   const lease = (key: string): string | undefined => world.lease()?.metadata.annotations[`prox-ops.io/${key}`];
 
   describe('gets pods again only with the data that it had', () => {
-    const expected = /the data of w1 on scsi1 of VM 8011 \(local-lvm:vm-9001-disk-0\)/;
+    const expected = /The data of w1 was not found on scsi1 of VM 8011 \(local-lvm:vm-9001-disk-0\)/;
     beforeEach(async () => {
       Object.assign(world.machine('w1'), { dataDisk: 'a1', userVolumes: ['data'] });
       await leaveBy('turn', 'drain', 'evacuation', 'gate');
@@ -55,7 +55,7 @@ describe('a node whose data disk outlives its VM', () => {
         await expectStepError(
           joinBy('evacuation'),
           expected,
-          /its data disk with the UUIDs a1; found/,
+          /its data disk lacks the UUIDs that it had \(missing: a1; present/,
           /lease is still held/,
         );
         await expectStepError(joinBy('drain'), expected);
@@ -67,7 +67,7 @@ describe('a node whose data disk outlives its VM', () => {
 
     it('not while an empty directory takes the place of a volume', async () => {
       world.machine('w1').unmounted = true;
-      await expectStepError(joinBy('evacuation', 'drain'), expected, /\/var\/mnt\/data to be mounted/);
+      await expectStepError(joinBy('evacuation', 'drain'), expected, /Talos has not mounted \/var\/mnt\/data/);
       assert.equal(isCordoned(), true);
     });
 
@@ -113,11 +113,16 @@ describe('a node whose data disk outlives its VM', () => {
   it('is not drained if its disk would not outlive its VM, or a snapshot includes it', async () => {
     const snapshots = [{ name: 'before-upgrade' }, { name: 'current' }];
     world.proxmox.answers.set('/snapshot', snapshots);
-    const included = /no snapshot of VM 8011 that includes the data disk of w1 \(local-lvm:vm-9001-disk-0\)/;
+    const included = /VM 8011 has 1 snapshot of the data disk of w1 \(local-lvm:vm-9001-disk-0\)/;
     await expectStepError(leaveBy('turn'), included, /before-upgrade/, /qm delsnapshot 8011 before-upgrade/);
     world.proxmox.answers.set('/snapshot', snapshots.slice(1));
     world.proxmox.answers.set('/cluster/resources?type=vm', []);
-    await expectStepError(leaveBy('turn'), /local-lvm:vm-9001-disk-0/, /no such VM/, /qm disk rescan --vmid 9001/);
+    await expectStepError(
+      leaveBy('turn'),
+      /local-lvm:vm-9001-disk-0/,
+      /that keeps it does not exist/,
+      /qm disk rescan --vmid 9001/,
+    );
     assert.deepEqual([world.proxmox.writes, lease('node')], [[], undefined]);
   });
 
@@ -125,7 +130,11 @@ describe('a node whose data disk outlives its VM', () => {
     await leaveBy('turn', 'drain', 'evacuation', 'gate');
     world.proxmox.vms.set(8011, { vmid: 8011, name: 'accounting', host: 'pve1', uuid: '' });
     const before = [...world.proxmox.writes];
-    await expectStepError(joinBy('drain'), /VM 8011 named accounting/, /find out whose machine it is/);
+    await expectStepError(
+      joinBy('drain'),
+      /VM 8011 is another machine: it is accounting/,
+      /find out whose machine it is/,
+    );
     assert.deepEqual(world.proxmox.writes, before);
   });
 
@@ -149,7 +158,7 @@ describe('a node whose data disk outlives its VM', () => {
       assert.deepEqual(world.linstor.writes, []);
       assert.deepEqual(world.linstor.on('w1'), ['pvc-1']);
       assert.deepEqual(held(), ['false', 'false']);
-      assert.match(world.log, /LINSTOR: 1 copies \(100\.0 GiB\) stay on its data disk/);
+      assert.match(world.log, /LINSTOR keeps 1 copy \(100\.0 GiB\) on its data disk/);
     });
 
     it('returns when only the changed data was copied, and restores the properties', async () => {
@@ -175,7 +184,12 @@ describe('a node whose data disk outlives its VM', () => {
       await leaveBy('turn', 'drain', 'evacuation', 'gate');
       diskState('w1', 'SyncTarget(50.00%)');
       await joinBy('evacuation', 'drain');
-      await expectStepError(joinBy('turn'), /complete copies on w1/, /no progress for 1800 s/, /lease is still held/);
+      await expectStepError(
+        joinBy('turn'),
+        /The copies on w1 are not complete/,
+        /no progress for 1800 s/,
+        /lease is still held/,
+      );
       assert.equal(lease('fault'), undefined);
     });
 
@@ -225,7 +239,11 @@ describe('a node whose data disk outlives its VM', () => {
     it('is refused while a pod on another node uses the only replica', async () => {
       world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name === 'w1');
       world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS'], state: { in_use: true } });
-      await expectStepError(leaveBy('turn'), /its only replica is on w1, and a pod on w3 uses it/, /lease released/);
+      await expectStepError(
+        leaveBy('turn'),
+        /its only replica is on w1, and a pod on w3 uses it/,
+        /rollout lease was released/,
+      );
       assert.deepEqual(held(), [undefined, undefined]);
     });
 
@@ -267,7 +285,7 @@ describe('a node whose data disk outlives its VM', () => {
     it('keeps its empty storage pool, because the data disk is missing', async () => {
       await leaveBy('turn', 'drain', 'evacuation', 'gate');
       world.linstor.blankDisks.add('w1');
-      await expectStepError(joinBy('evacuation'), /storage pools without capacity/, /the data disk/);
+      await expectStepError(joinBy('evacuation'), /LINSTOR shows no capacity/, /the data disk/);
       assert.deepEqual(world.linstor.writes, []);
     });
 
@@ -425,7 +443,7 @@ describe('a node whose data disk outlives its VM', () => {
       it(`is refused with a volume in ${path}, which is on the system disk`, async () => {
         world.machine('w1').userVolumes = ['data'];
         world.volume('db-0', { hostPath: { path }, ...onlyOn('w1') });
-        await expectStepError(leaveBy('turn'), /another copy of every volume on w1/, /data\/db-0/);
+        await expectStepError(leaveBy('turn'), /Data would be lost, because the disks of w1/, /data\/db-0/);
       });
 
     it('counts every directory as lost if the machine does not answer', async () => {

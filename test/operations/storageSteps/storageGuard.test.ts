@@ -23,9 +23,9 @@ describe("leave steps: data on the node's own disk", () => {
   it('fails before the drain, and reports what to do', async () => {
     await expectStepError(
       leaveBy('turn'),
-      /Found: data\/db-0 \(PersistentVolume pv-db-0, no pod uses it now\): its only copy is on the disk of w1/,
-      /State: lease released, nothing was changed/,
-      /back it up.*add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]$/,
+      /with its VM\. data\/db-0 \(PersistentVolume pv-db-0, no pod uses it now\): its only copy is on the disk of w1/,
+      /Nothing was changed, and the rollout lease was released/,
+      /back it up.*add to prox-ops:rollout in the stack file: expendableVolumes: \['data\/db-0'\]\nThen run npx prox-ops roll$/,
     );
     assert.equal(world.node('w1').spec?.unschedulable, undefined);
   });
@@ -38,7 +38,7 @@ describe("leave steps: data on the node's own disk", () => {
 
   it('fails if the stack file only accepts the loss of another volume', async () => {
     world.set({ expendableVolumes: ['data/db-1'] });
-    await expectStepError(leaveBy('turn'), /Found: data\/db-0/);
+    await expectStepError(leaveBy('turn'), /with its VM\. data\/db-0/);
   });
 
   it('checks again right before the VM is deleted', async () => {
@@ -46,7 +46,7 @@ describe("leave steps: data on the node's own disk", () => {
     await leaveBy('turn');
     world.node('w1').spec = { unschedulable: true };
     world.volume('late', { local: { path: '/var/mnt/late' }, ...onlyOn('w1') });
-    await expectStepError(leaveBy('gate'), /Found: data\/late/, /another copy of every volume/);
+    await expectStepError(leaveBy('gate'), /with its VM\. data\/late/, /Data would be lost/);
   });
 
   it('ignores the data if the VM is kept', async () => {
@@ -59,6 +59,6 @@ describe("leave steps: data on the node's own disk", () => {
     const list = kubernetes.list.bind(kubernetes);
     kubernetes.list = (path, query) =>
       path === '/api/v1/persistentvolumes' ? Promise.reject(new Error('403 forbidden')) : list(path, query);
-    await expectStepError(leaveBy('turn'), /Found: 403 forbidden/);
+    await expectStepError(leaveBy('turn'), /cannot begin\. 403 forbidden/);
   });
 });

@@ -42,7 +42,7 @@ describe('a VM that is half made according to the state', () => {
     world.proxmox.off.add(vm.vmId);
     world.kubernetes.remove('/api/v1/nodes/w1');
     world.linstor.replica('pvc-1', 'w1');
-    assert.match((await why()) ?? '', /1 replica\(s\)/);
+    assert.match((await why()) ?? '', /has 1 replica on it/);
   });
 
   it('is not in use if a run was replacing its node', async () => {

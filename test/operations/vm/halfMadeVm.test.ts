@@ -62,7 +62,7 @@ describe('removing a VM that a killed run left half made', () => {
   it('fails if the lock remains, and reports the command that removes it', async () => {
     listed = [{ vmid: 8801, type: 'qemu', node: 'thor', status: 'unknown' }];
     configs = [{ lock: 'clone' }];
-    await assert.rejects(remove(), /VM 8801 on thor is still locked \(clone\).*run on thor: qm unlock 8801/);
+    await assert.rejects(remove(), /VM 8801 on thor is still locked \(clone\).*\n.*run on thor: qm unlock 8801\n/);
     assert.deepEqual(writes, []);
   });
 
@@ -71,7 +71,7 @@ describe('removing a VM that a killed run left half made', () => {
     configs = [{ name: 'accounting-db' }];
     await assert.rejects(remove(), (error: Error) => {
       assert.ok(error instanceof ForeignVmError);
-      assert.match(error.message, /expected the half-made k8s-work-1, found accounting-db/);
+      assert.match(error.message, /is not the half-made k8s-work-1, but accounting-db/);
       return true;
     });
     assert.deepEqual(writes, []);

@@ -44,7 +44,7 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
   it('are removed, and the HA manager must release the VM', async () => {
     memberships().managed.add(8011);
     const leaving = leaveBy('first');
-    await assert.rejects(leaving, /the HA manager to release the VM/);
+    await assert.rejects(leaving, /the HA manager has not released the VM/);
   });
 
   it('keep the VM until Proxmox has deleted its replicated disks, and are all remembered', async () => {
@@ -52,7 +52,7 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
     memberships().of.set(8011, { replication: jobs });
     memberships().end = () => Promise.resolve();
     world.clock.after(60_000, () => void memberships().of.set(8011, { replication: jobs.slice(1) }));
-    await assert.rejects(leaveBy('first'), /delete the replicated disks on pve3 within 900 s.*pvesr delete/);
+    await assert.rejects(leaveBy('first'), /not deleted the replicated disks on pve3 after 900 s[^]*pvesr delete/);
     world.clock.after(60_000, () => void memberships().of.delete(8011));
     await leaveBy('first');
     const { ctx, deps } = world.run('first');

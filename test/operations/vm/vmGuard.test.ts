@@ -90,7 +90,7 @@ describe('checks before a VM is created or changed', () => {
     rows = [{ vmid: 8004, name: 'accounting-db', node: 'odin', type: 'lxc', status: 'running' }];
     await assert.rejects(
       assertIdIsFree(access, NODE),
-      /VM id 8004: expected it to be free for k8s-work-1, found accounting-db \(lxc, running\) on odin\. It was not touched\. Next: set another vmId/,
+      /k8s-work-1 cannot get the VM id 8004, because accounting-db \(lxc, running\) on odin has it\. That machine was not touched\.\nNext: set another vmId/,
     );
     await assert.rejects(assertIdIsFree(access, { ...NODE, template: true }), /Next: set proxmox\.templateIds/);
     assert.ok(asked.every((request) => request.startsWith('GET ')));
@@ -98,7 +98,7 @@ describe('checks before a VM is created or changed', () => {
 
   it('name the datacenter option that forbids an id', async () => {
     config = { hidden: true, 'next-id': 'enforce=1,unique=1' };
-    await assert.rejects(assertIdIsFree(access, NODE), /next-id, which enforces unique ids/);
+    await assert.rejects(assertIdIsFree(access, NODE), /next-id enforces unique ids/);
     config = { 'next-id': { unique: 1, upper: 200 } };
     await assertIdIsFree(access, NODE);
   });
@@ -112,7 +112,7 @@ describe('checks before a VM is created or changed', () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
     await assert.rejects(
       assertIdIsFree(access, NODE),
-      /npx prox-ops up, which removes a half-made VM\. If the VM is in use, the state was lost/,
+      /half made, remove it with npx prox-ops up\nIf the VM is in use, the state was lost/,
     );
   });
 
@@ -123,7 +123,7 @@ describe('checks before a VM is created or changed', () => {
     config = { sata2: 'local-lvm:vm-1008004-disk-0,size=200G' };
     await assert.rejects(
       assertDisksAreFree(access, { ...NODE, disks: [disk] }),
-      /found VM 300 on thor\. No VM was created\. Next: shut VM 300 down and detach the disk: qm set 300 --delete sata2/,
+      /No VM was created for k8s-work-1\. VM 300 on thor also uses .*\nNext: shut VM 300 down and detach the disk: qm set 300 --delete sata2\n/,
     );
   });
 
@@ -151,11 +151,11 @@ describe('checks before a VM is created or changed', () => {
       disks: [{ ...NODE.disks[0]!, storage: 'ssd' }],
     };
     await assert.rejects(assertHostHasParts(access, wrong), ({ message }: Error) => {
-      assert.match(message, /^k8s-work-1: its VM was not created\.\n/);
-      assert.match(message, /storage ssd on thor: .*found the host has no such storage/);
-      assert.match(message, /cores of host thor: expected at least the 12 cores .*found 8/);
-      assert.match(message, /bridge vmbr7 on thor: .*found only vmbr0, vmbr1\. Next: create the bridge/);
-      assert.match(message, /PCI mapping gpu: .*found no such mapping/);
+      assert.match(message, /^The VM of k8s-work-1 was not created\.\n/);
+      assert.match(message, /the storage ssd on thor does not exist/);
+      assert.match(message, /it has 12 cores, and its host thor has only 8/);
+      assert.match(message, /thor has no bridge vmbr7 .* only vmbr0 and vmbr1\. Create the bridge/);
+      assert.match(message, /Proxmox has no PCI mapping gpu/);
       return true;
     });
   });
@@ -170,10 +170,10 @@ describe('checks before a VM is created or changed', () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
     config = { scsi0: 'vms-ceph:vm-8004-disk-0,size=10G', smbios1: 'uuid=bbbbbbbb-0000-4000-8000-000000000002' };
     await assert.rejects(assertComplete(access, NODE), (error: Error) => {
-      assert.match(error.message, /expected the UUID aaaaaaaa.*, found bbbbbbbb/);
-      assert.match(error.message, /expected scsi0 of 100 GiB, found 10 GiB/);
-      assert.match(error.message, /expected the disk scsi1, found none/);
-      assert.match(error.message, /Next: npx prox-ops up/);
+      assert.match(error.message, /the UUID bbbbbbbb.* instead of aaaaaaaa/);
+      assert.match(error.message, /scsi0 has 10 GiB instead of 100/);
+      assert.match(error.message, /it lacks the disk scsi1/);
+      assert.match(error.message, /To remove a half-made VM, run npx prox-ops up\n/);
       return true;
     });
   });
@@ -185,14 +185,14 @@ describe('checks before a VM is created or changed', () => {
     config = { ...config, scsi2: 'local-lvm:vm-9999-pvc-1,size=10G', sata0: '/dev/disk/by-id/ata-1' };
     await assert.rejects(
       assertNoOtherDisks(access, NODE),
-      /found also scsi2 \(local-lvm:vm-9999-pvc-1\), sata0 \(\/dev\/disk\/by-id\/ata-1\)\. The VM was not changed/,
+      /was not changed, .* detach scsi2 \(local-lvm:vm-9999-pvc-1\) and sata0 \(\/dev\/disk\/by-id\/ata-1\) from/,
     );
   });
 
   it('refuse to attach a data disk in the slot of a volume of Proxmox CSI', async () => {
     rows = [{ vmid: 8004, name: 'k8s-work-1', node: 'thor', type: 'qemu' }];
     config = { ...WHOLE, scsi1: 'local-lvm:vm-9999-pvc-1,size=10G' };
-    await assert.rejects(assertNoOtherDisks(access, NODE), /found also scsi1 \(local-lvm:vm-9999-pvc-1\)/);
+    await assert.rejects(assertNoOtherDisks(access, NODE), /would detach scsi1 \(local-lvm:vm-9999-pvc-1\)/);
   });
 
   it('refuse a machine instead of a template, and never suggest to replace it, because it may be in use', async () => {
@@ -201,10 +201,7 @@ describe('checks before a VM is created or changed', () => {
     const template: GuardedVm = { ...NODE, template: true, disks: NODE.disks.slice(0, 1) };
     delete template.uuid;
     await assert.rejects(assertComplete(access, template), (error: Error) => {
-      assert.match(
-        error.message,
-        /VM 8004 \(nas\) .*: expected a template, found a machine.*if you do not need this VM/,
-      );
+      assert.match(error.message, /VM 8004 \(nas\) .*: it is not a template.*\nIf you do not need this VM/);
       assert.doesNotMatch(error.message, /--replace/);
       return true;
     });
@@ -215,7 +212,7 @@ describe('checks before a VM is created or changed', () => {
   it('report why the image factory refuses an image, and let Proxmox try if there is no answer', async () => {
     await assert.rejects(
       assertImageExists(`${access.endpoint}/image/misspelt`),
-      /expected an image, found: official extension "x\/y" is not available\. Next: correct talos\.extensions/,
+      /There is no image at .*\(official extension "x\/y" is not available\)\.\nNext: correct talos\.extensions/,
     );
     await assertImageExists(`${access.endpoint}/image/known`);
     await assertImageExists('http://127.0.0.1:1/image');

@@ -65,7 +65,7 @@ describe('a VM that a Proxmox backup has locked', () => {
     world.clock.after(10_000, () => backUp(45_000));
     world.clock.after(20_000, () => void memberships.managed.delete(8011));
     world.clock.after(40_000, () => void (world.node('w1').spec = {}));
-    await expectStepError(step('gate'), /a node that accepts pods/);
+    await expectStepError(step('gate'), /is not cordoned any more/);
   });
 
   describe('and is switched off or on', () => {

@@ -77,14 +77,14 @@ describe('mistakes in the settings of real Talos nodes', function () {
 
   it('takes back a patch with which a node does not boot', () =>
     withPatch('worker', { machine: { files: [{ op: 'append', path: '/var/none/x', content: 'x' }] } }, () =>
-      assertTakenBack(['roll', '--yes'], 'lab-work-1', /lab-work-1 failed with its new settings/),
+      assertTakenBack(['roll', '--yes'], 'lab-work-1', /The settings of lab-work-1 could not be changed/),
     ));
 
   it('stops a bare pulumi up at the first node, and takes its mistake back', () =>
     withSetting('talos.kubelet', { extraArgs: { 'max-pod': '250' } }, undefined, async () => {
       const { code, output } = await lab.command('run', 'pulumi', 'up', '--stack', 'lab', '--yes', '--skip-preview');
       assert.notEqual(code, 0);
-      assert.equal(new Set(output.match(/lab-\S+ failed with its new settings/g)).size, 1, output);
+      assert.equal(new Set(output.match(/The settings of lab-\S+ could not be changed/g)).size, 1, output);
       await lab.proxOps('health');
     }));
 

@@ -43,7 +43,7 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
       const vm = await ask(`clone VM ${vmId}`, () => {
         // The guard that runs before each creation.
         const holder = machines.vms.get(vmId);
-        if (holder) throw new Error(`VM id ${vmId}: expected it to be free for ${name}, found ${holder.name}`);
+        if (holder) throw new Error(`${name} cannot get the VM id ${vmId}, because ${holder.name} has it.`);
         const template = machines.vms.get(clone.vmId);
         if (!template) throw new Error(`unable to find configuration file for VM ${clone.vmId}`);
         const made = machines.clone({ vmId, name, host, address: node.address, release: template.release });

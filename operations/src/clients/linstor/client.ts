@@ -87,7 +87,7 @@ export class LinstorClient {
     const path = '/v1/controller/version';
     const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
     const { rest_api_version: version } = parse(path, answer.text) as { rest_api_version?: string };
-    if (version === undefined) throw new LinstorUnreachable(`GET ${path}: expected a version, found none`);
+    if (version === undefined) throw new LinstorUnreachable(`LINSTOR answered GET ${path} without a version`);
     return version;
   }
 
@@ -111,7 +111,7 @@ export class LinstorClient {
     const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
     const body = parse(path, answer.text);
     if (answer.status !== 200 || typeof body !== 'object' || body === null || Array.isArray(body))
-      throw new LinstorUnreachable(`GET ${path}: expected properties, found status ${answer.status}`);
+      throw new LinstorUnreachable(`LINSTOR answered GET ${path} without properties (status ${answer.status})`);
     return body as Record<string, string>;
   }
 
@@ -135,7 +135,7 @@ export class LinstorClient {
     if (answer.status !== 200) {
       throw new LinstorError(`GET ${path}: ${answer.status} ${describe(parseEntries(path, answer.text))}`);
     }
-    if (!Array.isArray(body)) throw new LinstorUnreachable(`GET ${path}: expected a list, found ${typeof body}`);
+    if (!Array.isArray(body)) throw new LinstorUnreachable(`LINSTOR answered GET ${path} without a list`);
     return body as T[];
   }
 
@@ -180,11 +180,10 @@ export function describe(entries: LinstorEntry[]): string {
 export function parseEntries(path: string, text: string): LinstorEntry[] {
   // Quotes inside JSON strings are escaped, so this matches only keys.
   const body = parse(path, text.replace(/"ret_code"\s*:\s*(-?\d+)/g, '"ret_code":"$1"'));
-  if (!Array.isArray(body))
-    throw new LinstorUnreachable(`${path}: expected a list of return codes, found ${typeof body}`);
+  if (!Array.isArray(body)) throw new LinstorUnreachable(`LINSTOR answered ${path} without a list of return codes`);
   return (body as { ret_code?: string; message?: string }[]).map((entry) => {
     if (!/^-?\d+$/.test(entry.ret_code ?? ''))
-      throw new LinstorUnreachable(`${path}: found an entry without a return code`);
+      throw new LinstorUnreachable(`LINSTOR answered ${path} with an entry without a return code`);
     return classify(BigInt(entry.ret_code ?? 0), entry.message ?? '');
   });
 }
@@ -199,6 +198,8 @@ function parse(path: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new LinstorUnreachable(`${path}: expected JSON, found ${JSON.stringify(text.slice(0, 80))}`);
+    throw new LinstorUnreachable(
+      `LINSTOR answered ${path} with text that is not JSON: ${JSON.stringify(text.slice(0, 80))}`,
+    );
   }
 }

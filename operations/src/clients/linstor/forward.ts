@@ -7,6 +7,7 @@ import { type Pod } from '../kubernetesObjects.js';
 import { isServing } from '../podLife.js';
 import { encrypt, readClientCertificate } from './tls.js';
 import type { Transport } from './client.js';
+import { named } from '../../runtime/words.js';
 
 const PLAIN_PORT = 3370;
 const TLS_PORT = 3371;
@@ -48,8 +49,8 @@ class PodAgent extends Agent {
     const pods = await this.kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, { labelSelector: selector });
     const ready = pods?.find(isServing);
     if (!ready) {
-      const found = pods?.map((pod) => pod.metadata.name).join(', ') || 'none';
-      throw new Error(`expected a Ready pod for ${selector} in ${namespace}, found: ${found}`);
+      const found = pods?.length ? ` (not Ready: ${named(pods.map((pod) => pod.metadata.name))})` : '';
+      throw new Error(`the namespace ${namespace} has no Ready pod for ${selector}${found}`);
     }
     const openPort = (port: number): Promise<Duplex> => this.kubernetes.openPort(namespace, ready.metadata.name, port);
     if (clientSecret === undefined) return openPort(PLAIN_PORT);

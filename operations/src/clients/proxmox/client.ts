@@ -88,7 +88,7 @@ export class ProxmoxClient {
   /** Whether an existing VM is stopped. @throws ProxmoxError if its host does not answer. */
   async isOff(vmid: number): Promise<boolean> {
     const row = await this.row(vmid);
-    if (!row) throw new ProxmoxError(`Proxmox: expected VM ${vmid}, found none`);
+    if (!row) throw new ProxmoxError(`Proxmox has no VM ${vmid}`);
     return (await readStatus(this, row)) === 'stopped';
   }
 
@@ -116,7 +116,7 @@ export class ProxmoxClient {
   /** Sends a GET request. @param path below /api2/json. @throws ProxmoxError. */
   async get<T>(path: string): Promise<T> {
     const data = await requestProxmox<T | null | undefined>(this, 'GET', path, this.timeout);
-    if (data === null || data === undefined) throw new ProxmoxError(`Proxmox GET ${path}: expected data, found none`);
+    if (data === null || data === undefined) throw new ProxmoxError(`Proxmox answered GET ${path} without data`);
     return data;
   }
 }

@@ -1,7 +1,7 @@
 import { optionParts } from './options.js';
 import { read, type Reader } from './reads.js';
 import { ProxmoxError } from './request.js';
-import { type Mismatch, mismatchText } from '../../runtime/errors.js';
+import { type Mismatch } from '../../runtime/errors.js';
 
 /** The VM ids that Proxmox accepts for new guests. Since 9.3, the datacenter option `next-id` can enforce them. */
 export interface IdRules {
@@ -22,11 +22,17 @@ export async function readIdRules(api: Reader): Promise<IdRules | undefined> {
 }
 
 /** Why prox-ops cannot use an id. Nodes and templates keep their ids when they are recreated, so `unique` refuses all. */
-export function idProblem(rules: IdRules | undefined, vmId: number): (Mismatch & { remedy: string }) | undefined {
+export function idProblem(
+  rules: IdRules | undefined,
+  vmId: number,
+): (Required<Mismatch> & { remedy: string }) | undefined {
   if (!rules) return undefined;
   const { lower, upper, unique } = rules;
   if (!unique && vmId >= lower && vmId < upper) return undefined;
   return {
+    message: unique
+      ? `Proxmox would not give the id ${vmId} to a new VM again, because the datacenter option next-id enforces unique ids.`
+      : `Proxmox refuses the VM id ${vmId}, because the datacenter option next-id enforces ids from ${lower} to ${upper - 1}.`,
     expected: unique
       ? 'VM ids that can be used again, because a new VM gets the id of the old one'
       : `a range of VM ids with ${vmId}`,
@@ -38,7 +44,7 @@ export function idProblem(rules: IdRules | undefined, vmId: number): (Mismatch &
 /** Call before an id is looked up: Proxmox answers for a forbidden one as for a used one. @throws Error with the rule. */
 export async function assertIdIsAllowed(api: Reader, vmId: number): Promise<void> {
   const problem = idProblem(await readIdRules(api), vmId);
-  if (problem) throw new Error(`VM id ${vmId}: ${mismatchText(problem)}. Next, ${problem.remedy}`);
+  if (problem) throw new Error(`${problem.message}\nNext, ${problem.remedy}`);
 }
 
 /** Whether no guest of any kind has the id, including guests that the token cannot see. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/contract.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
+import { PreconditionFailed, withRemedy } from '../../runtime/errors.js';
 import { until } from '../../runtime/waiting.js';
 
 /** The provider waits as long for a clone. */
@@ -25,10 +25,12 @@ interface Vms {
 
 class VmLocked extends PreconditionFailed {
   constructor({ vmId, host, lock }: Lock) {
-    const found = `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes`;
-    const next = `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}. Then run the same command again`;
-    super('Proxmox to unlock the VM', found, next);
-    this.message = `${found}. Next: ${next}.`;
+    super({
+      message: `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes.`,
+      remedy: `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}\nThen run the same command again`,
+    });
+    // A hook of the engine shows only the message.
+    this.message = withRemedy(this);
   }
 }
 

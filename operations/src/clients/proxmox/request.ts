@@ -46,7 +46,7 @@ export async function requestProxmox<T>(access: Access, method: string, path: st
   const body = orUndefined(() => JSON.parse(text) as Body<T> | null) ?? undefined;
   const request = `Proxmox ${method} ${path}`;
   if (status !== 200) throw new ProxmoxError(`${request}: ${status} ${explanation(reason, body)}`, status);
-  if (!body) throw new ProxmoxError(`${request}: expected JSON, found another answer. Is this the address of Proxmox?`);
+  if (!body) throw new ProxmoxError(`${request}: the answer is not JSON. Is this the address of Proxmox?`);
   return body.data;
 }
 

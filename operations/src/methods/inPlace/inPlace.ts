@@ -141,8 +141,8 @@ export class Upgrade extends InPlace {
   /** After Ctrl-C, it must not return with a release that its next boot would start without any guard. */
   override async restore(): Promise<void> {
     if (!(await this.steps.withoutLease('upgrade', hasPendingInstallation))) return super.restore();
-    const next = `To finish: ${proxOps('roll')}. To undo it: ${proxOps('abort')}`;
-    throw new Error(`an earlier run may have installed the new Talos. ${next}`);
+    const next = `To finish the upgrade, run ${proxOps('roll')}\nTo undo it, run ${proxOps('abort')}`;
+    throw new Error(`An earlier run may have installed the new Talos.\n${next}`);
   }
 
   /** False if the machine does not answer, and for an own installer: that is installed again. */

@@ -13,16 +13,16 @@ const PODS = '/api/v1/pods';
 /** Waits until the node's static pods run this Kubernetes version. @throws PreconditionFailed with those that do not. */
 export async function staticPodsRun(step: Step, version: string): Promise<void> {
   const query = { fieldSelector: `spec.nodeName=${step.node.name}` };
-  await run(step, `the control plane of ${step.node.name} to run Kubernetes ${version}`, PODS, query, async () => {
+  await run(step, `The control plane of ${step.node.name} did not run Kubernetes ${version}`, PODS, query, async () => {
     const pods = await systemPods(step);
     const components = pods.flatMap((pod) => {
       const component = pod.spec?.nodeName === step.node.name ? componentOf(pod) : undefined;
       return component ? [{ ...component, ready: holds(pod, 'Ready') || awaitsNewerApi(pod, pods) }] : [];
     });
-    if (!components.some(({ name }) => name === 'kube-apiserver')) return { waiting: 'its API server pod to appear' };
+    if (!components.some(({ name }) => name === 'kube-apiserver')) return { waiting: 'its API server has no pod yet' };
     const behind = components.filter((component) => component.version !== version || !component.ready);
     if (behind.length === 0) return { done: undefined };
-    const states = behind.map((one) => `${one.name} ${one.version}${one.ready ? '' : ', not ready'}`);
+    const states = behind.map((one) => `${one.name} runs ${one.version}${one.ready ? '' : ' and is not ready'}`);
     return { waiting: states.sort().join('; ') };
   });
   step.report(`API server, controller manager and scheduler run ${version}`);
@@ -31,29 +31,29 @@ export async function staticPodsRun(step: Step, version: string): Promise<void> 
 /** Waits until the node is Ready with this kubelet version. @throws PreconditionFailed with the last state. */
 export async function kubeletRuns(step: Step, version: string): Promise<void> {
   const query = { fieldSelector: `metadata.name=${step.node.name}` };
-  await run(step, `${step.node.name} to be Ready with kubelet ${version}`, '/api/v1/nodes', query, async () => {
+  await run(step, `${step.node.name} was not Ready with kubelet ${version}`, '/api/v1/nodes', query, async () => {
     const node = await readNode(step);
     const found = node?.status?.nodeInfo?.kubeletVersion ?? 'none';
-    if (!node || found !== version) return { waiting: `its kubelet ${version} (still ${found})` };
-    return holds(node, 'Ready') ? { done: undefined } : { waiting: 'the node to be Ready' };
+    if (!node || found !== version) return { waiting: `its kubelet still reports ${found}` };
+    return holds(node, 'Ready') ? { done: undefined } : { waiting: 'the node is not Ready yet' };
   }).catch(async (error: unknown) => {
     // Only a node that is at fault itself may be rolled back. Without an API, nothing can be recorded or is known.
     if (error instanceof PreconditionFailed) await recordProgress(step, { fault: error.found });
     throw error;
   });
-  step.report(`Ready, kubelet ${version}`);
+  step.report(`the node is Ready with kubelet ${version}`);
 }
 
 /** The API server may restart meanwhile: no answer counts as not ready yet. */
 async function run(
   step: Step,
-  expected: string,
+  failure: string,
   path: '/api/v1/pods' | '/api/v1/nodes',
   query: Record<string, string>,
   look: () => Promise<Look<void>>,
 ): Promise<void> {
   await expectWithin(step, {
-    expected,
+    failure,
     setting: 'rollout.nodeReadyTimeout',
     timeout: step.settings.nodeReadyTimeout,
     watch: [watching(step, path, query)],

@@ -9,6 +9,8 @@ import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import { until, type Look } from '../../runtime/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor, stepsOf } from '../../runtime/table.js';
+import { named, ended } from '../../runtime/words.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
@@ -50,7 +52,7 @@ export class ClusterPower implements Method {
   async join(): Promise<void> {
     const { proxmox, inputs, stepOptions } = this.options;
     if (!proxmox && this.options.nodes.some(({ metal }) => !metal))
-      throw new PreconditionFailed('a Proxmox token, to start the VMs', 'none');
+      throw new PreconditionFailed({ message: 'The VMs cannot be started without a Proxmox token.' });
     const start = async (power: Power): Promise<void> => {
       if (proxmox && !power.node.metal) return powerOn(power, proxmox);
       power.report('it has no VM that prox-ops could start. If the machine is off, switch it on now');
@@ -120,8 +122,8 @@ export class ClusterPower implements Method {
       every: 2_000,
       look,
       onTimeout: ({ waiting }) => {
-        const expected = `the Kubernetes API to answer within ${nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
-        throw new PreconditionFailed(expected, waiting);
+        const message = `The Kubernetes API did not answer within ${nodeReadyTimeout} s (rollout.nodeReadyTimeout): ${ended(waiting)}`;
+        throw new PreconditionFailed({ message });
       },
     });
   }
@@ -131,11 +133,10 @@ export class ClusterPower implements Method {
     const context = { session, settings, access: inputs.access, clock: ctx.clock };
     const health = await awaitHealthy(context, { signal: ctx.signal, report });
     if (health.ok) return report(health.summary);
-    throw new PreconditionFailed(
-      `all health checks to pass within ${settings.healthTimeout} s (rollout.healthTimeout)`,
-      health.summary,
-      'all nodes run. Fix this, then check with npx prox-ops health',
-    );
+    throw new PreconditionFailed({
+      message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout): ${ended(health.summary)}`,
+      remedy: `fix the problem, then check with ${proxOps('health')}`,
+    });
   }
 }
 
@@ -146,7 +147,9 @@ function refuse(problems: string[]): void {
 /** The health checks cannot pass before these nodes are back, and only their own command may restore them. */
 function refuseUnfinished(lease: RolloutLease | undefined): void {
   if (!lease?.inProgress.length) return;
-  const names = lease.inProgress.map(({ node }) => node).join(', ');
+  const names = named(lease.inProgress.map(({ node }) => node));
   const next = lease.host === undefined ? 'roll' : `host resume ${lease.host}`;
-  throw new Error(`All VMs run. Out of service since before the shutdown: ${names}. Next: npx prox-ops ${next}`);
+  throw new Error(
+    `All VMs run, but a run before the shutdown has left ${names} out of service.\nNext: ${proxOps(next)}`,
+  );
 }

@@ -111,7 +111,7 @@ export class HostDrain implements Method {
         const found = await readNode(step);
         if (found && !holds(found, 'Ready')) step.report(await uncordon(step));
         else if (found && cordonedByUs(found))
-          step.report(`still cordoned. To uncordon it: ${proxOps(`abort ${step.node.name}`)}`);
+          step.report(`the node is still cordoned. To uncordon it: ${proxOps(`abort ${step.node.name}`)}`);
         await restoreSettings(step);
         await releaseLease(step);
       });

@@ -12,6 +12,7 @@ import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract.js';
 import type { Step } from '../../step/step.js';
+import { ended } from '../../runtime/words.js';
 
 /**
  * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
@@ -42,7 +43,8 @@ export class ClusterChecks {
       if (!result || (result.outcome === 'fail' && result.problems === undefined)) return [];
       return [{ check: { ...check, excusable: true as const }, result }];
     });
-    if (!health.ok) step.report(`already failing before this change, ignored: ${health.summary}`);
+    if (!health.ok)
+      step.report(`these checks failed before the change already, so they are ignored: ${health.summary}`);
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
     return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage);
@@ -53,7 +55,7 @@ export class ClusterChecks {
     const { checks, baseline } = this;
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
     const health = await awaitLastingHealth(contextOf(step, this.pullsImage), options);
-    if (!health.ok) throw new Error(health.summary);
+    if (!health.ok) throw new Error(`The cluster is not healthy: ${ended(health.summary)}`);
     step.report(health.summary);
     if (this.hasOwnChecks) await ownChecksAfter(step);
   }

@@ -75,10 +75,10 @@ export function awaitConfiguration(step: Step, timeout: number): Promise<string>
       return { done: await step.session.talos.machineConfiguration(step.node.address) };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      return { waiting: `its Talos API: ${error.message}` };
+      return { waiting: `its Talos API does not answer (${error.message})` };
     }
   };
-  return expectWithin(step, { expected: 'an answer of its Talos API', timeout, look });
+  return expectWithin(step, { failure: 'The machine did not come back', timeout, look });
 }
 
 /** Whether the node serves. A new configuration cannot make a broken one worse, and may be the cure. */

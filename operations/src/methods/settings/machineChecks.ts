@@ -6,6 +6,7 @@ import { waitFor, type Step } from '../../step/step.js';
 import { listed, onError } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import type { NewFailures } from './talosLogs.js';
+import { ended } from '../../runtime/words.js';
 
 /** Something that a machine can do. @returns what is wrong with it now; undefined if it works. */
 type Ability = (step: Step) => Promise<string | undefined>;
@@ -56,7 +57,7 @@ export class MachineChecks {
       const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
       if (trouble !== undefined) stableSince = clock.elapsed();
       if (clock.elapsed() - stableSince < STABLE_FOR * 1000)
-        return { waiting: trouble ?? `its services to stay healthy for ${STABLE_FOR} s` };
+        return { waiting: trouble ?? `its services must stay healthy for ${STABLE_FOR} s` };
       const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
       return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
     };
@@ -64,7 +65,7 @@ export class MachineChecks {
       timeout: Math.max(timeout, 2 * STABLE_FOR),
       look,
       onTimeout: ({ waiting, seconds }) => {
-        throw new Error(`${waiting}, also after ${seconds} s (rollout.applyTimeout)`);
+        throw new Error(`The machine did not work within ${seconds} s (rollout.applyTimeout): ${ended(waiting)}`);
       },
     });
   }

@@ -6,6 +6,8 @@ import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
 import { documentsOf, firstFamily, needsReboot, otherFamilyText, riskyChanges } from './differences.js';
 import { conditionOf } from './machine.js';
 import { SettingsChange, type NewSettings } from './settingsChange.js';
+import { named } from '../../runtime/words.js';
+import { proxOps } from '../../runtime/remedy.js';
 
 /** A node of an engine update, with the times of the stack file's section `rollout`, in seconds. */
 export interface GuardedNode {
@@ -53,8 +55,8 @@ export class OneByOne {
     const atBoot = changes?.filter(needsReboot) ?? [];
     if (atBoot.length > 0)
       throw new Error(
-        `${step.node.name} keeps its configuration, because ${atBoot.join(', ')} takes effect only after a reboot. ` +
-          'Run npx prox-ops roll, which reboots the nodes one by one.',
+        `${step.node.name} keeps its configuration, because a change of ${named(atBoot)} takes effect only after a reboot.\n` +
+          `To reboot the nodes one by one, run ${proxOps('roll')}`,
       );
     await this.inTurn(node, { configuration, updateVm: () => Promise.resolve() });
   }
@@ -65,12 +67,12 @@ export class OneByOne {
     if (!(await this.needsGate(step))) return;
     await new Promise<void>((letEngineWork, refuse) => {
       const updateVm = (kept?: object): Promise<void> => {
-        if (kept) return Promise.reject(new Error('a Pulumi update cannot take back a change of the VM'));
+        if (kept) return Promise.reject(new Error('A Pulumi update cannot take back a change of the VM.'));
         return new Promise((updated, giveUp) => {
           const timer = new AbortController();
           this.updating.set(step.node.name, () => (timer.abort(), updated(), changed));
           step.ctx.clock.delay(UPDATED_WITHIN, timer.signal).then(
-            () => giveUp(new Error('Pulumi did not update its VM')),
+            () => giveUp(new Error('Pulumi did not update its VM.')),
             () => undefined,
           );
           letEngineWork();
@@ -122,14 +124,15 @@ export class OneByOne {
       report: step.report,
       ended: (_node, _ending, message = '') => (failure = message),
     });
-    if (ending !== 'changed') throw new Error([failure, ...(AFTERWARDS[ending] ?? [])].join('\n'));
+    if (ending !== 'changed') throw new Error([failure, ...afterwards(ending)].join('\n'));
   }
 }
 
-const AFTERWARDS: Partial<Record<Ending, string[]>> = {
-  restored: ['The node has its previous settings again. Correct the stack file, then run the same command again.'],
-  unfinished: ['The node still has the new settings. To take them back: npx prox-ops abort'],
-};
+function afterwards(ending: Ending): string[] {
+  if (ending === 'restored')
+    return ['The node has its previous settings again. Fix the cause, then run the same command again.'];
+  return ending === 'unfinished' ? [`The node still has the new settings. To take them back: ${proxOps('abort')}`] : [];
+}
 
 /** The same update may replace another node, whose steps run in another process. After the timeout, the lease refuses. */
 async function awaitReplacement(step: Step): Promise<void> {
@@ -141,7 +144,7 @@ async function awaitReplacement(step: Step): Promise<void> {
       const { process, inProgress: [other] = [] } = (await readRolloutLease(step)) ?? {};
       const isOfEngine = process !== undefined && (process.engine?.length ?? 0) > 0;
       const isAtWork = other !== undefined && isOfEngine && deps.processes.gone(process) === false;
-      return isAtWork ? { waiting: `the replacement of ${other.node} to end` } : { done: undefined };
+      return isAtWork ? { waiting: `${other.node} is still being replaced` } : { done: undefined };
     },
   });
 }

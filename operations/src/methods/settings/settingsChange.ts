@@ -16,6 +16,7 @@ import { NewFailures } from './talosLogs.js';
 import { restartsApiServer, tryConfiguration } from './trial.js';
 import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { named } from '../../runtime/words.js';
 
 /** From the gentlest on. apply: the node keeps its pods. reboot, restart: it is drained. A restart also stops its VM. */
 export type SettingsMethod = 'apply' | 'reboot' | 'restart';
@@ -152,7 +153,7 @@ export class SettingsChange extends InPlace {
   private async takeLease(): Promise<void> {
     await this.steps.withoutLease(APPLY_STEP, async (step) => {
       if ((await readRolloutLease(step))?.inProgress.some(({ node }) => node === this.name))
-        throw new PreconditionFailed('a node in service', 'another change of it is not finished', proxOps('roll'));
+        throw new PreconditionFailed({ message: 'Another change of it is not finished.', remedy: proxOps('roll') });
       await acquireLease(step);
       this.machine = 'old';
       try {
@@ -171,11 +172,10 @@ export class SettingsChange extends InPlace {
     const next = this.settings.configuration ?? configuration;
     const changes = riskyChanges(configuration, next);
     if (!this.isDrained && changes.some(needsReboot))
-      throw new PreconditionFailed(
-        'settings that Talos applies without a reboot',
-        `that ${changes.filter(needsReboot).join(', ')} would change`,
-        `${proxOps('roll')}. If the machine was changed with talosctl, first add that change to the stack file`,
-      );
+      throw new PreconditionFailed({
+        message: `A change of ${named(changes.filter(needsReboot))} needs a reboot, which this run has not planned.`,
+        remedy: { fix: 'if the machine was changed with talosctl, add that change to the stack file' },
+      });
     if (restartsApiServer(step, configuration, next)) {
       const etcd = await readEtcd(session.talos, inputs.access.controlPlanes);
       await handOverApi(step, etcd, { timeout: settings.healthTimeout });
@@ -220,15 +220,16 @@ export class SettingsChange extends InPlace {
     return this.steps.withoutLease(this.settings.method, act);
   }
 
-  /** Adds what Talos has logged. The advice of a step is left out, because the settings are taken back next. */
+  /** Adds what Talos has logged. Advice on how to continue is left out, because the settings are taken back next. */
   private async explained(act: () => Promise<void>): Promise<void> {
     try {
       await act();
     } catch (error) {
-      const why = error instanceof StepError ? error.details.found : messageOf(error);
+      const { message: why = messageOf(error), next } = error instanceof StepError ? error.facts : {};
+      const advice = typeof next === 'string' ? [`Next: ${next}`] : [];
       const quotes = await this.step(async (step) => this.before?.failures.quotes(step)).catch(() => undefined);
       const logged = quotes?.length ? ['Talos logged:', ...quotes.map((line) => `  ${line}`)] : [];
-      throw new Error([`${this.name} failed with its new settings: ${why}`, ...logged].join('\n'));
+      throw new Error([`The settings of ${this.name} could not be changed. ${why}`, ...logged, ...advice].join('\n'));
     }
   }
 }

@@ -39,12 +39,13 @@ export class NewFailures {
       this.read(step, FAILURES.slice(1, 2)),
       this.read(step, apiServerLog(step)),
     ]);
-    if (kubelet.length >= FAILS_FOR_GOOD.kubelet) throw new Error('its kubelet does not start');
+    if (kubelet.length >= FAILS_FOR_GOOD.kubelet) throw new Error('Its kubelet does not start with them.');
     for (const line of apiServer.slice(-1)) this.apiServerEnds.add(line);
-    if (this.apiServerEnds.size >= FAILS_FOR_GOOD.apiServer) throw new Error('its API server does not start');
+    if (this.apiServerEnds.size >= FAILS_FOR_GOOD.apiServer)
+      throw new Error('Its API server does not start with them.');
     const names = controllers.flatMap((line) => CONTROLLER_FAILS.exec(line)?.[1] ?? []);
     const name = names.find((one) => names.filter((other) => other === one).length >= FAILS_FOR_GOOD.controller);
-    if (name) throw new Error(`Talos cannot put them into effect (${name} keeps failing)`);
+    if (name) throw new Error(`Talos cannot put them into effect (${name} keeps failing).`);
   }
 
   /** The last line of each log, for a message. The logs that are closest to a setting come first. */

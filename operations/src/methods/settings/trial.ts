@@ -41,7 +41,7 @@ export async function tryConfiguration(step: Step, { before, after, checks, fail
     );
   // If this process was suspended, the checks may have seen the previous configuration.
   if (riskyChanges(await session.talos.machineConfiguration(node.address), after).length > 0)
-    throw new Error(`Talos took them back before they had passed the checks, after ${seconds} s`);
+    throw new Error(`Talos took them back before they had passed the checks, after ${seconds} s.`);
   await whileHeld(step, () => session.talos.applyConfiguration(node.address, after, 'no-reboot'));
   step.report('the machine works with the new configuration');
 }

@@ -4,7 +4,7 @@ import type { LinstorView } from '../../storage/linstor/placement.js';
 import { placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
 import { lastSnapshots } from '../../storage/linstor/snapshots.js';
 import { guardedPools } from '../../runtime/settings.js';
-import { listed, PreconditionFailed } from '../../runtime/errors.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import type { Step } from '../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
@@ -20,6 +20,7 @@ import { refuseBlockers } from '../../runtime/finding.js';
 import { trustedStorage } from '../stepStorage.js';
 import { evacuationFindings, faultFindings } from '../../storage/linstor/findings.js';
 import { proxOps } from '../../runtime/remedy.js';
+import { named, ended } from '../../runtime/words.js';
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -32,13 +33,13 @@ export async function evacuateNode(step: Step): Promise<void> {
   const view = (await trustedStorage(step)).systems.find((system) => system instanceof LinstorSystem)?.view;
   if (!linstor || !view) return;
   const node = view.nodes.find(({ name }) => sameName(name, step.node.name));
-  if (!node) return step.report('the node is not registered in LINSTOR: no replicas to move');
+  if (!node) return step.report('the node is not registered in LINSTOR, so it has no replicas to move');
   refuseEvicted(node);
   if ((await keptSystems(step)).includes(LINSTOR)) {
     // The data disk outlives the VM, so LINSTOR only has to release its replicas.
     await waitUntilUnused(step, linstor);
     await recordProgress(step, { places: placeCounts(view.resources) });
-    return step.report('its replicas stay on its data disk: nothing to move');
+    return step.report('its replicas stay on its data disk, so there is nothing to move');
   }
   const { progress } = await requireLease(step);
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
@@ -60,8 +61,10 @@ async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   const resources = await reach(step, reachTimeout(step), () => linstor.resources());
   const left = resources.filter(({ node_name }) => sameName(node_name, step.node.name)).map(({ name }) => name);
   if (left.length === 0) return;
-  const next = `${proxOps(`roll --nodes ${step.node.name}`)}, which replaces it alone`;
-  throw new PreconditionFailed('no LINSTOR resource left on a node that is replaced in a batch', listed(left), next);
+  throw new PreconditionFailed({
+    message: `It cannot be replaced in a batch, because LINSTOR still has ${named(left)} on it.`,
+    remedy: `replace it alone: ${proxOps(`roll --nodes ${step.node.name}`)}`,
+  });
 }
 
 async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
@@ -93,7 +96,7 @@ async function askToEvacuate(step: Step, linstor: Linstor): Promise<void> {
     if (errors.length === 0) return refuseUnplaced(step, linstor, entries);
     const inUse = errors.every((entry) => entry.number === LINSTOR_CODES.inUse);
     if (!inUse || attempt === EVACUATE_TRIES)
-      throw new PreconditionFailed('LINSTOR to evacuate the node', describe(errors));
+      throw new PreconditionFailed({ message: `LINSTOR refused to evacuate the node: ${ended(describe(errors))}` });
     step.report(`LINSTOR reports a replica in use: ${describe(errors)}; retrying`);
     await step.ctx.clock.delay(LINSTOR_POLL, step.ctx.signal);
   }
@@ -118,7 +121,8 @@ async function refuseUnplaced(
     ({ node_name, name }) => sameName(node_name, step.node.name) && !guarded.includes(name),
   );
   const serious = staying.filter((entry) => !unguarded.some(({ name }) => entry.message.includes(`'${name}'`)));
-  if (serious.length > 0) throw new PreconditionFailed('a new place for every replica of the node', describe(serious));
+  if (serious.length > 0)
+    throw new PreconditionFailed({ message: `LINSTOR has no new place for some of them: ${ended(describe(serious))}` });
   step.report(`unguarded replicas stay on the node: ${describe(staying)}`);
 }
 
@@ -129,16 +133,16 @@ async function waitUntilUnused(step: Step, linstor: Linstor): Promise<void> {
       (found) => sameName(found.node_name, step.node.name) && found.state?.in_use,
     );
     if (used.length === 0) return { done: undefined };
-    return { waiting: `replicas in use on the node: ${listed(used.map(({ name }) => name))}` };
+    return { waiting: `the node still uses ${named(used.map(({ name }) => name))}` };
   };
-  await waitForLinstor(step, { expected: 'no replica of the drained node in use', timeout, look });
+  await waitForLinstor(step, { failure: 'The drained node did not release its replicas', timeout, look });
 }
 
 async function waitUntilEvacuated(step: Step, linstor: Linstor): Promise<void> {
   const { progress } = await requireLease(step);
   const watch = new EvacuationWatch(step, linstor, progress);
   await waitForLinstor(step, {
-    expected: 'no replica left on the node',
+    failure: 'The evacuation did not finish',
     setting: 'linstor.evacuationTimeout',
     timeout: step.settings.linstorEvacuationTimeout,
     endsAfterCtrlC: true,

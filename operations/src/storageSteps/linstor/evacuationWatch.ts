@@ -19,6 +19,7 @@ import type { Step } from '../../step/step.js';
 import { refuseEvicted } from './guard.js';
 import { fenced } from '../../lease/rolloutLease.js';
 import type { NodeInProgress } from '../../lease/leaseRecord.js';
+import { counted } from '../../runtime/words.js';
 
 /** How often the request is repeated when nothing moves. */
 const ASK_AGAIN = 2;
@@ -100,7 +101,7 @@ export class EvacuationWatch {
     const percent = this.total > 0 ? (100 * (this.total - remaining)) / this.total : 0;
     const done = Math.max(0, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);
     const names = left.map(({ name }) => name);
-    return `${left.length} replicas to move: ${done} % of ${gib(this.total)} done (${listed(names)})`;
+    return `${counted(left.length, 'replica')} to move: ${done} % of ${gib(this.total)} done (${listed(names)})`;
   }
 
   private async askAgainWhenStalled(resources: LinstorResource[], left: LinstorResource[]): Promise<void> {

@@ -54,10 +54,9 @@ export function reach<T>(step: Step, seconds: number, ask: () => Promise<T>): Pr
 }
 
 export function unreachable(found: string, seconds: number): PreconditionFailed {
-  return new PreconditionFailed(
-    'an answer from the LINSTOR controller, without which no node is safe to delete',
-    `${found}, for ${seconds} s`,
-  );
+  return new PreconditionFailed({
+    message: `No node is safe to delete, because the LINSTOR controller has not answered for ${seconds} s (${found}).`,
+  });
 }
 
 /** Polls LINSTOR. It may not answer for a short time. @throws PreconditionFailed after the timeout. */
@@ -97,6 +96,7 @@ export class Silence {
  */
 export function refuseEvicted(node: LinstorNode): void {
   if (!hasFlag(node, 'EVICTED')) return;
-  const fix = `find out why LINSTOR evicted it, then linstor node restore ${node.name}`;
-  throw new PreconditionFailed(`LINSTOR node ${node.name} not evicted`, `flags ${node.flags?.join(', ')}`, { fix });
+  const fix = `find out why, then run: linstor node restore ${node.name}`;
+  const message = `LINSTOR has evicted the node ${node.name} (flags ${node.flags?.join(', ')}), so its replicas are inactive.`;
+  throw new PreconditionFailed({ message, remedy: { fix } });
 }

@@ -11,6 +11,7 @@ import { openToReplicas } from './target.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { Downloads } from '../../node/downloads.js';
 import { fenced, otherMembersOut, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { counted, ended } from '../../runtime/words.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
@@ -29,19 +30,19 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
     const names = moving.sort().map((text) => text.replace(/\([\d.]+%\)/g, ''));
     if (moving.length > 0)
       return {
-        waiting: `still moving: ${listed(names, 3)}`,
+        waiting: `LINSTOR still moves ${listed(names, 3)}`,
         left: { moving: moving.length, ...leftToSync(resources) },
       };
     const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
     if (clock.elapsed() - restedAt >= FAULTY_AT_REST)
-      throw new PreconditionFailed(`no faults in LINSTOR ${when}`, listed(wrong));
-    return { waiting: `faulty: ${listed(wrong, 3)}` };
+      throw new PreconditionFailed({ message: `LINSTOR has faults ${when}: ${ended(listed(wrong))}` });
+    return { waiting: `LINSTOR has faults: ${listed(wrong, 3)}` };
   };
   const timeout = step.settings.linstorSettleTimeout;
-  const expected = `LINSTOR to finish moving data ${when}`;
-  await waitForLinstor(step, { expected, setting: 'linstor.settleTimeout', timeout, look, endsAfterCtrlC: true });
+  const failure = `LINSTOR did not finish moving data ${when}`;
+  await waitForLinstor(step, { failure, setting: 'linstor.settleTimeout', timeout, look, endsAfterCtrlC: true });
 }
 
 /**
@@ -56,11 +57,12 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   if (node) refuseEvicted(node);
   const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
   if (!pendingRestore) {
-    if (flagged) step.report('LINSTOR is evacuating it, not for this rollout: left unchanged');
+    if (flagged) step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
     return { linstor: 'online' };
   }
   const { progress } = await requireLease(step);
-  if (flagged && !progress.evacuated) step.report('LINSTOR is evacuating it, not for this rollout: left unchanged');
+  if (flagged && !progress.evacuated)
+    step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
   await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
@@ -77,7 +79,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
     throw error;
   }
   await assertReplicaCounts(step, linstor, progress.places);
-  step.report('all data in place, no faults');
+  step.report('all data is in place, and LINSTOR has no faults');
   return { linstor: 'restored' };
 }
 
@@ -86,17 +88,17 @@ async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> 
   const { node, settings } = step;
   const look = async (): Promise<Look<boolean>> => {
     const found = await linstor.node(node.name);
-    if (!found) return node.satellite === false ? { done: false } : { waiting: 'its satellite to be registered' };
+    if (!found) return node.satellite === false ? { done: false } : { waiting: 'its satellite is not registered yet' };
     if (found.connection_status === 'ONLINE') return { done: true };
     // An evicted satellite stays offline until an operator restores it.
     refuseEvicted(found);
-    return { waiting: `its satellite: ${found.connection_status}` };
+    return { waiting: `its satellite is ${found.connection_status}` };
   };
   const timeout = settings.linstorSettleTimeout;
-  const expected = 'the LINSTOR satellite to be ONLINE';
+
   const downloads = new Downloads(step, timeout);
   return waitForLinstor(step, {
-    expected,
+    failure: 'The LINSTOR satellite was not ONLINE',
     setting: 'linstor.settleTimeout',
     timeout,
     look: async () => downloads.with(await look()),
@@ -108,9 +110,9 @@ export async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
   const entries = await fenced(step, () => linstor.restore(step.node.name));
   const node = await reach(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
-    const found = `flags ${node.flags?.join(', ')} (LINSTOR answered: ${describe(entries)})`;
-    const fix = `linstor node restore ${step.node.name}`;
-    throw new PreconditionFailed('the node without EVACUATE after a restore', found, { fix });
+    const message = `LINSTOR did not end the evacuation: the node still has the flags ${node.flags?.join(', ')} (LINSTOR answered: ${describe(entries)}).`;
+    const fix = `end it yourself: linstor node restore ${step.node.name}`;
+    throw new PreconditionFailed({ message, remedy: { fix } });
   }
   await recordProgress(step, { evacuated: false });
   step.report('restored in LINSTOR');
@@ -119,19 +121,19 @@ export async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
 /** Reverts a failed evacuation. @returns the state after that, for the operator. */
 export async function undoEvacuation(step: Step): Promise<string> {
   const { linstor } = step.session;
-  if (!linstor || !step.settings.linstorGuardEnabled) return 'LINSTOR unchanged';
+  if (!linstor || !step.settings.linstorGuardEnabled) return 'LINSTOR was not changed';
   const { progress } = await requireLease(step);
-  if (!progress.evacuated) return 'LINSTOR unchanged';
+  if (!progress.evacuated) return 'LINSTOR was not changed';
   const unknown = `LINSTOR node ${step.node.name} may still be flagged EVACUATE`;
   try {
     const node = await linstor.node(step.node.name);
     await openToReplicas(step, linstor, node);
     if (!node || !hasFlag(node, 'EVACUATE')) {
       await recordProgress(step, { evacuated: false });
-      return 'LINSTOR node not flagged; replicas that already move will finish';
+      return 'LINSTOR no longer evacuates the node, but replicas that already move will finish';
     }
     await restoreNode(step, linstor);
-    return 'LINSTOR node restored; replicas that already move will finish';
+    return 'the evacuation was cancelled, but replicas that already move will finish';
   } catch (error) {
     return `${unknown} (${messageOf(error)})`;
   }
@@ -146,7 +148,8 @@ async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<
     // Not lost: the resource was deleted meanwhile, or LINSTOR removed replicas beyond the group's count.
     if (!view.definitions.some((definition) => definition.name === name)) return [];
     const wanted = Math.min(count, wantedPlaces(view, name) ?? count);
-    return (now[name] ?? 0) < wanted ? [`${name}: ${now[name] ?? 0} of ${wanted} replicas`] : [];
+    return (now[name] ?? 0) < wanted ? [`${name} has ${now[name] ?? 0} of ${counted(wanted, 'replica')}`] : [];
   });
-  if (lost.length > 0) throw new PreconditionFailed('as many replicas as before', listed(lost));
+  if (lost.length > 0)
+    throw new PreconditionFailed({ message: `LINSTOR has fewer replicas than before: ${listed(lost)}.` });
 }

@@ -1,12 +1,13 @@
 import { describe, type Linstor } from '../../clients/linstor/client.js';
 import type { LinstorPool } from '../../clients/linstor/types.js';
 import { sameName } from '../../storage/linstor/rules.js';
-import { listed, PreconditionFailed } from '../../runtime/errors.js';
+import { PreconditionFailed } from '../../runtime/errors.js';
 import type { Look, WaitTimeout } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { LINSTOR_POLL, Silence } from './guard.js';
 import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
+import { named, ended } from '../../runtime/words.js';
 
 /**
  * Waits until the storage pools of a replaced node have capacity. Its new disks are blank, but LINSTOR still lists the
@@ -31,21 +32,20 @@ export async function waitForPools(step: Step, linstor: Linstor): Promise<void> 
     const usable = pools.filter((pool) => !empty.includes(pool)).map((pool) => pool.storage_pool_name);
     const expected = new Set([...(progress.pools ?? []), ...empty.map((pool) => pool.storage_pool_name)]);
     const missing = [...expected].filter((name) => !usable.includes(name));
-    return missing.length === 0
-      ? { done: undefined }
-      : { waiting: `storage pools without capacity: ${listed(missing)}` };
+    return missing.length === 0 ? { done: undefined } : { waiting: `LINSTOR shows no capacity for ${named(missing)}` };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
     const { progress } = await requireLease(step);
     const { name, address } = step.node;
     const repair =
-      `look at its disks: talosctl --nodes ${address} get disks. Linux can exchange the names /dev/sda and /dev/sdb: then ` +
+      `look at its disks: talosctl --nodes ${address} get disks\nLinux can exchange the names /dev/sda and /dev/sdb: then ` +
       'restart the VM. Otherwise correct source.hostDevices in the LinstorSatelliteConfiguration, or, without the Piraeus ' +
       'operator, create the pool in LINSTOR';
     const fix = progress.keeps?.includes(LINSTOR)
       ? `check that the data disk of ${name} is attached to its VM`
       : repair;
-    throw new PreconditionFailed(`storage pools with capacity on ${name} within ${seconds} s`, waiting, { fix });
+    const message = `The storage pools of ${name} were not usable within ${seconds} s: ${ended(waiting)}`;
+    throw new PreconditionFailed({ message, remedy: { fix } });
   };
   const timeout = step.settings.linstorSettleTimeout;
   await waitFor(step, { timeout, every: LINSTOR_POLL, look: () => silence.tolerate(look), onTimeout });

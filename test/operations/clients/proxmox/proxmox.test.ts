@@ -124,7 +124,7 @@ describe('Proxmox client', () => {
 
   it('throws without the token in the message if there is no data or no answer', async () => {
     answers({ [RESOURCES]: null });
-    await assert.rejects(client.vm(1), /expected data, found none/);
+    await assert.rejects(client.vm(1), /Proxmox answered GET \S+ without data/);
     handle = () => undefined;
     await assert.rejects(
       new ProxmoxClient(endpoint, TOKEN, 200).vm(1),

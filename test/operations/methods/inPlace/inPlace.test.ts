@@ -158,7 +158,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     };
     const { outcome, why } = await change('w1', UPGRADE);
     assert.equal(outcome, 'rolled back');
-    assert.match(why ?? '', /Expected: Talos v1\.13\.1\. Found: Talos v1\.13\.9/);
+    assert.match(why ?? '', /runs Talos v1\.13\.9 instead of v1\.13\.1/);
     assert.equal(world.machine('w1').version, RELEASE.talos);
     assertInService();
   });
@@ -173,13 +173,17 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
       };
       const upgrade = change('c1', { ...UPGRADE, previous: { ...UPGRADE.previous, etcd: '3.6' } });
       if (version === '3.6') return assert.equal((await upgrade).outcome, 'rolled back');
-      await expectStepError(upgrade, /data of etcd 3\.6/, /3\.7, so the node keeps the new Talos/);
+      await expectStepError(
+        upgrade,
+        /the previous one has etcd 3\.6/,
+        /keeps the new Talos, .* the data is of etcd 3\.7/,
+      );
       assert.equal(world.machine('c1').version, 'v1.13.9');
     });
 
   it('keeps the lease if the machine never returns, and resumes the change when it is repeated', async () => {
     world.talos.onReboot = (machine) => void (machine.reachable = false);
-    await expectStepError(change('w1', REBOOT), /the machine to reboot within/, /lease is still held/);
+    await expectStepError(change('w1', REBOOT), /not back from its reboot within/, /lease is still held/);
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], 'w1');
     const machine = world.machine('w1');
     machine.reachable = true;

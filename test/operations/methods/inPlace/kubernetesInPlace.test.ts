@@ -54,8 +54,8 @@ describe('a Kubernetes update on a running machine', () => {
     });
     assert.deepEqual(changed, { outcome: 'changed' });
     assert.deepEqual(phases, ['preflight', 'change', 'join', 'health']);
-    assert.match(world.log, /kube-controller-manager v1\.36\.3/);
-    assert.match(world.log, /kube-scheduler v1\.37\.0, not ready/);
+    assert.match(world.log, /kube-controller-manager runs v1\.36\.3/);
+    assert.match(world.log, /kube-scheduler runs v1\.37\.0 and is not ready/);
     assert.deepEqual(world.talos.writes, []);
     assert.notEqual(world.node('c1').spec?.unschedulable, true);
     assert.ok(free());
@@ -71,7 +71,7 @@ describe('a Kubernetes update on a running machine', () => {
       return Promise.resolve();
     });
     assert.deepEqual(changed, { outcome: 'changed' });
-    assert.match(world.log, /waiting: the node to be Ready/);
+    assert.match(world.log, /waiting: the node is not Ready yet/);
     assert.ok(!world.kubernetes.writes.some((write) => write.includes('eviction') || write.includes('/nodes/')));
     assert.deepEqual(world.linstor.writes, []);
     assert.ok(free());
@@ -81,7 +81,7 @@ describe('a Kubernetes update on a running machine', () => {
     world.ready('w3', false);
     const { outcome, why } = await change('w1', 'kubelet', () => assert.fail('applied'));
     assert.equal(outcome, 'restored');
-    assert.match(why ?? '', /node w3: not Ready/);
+    assert.match(why ?? '', /while w3 is not Ready/);
     assert.deepEqual(phases, []);
     assert.ok(free());
   });
@@ -97,7 +97,12 @@ describe('a Kubernetes update on a running machine', () => {
 
   it('keeps the lease if the kubelet does not return, and resumes when it is repeated', async () => {
     const stopped = change('w1', 'kubelet', () => Promise.resolve());
-    await expectStepError(stopped, /Ready with kubelet v1\.37\.0 within 60 s/, /still v1\.36\.3/, /prox-ops roll/);
+    await expectStepError(
+      stopped,
+      /Ready with kubelet v1\.37\.0 within 60 s/,
+      /still reports v1\.36\.3/,
+      /prox-ops roll/,
+    );
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], 'w1');
     kubelet('w1', NEW.kubernetes);
     assert.deepEqual(await change('w1', 'kubelet', () => Promise.resolve()), { outcome: 'changed' });

@@ -78,7 +78,7 @@ describe('new settings in an update of all nodes', () => {
     let takenBack = Infinity;
     world.talos.onConfiguration = (machine) => void (hasNew(machine) || (takenBack = world.clock.elapsed()));
     const began = world.clock.elapsed();
-    await assertStopsAtFirst(/its kubelet does not start\nTalos logged:\n.*unknown flag: --max-pod/);
+    await assertStopsAtFirst(/Its kubelet does not start with them\.\nTalos logged:\n.*unknown flag: --max-pod/);
     assert.ok(takenBack - began < 30_000);
   });
 
@@ -105,7 +105,7 @@ describe('new settings in an update of all nodes', () => {
       const isDown = image.startsWith('down.test') || hasNew(world.talos.machine(address));
       return Promise.reject(new TalosError(isDown ? 'unreachable' : 'not-found', 'pull'));
     };
-    await assertStopsAtFirst(/it cannot pull images from ghcr\.io, also after 60 s/);
+    await assertStopsAtFirst(/within 60 s \(rollout\.applyTimeout\): it cannot pull images from ghcr\.io/);
   });
 
   it('stop at a node that fails a minute after it was healthy', async () => {
@@ -119,7 +119,7 @@ describe('new settings in an update of all nodes', () => {
   it('are not blocked by what failed before', async () => {
     world.ready('w3', false);
     assert.deepEqual(await update(['w1', 'w2'], KUBELET), []);
-    assert.match(world.log, /already failing before this change, ignored: .*w3 is not Ready/);
+    assert.match(world.log, /failed before the change already, so they are ignored: .*w3 is not Ready/);
   });
 
   it('reach no API server while it has the VIP, and only one if that does not return', async () => {
@@ -127,7 +127,7 @@ describe('new settings in an update of all nodes', () => {
       if (hasNew(machine)) assert.notEqual(world.talos.vip, machine.address);
       machine.apiTrouble = hasNew(machine) ? 'connection refused' : undefined;
     };
-    await assertStopsAtFirst(/its API server \(connection refused\)/, CONTROL_PLANES, API_SERVER);
+    await assertStopsAtFirst(/its API server is not ready \(connection refused\)/, CONTROL_PLANES, API_SERVER);
   });
 
   it('are left to the engine for a node that is broken, and for a label', async () => {

@@ -19,7 +19,7 @@ describe('the log of an API server with new settings', () => {
   it('ends the trial when the third container has ended', async () => {
     const end = 'Error: unknown flag: --no-such-flag';
     await watch([end, end]);
-    await assert.rejects(watch([end, end, end]), /its API server does not start/);
+    await assert.rejects(watch([end, end, end]), /Its API server does not start/);
   });
 
   it('does not end it for errors that a running one logs', async () => {

@@ -31,7 +31,7 @@ describe('evacuation of LINSTOR replicas', () => {
     assert.deepEqual(world.linstor.on('w3'), ['pvc-2', 'pvc-1']);
     assert.deepEqual(asked(), ['evacuate w1']);
     assert.deepEqual(flags(), ['EVACUATE'], 'no new replicas may be placed here before the VM is deleted');
-    assert.match(world.log, /1 replicas to move: 10 % of 10\.0 GiB done \(pvc-1\)/);
+    assert.match(world.log, /1 replica to move: 10 % of 10\.0 GiB done \(pvc-1\)/);
     assert.match(world.log, /no replica left in lvm-thick, no last copy in any pool, no faults/);
   });
 
@@ -47,7 +47,12 @@ describe('evacuation of LINSTOR replicas', () => {
       type: 'DRBD',
       drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } },
     };
-    await expectStepError(evacuate(), /no faulty resources/, /pvc-3 on w2: StandAlone to w3/, /LINSTOR unchanged/);
+    await expectStepError(
+      evacuate(),
+      /LINSTOR has 1 faulty replica/,
+      /pvc-3 on w2: StandAlone to w3/,
+      /LINSTOR was not changed/,
+    );
     assert.deepEqual(asked(), []);
   });
 
@@ -62,8 +67,8 @@ describe('evacuation of LINSTOR replicas', () => {
     world.linstor.free.set('w3', 1024);
     await expectStepError(
       evacuate(),
-      /pvc-1: needs 10\.0 GiB, the emptiest pool \(lvm-thick on w3\) has 0\.0 GiB/,
-      /LINSTOR unchanged/,
+      /pvc-1 cannot move .*needs 10\.0 GiB, the emptiest pool \(lvm-thick on w3\) has 0\.0 GiB/,
+      /LINSTOR was not changed/,
     );
     assert.deepEqual(asked(), []);
   });
@@ -71,7 +76,7 @@ describe('evacuation of LINSTOR replicas', () => {
   it('fails if every other node already has a copy', async () => {
     world.linstor.replica('pvc-1', 'w3', 10);
     world.linstor.groupsList = [{ name: 'replicated', select_filter: { place_count: 3 } }];
-    await expectStepError(evacuate(), /pvc-1: no other node may take a replica/);
+    await expectStepError(evacuate(), /pvc-1 cannot move .*no other node may take a replica/);
   });
 
   it('does not need space for a surplus replica', async () => {
@@ -92,7 +97,7 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('fails for a replica without DRBD', async () => {
     world.linstor.replica('plain', 'w1', 1, { layer_object: { type: 'STORAGE' } });
-    await expectStepError(evacuate(), /plain: not replicated by DRBD/);
+    await expectStepError(evacuate(), /plain cannot move .*not replicated by DRBD/);
   });
 
   it('leaves a replica in an unguarded pool if another node has a good copy', async () => {
@@ -114,7 +119,7 @@ describe('evacuation of LINSTOR replicas', () => {
     world.linstor.answers = [
       [entry('warning', 1020, "Resource 'pvc-1' cannot be evacuated as no available storage pool was found")],
     ];
-    await expectStepError(evacuate(), /no available storage pool was found/, /LINSTOR node restored/);
+    await expectStepError(evacuate(), /no available storage pool was found/, /The evacuation was cancelled/);
     assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
     assert.deepEqual(flags(), []);
   });
@@ -129,7 +134,7 @@ describe('evacuation of LINSTOR replicas', () => {
   it('fails and clears the flag if a replica stays in use', async () => {
     const busy = entry('error', 997, "Resource 'pvc-1' is still in use.");
     world.linstor.answers = [[busy], [busy], [busy]];
-    await expectStepError(evacuate(), /pvc-1' is still in use/, /LINSTOR node restored/);
+    await expectStepError(evacuate(), /pvc-1' is still in use/, /The evacuation was cancelled/);
     assert.deepEqual(flags(), []);
   });
 
@@ -138,12 +143,12 @@ describe('evacuation of LINSTOR replicas', () => {
     if (replica) replica.state = { in_use: true };
     world.clock.after(8_000, () => replica && (replica.state = { in_use: false }));
     await evacuate();
-    assert.match(world.log, /replicas in use on the node: pvc-1/);
+    assert.match(world.log, /the node still uses pvc-1/);
   });
 
   it('fails and clears the flag after any other error', async () => {
     world.linstor.answers = [[entry('error', 300, 'database trouble')]];
-    await expectStepError(evacuate(), /database trouble/, /LINSTOR node restored/);
+    await expectStepError(evacuate(), /database trouble/, /The evacuation was cancelled/);
   });
 
   it('fails and clears the flag after linstorEvacuationTimeout if the synchronisation is stuck', async () => {
@@ -151,9 +156,9 @@ describe('evacuation of LINSTOR replicas', () => {
     const start = world.clock.now();
     await expectStepError(
       evacuate(),
-      /no replica left on the node within 2700 s \(linstor\.evacuationTimeout\)/,
+      /The evacuation did not finish within 2700 s \(linstor\.evacuationTimeout\)/,
       /pvc-1/,
-      /LINSTOR node restored/,
+      /The evacuation was cancelled/,
     );
     assert.ok(world.clock.now() - start >= 2_700_000);
     assert.deepEqual(flags(), []);
@@ -240,7 +245,7 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('fails if the controller does not answer', async () => {
     world.linstor.down = true;
-    await expectStepError(evacuate(), /without which no node is safe to delete/, /connection refused, for 120 s/);
+    await expectStepError(evacuate(), /No node is safe to delete/, /for 120 s \(connection refused\)/);
     assert.deepEqual(asked(), []);
   });
 
@@ -261,7 +266,7 @@ describe('evacuation of LINSTOR replicas', () => {
   it('fails if the controller stops answering, and reports that the node may still have the flag', async () => {
     world.clock.after(2_000, () => void (world.linstor.down = true));
     const start = world.clock.now();
-    await expectStepError(evacuate(), /without which no node is safe to delete/, /w1 may still be flagged EVACUATE/);
+    await expectStepError(evacuate(), /No node is safe to delete/, /w1 may still be flagged EVACUATE/);
     assert.ok(world.clock.now() - start < 200_000);
   });
 
@@ -285,9 +290,9 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('fails for a node that is evacuated by someone else, or that LINSTOR has evicted', async () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
-    await expectStepError(evacuate(), /LINSTOR node w1: flags EVACUATE/, /LINSTOR unchanged/);
+    await expectStepError(evacuate(), /flags that this rollout did not set: EVACUATE/, /LINSTOR was not changed/);
     world.linstor.find('w1').flags = ['DELETE', 'EVICTED'];
-    await expectStepError(evacuate(), /not evicted/, /linstor node restore w1/);
+    await expectStepError(evacuate(), /LINSTOR has evicted the node w1/, /linstor node restore w1/);
     assert.deepEqual(asked(), []);
   });
 

@@ -57,7 +57,7 @@ describe('LINSTOR after a replacement', () => {
     await evacuate();
     world.linstor.operator = false;
     world.linstor.blankDisks.add('w1');
-    await expectStepError(rejoin(), /storage pools without capacity: lvm-thick/, /create the pool in LINSTOR/);
+    await expectStepError(rejoin(), /LINSTOR shows no capacity for lvm-thick/, /create the pool in LINSTOR/);
     assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
   });
 
@@ -67,7 +67,7 @@ describe('LINSTOR after a replacement', () => {
     const start = world.clock.now();
     await rejoin();
     assert.ok(world.clock.now() - start >= 5_000);
-    assert.match(world.log, /still moving: pvc-1 on w3: SyncTarget/);
+    assert.match(world.log, /LINSTOR still moves pvc-1 on w3: SyncTarget/);
   });
 
   it('waits for the satellite', async () => {
@@ -75,7 +75,7 @@ describe('LINSTOR after a replacement', () => {
     world.linstor.find('w1').connection_status = 'OFFLINE';
     world.clock.after(30_000, () => void (world.linstor.find('w1').connection_status = 'ONLINE'));
     await rejoin();
-    assert.match(world.log, /its satellite: OFFLINE/);
+    assert.match(world.log, /its satellite is OFFLINE/);
   });
 
   it('fails after linstorSettleTimeout if the satellite never returns', async () => {
@@ -83,16 +83,20 @@ describe('LINSTOR after a replacement', () => {
     world.linstor.find('w1').connection_status = 'OFFLINE';
     await expectStepError(
       rejoin(),
-      /satellite to be ONLINE within 1800 s \(linstor\.settleTimeout\)/,
+      /satellite was not ONLINE within 1800 s \(linstor\.settleTimeout\)/,
       /OFFLINE/,
-      /Next: fix the problem, then npx prox-ops roll$/,
+      /Next: fix the problem, then run npx prox-ops roll$/,
     );
   });
 
   it('fails if restoring the node has no effect', async () => {
     await evacuate();
     world.linstor.restores = false;
-    await expectStepError(rejoin(), /the node without EVACUATE after a restore/, /linstor node restore w1/);
+    await expectStepError(
+      rejoin(),
+      /did not end the evacuation: the node still has the flags EVACUATE/,
+      /linstor node restore w1/,
+    );
   });
 
   it('fails and reports the replicas if the synchronisation never ends', async () => {
@@ -103,8 +107,8 @@ describe('LINSTOR after a replacement', () => {
     });
     await expectStepError(
       rejoin(),
-      /LINSTOR to finish moving data after the node came back within 1800 s/,
-      /still moving/,
+      /LINSTOR did not finish moving data after the node came back within 1800 s/,
+      /LINSTOR still moves/,
     );
   });
 
@@ -112,14 +116,14 @@ describe('LINSTOR after a replacement', () => {
     await evacuate();
     world.linstor.replica('bad', 'w2', 1, { flags: ['INACTIVE'] });
     const start = world.clock.now();
-    await expectStepError(rejoin(), /no faults in LINSTOR after the node came back/, /bad on w2: INACTIVE/);
+    await expectStepError(rejoin(), /LINSTOR has faults after the node came back/, /bad on w2: INACTIVE/);
     assert.ok(world.clock.now() - start < 120_000);
   });
 
   it('fails if a replica was lost', async () => {
     await evacuate();
     world.linstor.list = world.linstor.list.filter(({ name, node_name }) => name !== 'pvc-1' || node_name !== 'w3');
-    await expectStepError(rejoin(), /as many replicas as before/, /pvc-1: 1 of 2 replicas/);
+    await expectStepError(rejoin(), /fewer replicas than before/, /pvc-1 has 1 of 2 replicas/);
   });
 
   it('only waits for the satellite if the node never left', async () => {
@@ -128,7 +132,7 @@ describe('LINSTOR after a replacement', () => {
     world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
     world.clock.after(20_000, () => void world.linstor.satellite('w1'));
     assert.deepEqual(await rejoin(), { linstor: 'online' });
-    assert.match(world.log, /its satellite to be registered/);
+    assert.match(world.log, /its satellite is not registered yet/);
     assert.deepEqual(asked(), []);
     assert.deepEqual(world.kubernetes.writes, []);
   });
@@ -141,11 +145,11 @@ describe('LINSTOR after a replacement', () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
     await rejoin();
     assert.deepEqual(asked(), []);
-    assert.match(world.log, /not for this rollout: left unchanged/);
+    assert.match(world.log, /someone else has asked LINSTOR to evacuate the node/);
   });
 
   it('fails if the controller does not answer', async () => {
     world.linstor.down = true;
-    await expectStepError(rejoin('c1'), /without which no node is safe to delete/);
+    await expectStepError(rejoin('c1'), /No node is safe to delete/);
   });
 });

@@ -1,9 +1,12 @@
 import { LIFECYCLE } from '@prox-ops/operations/runtime/table';
-import type { EngineEvent } from '@pulumi/pulumi/automation';
+import type { EngineEvent, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { splitUrn } from '../run/urn';
 import { operationOf, phaseOf, type Phase, type PhaseEvent } from '../run/phases';
 import { PhaseTracker } from './phaseTracker';
 import type { RunLog, RunNode } from '../run/runLog';
+import type { DataDiskInputs } from '@prox-ops/operations/lifecycle/dataDiskProviders';
+import { DATA_DISK_TYPE } from '../engine/state';
+import { stepText } from '../show/resourceWords';
 
 const STEPS = LIFECYCLE.map(({ step }) => step).join('|');
 const NODE_RESOURCE = new RegExp(`^(.+)-(?:identity|vm|config|${STEPS})$`);
@@ -17,6 +20,8 @@ export class ClusterProgress {
     private readonly log: RunLog,
     private readonly nodes: RunNode[],
     private readonly last: Phase,
+    /** Nodes whose data disks existed before the update. */
+    private readonly foundDisks: readonly string[] = [],
   ) {}
 
   add(event: EngineEvent): void {
@@ -26,8 +31,20 @@ export class ClusterProgress {
     const node = this.nodes.find((candidate) => candidate.name === NODE_RESOURCE.exec(name)?.[1]);
     const change = node && phaseOf(event);
     if (change) this.addPhase(node, change);
-    else if (event.resOutputsEvent && !['same', 'read'].includes(metadata.op) && !node)
-      this.log.progress(`${metadata.op} ${type.split(':').at(-1) ?? ''} ${name}`);
+    if (node || !event.resOutputsEvent) return;
+    const text = type === DATA_DISK_TYPE ? this.dataDiskText(metadata) : stepText(metadata);
+    if (text !== undefined) this.log.progress(text);
+  }
+
+  /** Deleting this resource keeps the disk, and creating it finds a disk that was kept. */
+  private dataDiskText({ op, old, new: next }: StepEventMetadata): string | undefined {
+    const { order, volume } = ((next ?? old)?.outputs ?? {}) as Partial<DataDiskInputs>;
+    // Without a volume, the VM itself owns the disk.
+    if (!order || !volume) return undefined;
+    const disk = `the data disk of ${order.node} (${volume})`;
+    if (op === 'delete') return `kept ${disk}`;
+    if (op !== 'create') return undefined;
+    return this.foundDisks.includes(order.node) ? `found ${disk} again` : `created ${disk}`;
   }
 
   private addPhase(node: RunNode, change: PhaseEvent): void {

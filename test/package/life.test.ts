@@ -160,10 +160,11 @@ describe('the life of a cluster with the installed package', () => {
 
   it('destroys the cluster and rebuilds it from its last snapshot, for the same kubeconfig', async () => {
     const uid = await get('configmap/nodes', '.metadata.uid');
-    await proxOps('destroy', '--yes');
+    assert.match(await proxOps('destroy', '--yes'), /kept the data disk of home-work-1 /);
     assert.deepEqual(machines(), {});
     const snapshots = join(folder, '.prox-ops', 'snapshots');
-    await proxOps('rebuild', '--yes', '--snapshot', join(snapshots, readdirSync(snapshots).sort().at(-1)!));
+    const last = join(snapshots, readdirSync(snapshots).sort().at(-1)!);
+    assert.match(await proxOps('rebuild', '--yes', '--snapshot', last), /found the data disk of home-work-1 \S+ again/);
     assert.equal(await get('configmap/nodes', '.metadata.uid'), uid);
   });
 

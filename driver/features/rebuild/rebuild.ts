@@ -91,7 +91,7 @@ export async function rebuild(options: RebuildOptions, session: Session): Promis
   log.emit({ type: 'run.started', runId, command: 'rebuild', stack: stack.name, holder, nodes });
   if (options.snapshot) log.progress(`restoring etcd from ${describeSnapshot(options.snapshot)}`);
   try {
-    await build(options, nodes, session);
+    await build(options, nodes, saved.kept, session);
     const ok = await checkRebuilt(options, saved, session);
     // The old credentials are no longer needed. The event log has the checks that failed.
     record.remove();
@@ -145,10 +145,10 @@ export async function keptDataDisks(stack: Stack, config: StackConfig, nodes: st
   return [...(await withDataDisk(api, users)), ...ownDisks];
 }
 
-async function build(options: RebuildOptions, nodes: RunNode[], session: Session): Promise<void> {
+async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], session: Session): Promise<void> {
   const { stack, config, policyPacks, snapshot } = options;
   const { log, signal } = session;
-  const progress = new ClusterProgress(log, nodes, 'health');
+  const progress = new ClusterProgress(log, nodes, 'health', kept);
   const onEvent = (event: EngineEvent) => {
     progress.add(event);
   };

@@ -79,7 +79,7 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     throw new CommandError(
-      `${error.message}. No empty etcd was bootstrapped. ${error.next === undefined ? RETRY : `Next: ${error.next}`}`,
+      `${error.message} No empty etcd was bootstrapped. ${error.next === undefined ? RETRY : `Next: ${error.next}`}`,
       ExitCode.outOfService,
     );
   }

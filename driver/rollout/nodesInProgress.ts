@@ -3,6 +3,8 @@ import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { readState } from '../engine/state';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { RolloutContext } from '../plan/rolloutContext';
@@ -12,7 +14,7 @@ import { stackConfig } from '../stack/stackFile';
 import { replacements } from './changeBatch';
 import { cleanUpAfterCrash } from './rolloutStatus';
 import { isInUse, leaseIn, tryReadLease, type Asker } from './lease';
-import { Leftover, refuseRemoved } from './methods/leftover';
+import { Leftover, removedNode } from './methods/leftover';
 import { exitCodeOf } from './outcome';
 import { progressIn, type NodeProgress } from './progress';
 import { runningNode } from './runningNode';
@@ -30,10 +32,10 @@ export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: s
  */
 export async function abortRollout(options: ReplacementOptions, node?: string): Promise<void> {
   const { stack, log } = options;
-  if (node !== undefined) await refuseRemoved(stack, node);
+  if (node !== undefined) await removedNode(stack, node);
   const lease = await tryReadLease(stack);
   const names = node === undefined ? namesInProgress(lease, (await readState(stack)).halfReplacedNodes()) : [node];
-  if (names.length === 0) log.progress('nothing to abort');
+  if (names.length === 0) log.progress('nothing to abort: no node is out of service');
   const methods = names.map((name) => new Leftover(inBatchOf(lease, name, options), name));
   const { ending, problems } = await recover(options, methods, 'abort');
   if (ending === 'unfinished') throw await unfinished(options, problems);
@@ -85,7 +87,7 @@ async function resumeNode(run: ReplacementOptions, found: NodeProgress, nodes: P
       await method.restore();
     } catch (error) {
       if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
-        throw await unfinished(run, [stillOut(name, messageOf(error)), NO_OTHER]);
+        throw await unfinished(run, [stillOut(name, messageOf(error)), noOther()]);
       log.progress(messageOf(error), name);
     }
   }
@@ -119,10 +121,12 @@ export async function takeBackInterrupted(options: ReplacementOptions, names: st
   options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
   const methods = names.map((name) => new Leftover(options, name));
   const { ending, problems } = await recover(options, methods, 'resume');
-  if (ending === 'unfinished') throw await unfinished(options, [...problems, NO_OTHER]);
+  if (ending === 'unfinished') throw await unfinished(options, [...problems, noOther()]);
 }
 
-const NO_OTHER = 'No other node was changed. Fix this, then: npx prox-ops roll';
+function noOther(): string {
+  return `No other node was changed. Fix the cause, then run ${proxOps('roll')}`;
+}
 
 /** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
 async function resumeBatch(
@@ -142,7 +146,7 @@ async function resumeBatch(
   const { ending, problems, changed } = await recover(options, methods, 'resume');
   if (problems.length === 0) return changed;
   const text =
-    ending === 'unfinished' ? [...problems, NO_OTHER].join('\n') : `${names.join(', ')}: not all were replaced`;
+    ending === 'unfinished' ? [...problems, noOther()].join('\n') : `Not all of ${named(names)} were replaced.`;
   throw new CommandError(text, exitCodeOf(ending));
 }
 
@@ -171,5 +175,5 @@ async function unfinished(run: ReplacementOptions, lines: string[]): Promise<Com
 }
 
 function stillOut(name: string, why: string): string {
-  return `${name} is still out of service: ${why}`;
+  return `${name} is still out of service. ${why}`;
 }

@@ -9,16 +9,14 @@ import { StepError } from '@prox-ops/operations/runtime/errors';
 import { runningCommand } from '@prox-ops/operations/runtime/remedy';
 import { targetOf } from '../../config/plan';
 import { vmHardware } from '../../config/vmHardware';
-import { clusterAccess, settingsOfSteps } from '../engine/access';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE } from '../engine/state';
 import { recordLeft } from '../engine/repairs/repairs';
 import { CommandError, ExitCode } from '../run/exit';
-import { stackConfig } from '../stack/stackFile';
 import type { PlannedNode } from '../plan/plan';
 import type { PhaseTracker } from './phaseTracker';
 import { stepOptions } from './procedureRun';
 import { readProgress, type NodeProgress } from './progress';
-import { nodeInputs } from './runningNode';
+import { inputsFromState, nodeInputs } from './runningNode';
 import type { ReplacementOptions } from './update';
 import { clusterPorts } from '../engine/ports';
 
@@ -75,14 +73,13 @@ export async function repeatAllSteps(run: ReplacementOptions, { name, action }: 
   const { state, identity, isLeaving, ready, isPastLastCheck, vm } = await readProgress(stack, name);
   const isRemoved = action === 'remove';
   if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
-  const config = await stackConfig(stack);
-  const access = { ...(await clusterAccess(stack, config)), controlPlanes: state.controlPlanes() };
+
   const report = (message: string) => log.progress(message, name);
   const { clock, deps } = clusterPorts(stack);
-  await repeatLeave(
-    { node: identity as NodeTarget, access, settings: settingsOfSteps(stack, config) },
-    { ctx: { runId, clock, signal, report, successor: isRemoved ? null : (identity ?? null) }, deps },
-  ).catch((error: unknown) => {
+  await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
+    ctx: { runId, clock, signal, report, successor: isRemoved ? null : (identity ?? null) },
+    deps,
+  }).catch((error: unknown) => {
     throw error instanceof StepError ? new CommandError(error.message, ExitCode.outOfService) : error;
   });
   if (!isRemoved) await recordLeft(stack, name, { report: log.reconciled, signal });

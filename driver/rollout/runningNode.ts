@@ -1,10 +1,11 @@
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
-import type { LifecycleInputs, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../engine/access';
@@ -35,9 +36,20 @@ export async function runningNode(stack: Stack, name: string): Promise<RunningNo
     ...(joined && isOwnInstaller(joined.schematic) && { [joined.talos]: joined.schematic }),
   };
   const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack), own).catch(
-    failAs([PreconditionFailed, TalosError], ExitCode.blocked, (why) => `${name}: cannot be changed in place. ${why}`),
+    failAs(
+      [PreconditionFailed, TalosError],
+      ExitCode.blocked,
+      (why) => `${name} cannot be changed in place. ${ended(why)}`,
+    ),
   );
   return { ...known, inputs: { ...inputs, release, vm: '' } };
+}
+
+/** Like `nodeInputs`, for a node that the stack file may no longer have. */
+export async function inputsFromState(stack: Stack, state: StackState, node: NodeTarget): Promise<StepInputs> {
+  const config = await stackConfig(stack);
+  const access = { ...(await clusterAccess(stack, config)), controlPlanes: state.controlPlanes() };
+  return { node, access, settings: settingsOfSteps(stack, config) };
 }
 
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */

@@ -42,6 +42,18 @@ describe('changing the address of a node, and removing nodes', () => {
     assert.ok(ready('k8s-work-5'));
   });
 
+  it('returns a worker to service after Ctrl-C during its removal', async () => {
+    take('k8s-work-5');
+    const driver = engine.begin('roll', '--yes', '--json');
+    const finished = engine.finished(driver);
+    await waitForOutput(driver, /"phase\.started","node":"k8s-work-5","phase":"drain"/);
+    driver.kill('SIGINT');
+    const stopped = await finished;
+    assert.equal(stopped.code, 130, stopped.output);
+    assert.equal(await cordoned(engine, 'k8s-work-5'), false);
+    await assertInvariants(engine);
+  });
+
   it('removes a worker from Proxmox, Kubernetes and LINSTOR, also after two interrupted attempts', async () => {
     const node = 'k8s-work-5';
     take(node);
@@ -51,18 +63,15 @@ describe('changing the address of a node, and removing nodes', () => {
     await placeOnlyCopy(BASE, 'photos', node);
     const bare = await engine.pulumi(['up', '--yes', '--skip-preview']);
     assert.notEqual(bare.code, 0, bare.output);
-    assert.match(
-      bare.output,
-      /k8s-work-5: expected a node in service, found that its replacement was interrupted \(last step: last check/,
-    );
+    assert.match(bare.output, /the change of k8s-work-5 was interrupted \(last step: last check/);
     const up = await engine.proxOps('up');
     assert.equal(up.code, 2, up.output);
-    assert.match(up.output, /would remove 1 node\(s\): k8s-work-5/);
+    assert.match(up.output, /would remove k8s-work-5\./);
     assert.ok(vm(node));
     await rollWithLostConnection(node);
     const aborted = await engine.proxOps('abort', node);
     assert.equal(aborted.code, 4, aborted.output);
-    assert.match(aborted.output, /k8s-work-5: cannot be restored, it was removed from the stack file/);
+    assert.match(aborted.output, /k8s-work-5 cannot be restored, because it was removed from the stack file/);
     await roll();
     assert.equal(vm(node), undefined);
     assert.deepEqual(await registered(engine), without(node));

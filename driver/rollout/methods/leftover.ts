@@ -4,20 +4,22 @@ import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { Progress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { hasImageOf } from '../../../config/images';
 import { readDescription } from '../../../config/plan';
 import type { Slot, StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/changes';
 import { preview, update, type UpdateOptions } from '../../engine/engine';
-import { CONFIGURATION_TYPE, readState } from '../../engine/state';
+import { CONFIGURATION_TYPE } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { tryReadLease } from '../lease';
 import { PhaseTracker } from '../phaseTracker';
 import { stepOptions } from '../procedureRun';
 import { readProgress, type NodeProgress } from '../progress';
-import { nodeInputs, runningNode } from '../runningNode';
+import { inputsFromState, nodeInputs, runningNode } from '../runningNode';
 import { contextOf, unstoppable, type ReplacementOptions } from '../update';
 import { noWayBack, talosRollback } from '../wayBack';
 import { takeBackSettings } from './settings';
@@ -34,14 +36,15 @@ export class Leftover implements Method {
   }
 
   join(): Promise<void> {
-    return Promise.reject(new Blocked('its replacement is not in the plan. Check it with: npx prox-ops plan'));
+    return Promise.reject(new Blocked(`Its replacement is not in the plan. To see why, run ${proxOps('plan')}`));
   }
 
   /** The engine recreates the steps that it has deleted. The driver undoes the others. */
   async restore(): Promise<void> {
     const { options, name } = this;
     const { stack, log } = options;
-    await refuseRemoved(stack, name);
+    const removed = await removedNode(stack, name);
+    if (removed) return new NodeSteps(removed, stepOptions(options, name, this.tracker)).undoDrain();
     const leased = (await tryReadLease(stack))?.inProgress.find(({ node }) => node === name);
     const undo = leased && undoOf(leased);
     if (undo) return takeBackSettings(options, name, undo);
@@ -112,15 +115,22 @@ export class Leftover implements Method {
   }
 }
 
-/** An update would delete such a node. @throws CommandError if the stack file no longer has the node. */
-export async function refuseRemoved(stack: Stack, node: string): Promise<void> {
+/**
+ * The inputs of a node that the stack file no longer has, from the state. An update would delete such a node, so only the
+ * driver can restore it. A later removal runs all steps again, see `repeatAllSteps`.
+ * @returns undefined for a node of the stack file. @throws CommandError if its VM may be deleted without a further check.
+ */
+export async function removedNode(stack: Stack, name: string): Promise<StepInputs | undefined> {
   const { nodes } = await stackConfig(stack);
-  if (nodes[node] !== undefined) return;
-  if ((await readState(stack)).ofNode(node).length === 0)
-    throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${node}.`);
+  if (nodes[name] !== undefined) return undefined;
+  const { state, resources, ready, hasVm, isHalfReplaced } = await readProgress(stack, name);
+  if (resources.length === 0)
+    throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${name}.`);
+  if (ready && hasVm && !isHalfReplaced) return inputsFromState(stack, state, ready.inputs.node as NodeTarget);
   throw new CommandError(
-    `${node}: cannot be restored, it was removed from the stack file. To keep the node, add it there again, then: ` +
-      `npx prox-ops abort ${node}. To remove it from the cluster: npx prox-ops roll`,
+    `${name} cannot be restored, because it was removed from the stack file.\n` +
+      `To keep the node, add it there again, then run ${proxOps(`abort ${name}`)}\n` +
+      `To remove it from the cluster, run ${proxOps('roll')}`,
     ExitCode.outOfService,
   );
 }
@@ -144,7 +154,7 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
   const running = runningOf(progress);
   if (running === undefined)
     throw new CommandError(
-      `${node}: nothing to abort, the stack's state has no VM for it. Next: npx prox-ops roll`,
+      `${node} cannot be restored, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
       ExitCode.outOfService,
     );
   const { talos, kubernetes, schematic } = running;
@@ -156,8 +166,8 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
   const slot = slots.find((name) => hasImageOf(config, name, node, schematic)) ?? slots[0];
   if (slot !== undefined) return slot;
   throw new CommandError(
-    `${node}: cannot be restored. It runs Talos ${talos}, which is in neither slot a nor b of the stack file. ` +
-      `Add that release to a slot again, then: npx prox-ops abort ${node}`,
+    `${node} cannot be restored, because it runs Talos ${talos}, which is in neither slot a nor b of the stack file.\n` +
+      `Next: add that release to a slot again, then run ${proxOps(`abort ${node}`)}`,
     ExitCode.outOfService,
   );
 }

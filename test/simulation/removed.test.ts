@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { Scenario } from './scenario';
+
+describe('a drained node that the stack file no longer has', () => {
+  /** The simulated engine removes no node, so another command drains it. */
+  async function drainedAndRemoved(command: (site: Scenario) => ReturnType<Scenario['roll']>, step: string) {
+    const site = await Scenario.start({ nodes: ['w2'] }, { step, request: 1, fault: { kind: 'kill', who: 'both' } });
+    await site.expect('killed', command(site));
+    site.file.edit(/^ +w2:.*\n/m, '');
+    const isCordoned = () => site.world.api.at('/api/v1/nodes/w2').spec.unschedulable === true;
+    assert.ok(isCordoned(), site.story);
+    return { site, isCordoned };
+  }
+
+  it('returns to service', async () => {
+    const { site, isCordoned } = await drainedAndRemoved((one) => one.reboot('laptop', 'w2'), 'evacuate w2');
+    await site.expect(0, site.abort());
+    assert.equal(isCordoned(), false, site.story);
+    site.assertHealthy();
+  });
+
+  it('stays drained if the state no longer has the last check before its VM is deleted', async () => {
+    const { site, isCordoned } = await drainedAndRemoved((one) => one.roll(), 'delete VM w2');
+    await site.expect(/w2 cannot be restored/, site.abort());
+    assert.ok(isCordoned(), site.story);
+  });
+});

@@ -5,6 +5,7 @@ import { snapshotForNextVm } from '@prox-ops/operations/etcd/onlyControlPlane';
 import type { ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { resolve } from 'node:path';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { linstorAccess } from '../../config/linstorAccess';
 import { bootNeeds } from '../../config/bootNeeds';
 import { planCluster, targetOf } from '../../config/plan';
@@ -26,7 +27,9 @@ export async function proxmoxToken(stack: ReadableStack): Promise<string> {
   const token = pastedToken(configured ?? process.env.PROXMOX_VE_API_TOKEN ?? '');
   if (token === '' && !(await stackConfig(stack).then(hasProxmox, () => true))) return '';
   if (token === '')
-    throw new CommandError('No Proxmox token. Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.');
+    throw new CommandError(
+      'There is no API token for Proxmox. Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.',
+    );
   secrets.addToken(token);
   if (PROXMOX_TOKEN.test(token)) return token;
   const place = configured === undefined ? 'PROXMOX_VE_API_TOKEN' : 'The secret prox-ops:proxmoxToken';
@@ -67,11 +70,11 @@ export function savedEtcd(stack: ReadableStack, config: StackConfig): string | u
   return existsSync(file) ? file : undefined;
 }
 
-const NOT_BUILT =
-  'The stack has no kubeconfig and talosconfig yet. Build the cluster first: npx prox-ops up\nIf it is built, check that index.ts exports both.';
+const notBuilt = (): string =>
+  `The stack has no kubeconfig and talosconfig yet. Build the cluster first: ${proxOps('up')}\nIf it is built, check that index.ts exports both.`;
 // `up` refuses a new release, and would send the user back to `roll`.
-const NOT_TAKEN_OVER =
-  'The adoption is not finished, so the stack has no kubeconfig and talosconfig yet. Run npx prox-ops up, which changes no ' +
+const notTakenOver = (): string =>
+  `The adoption is not finished, so the stack has no kubeconfig and talosconfig yet. Run ${proxOps('up')}\nThat changes no ` +
   'machine. If you have already set another release, first set releases.active back to the slot that the nodes run.';
 
 const accessPorts = portsOr({ readAccess });
@@ -85,7 +88,7 @@ export function clusterAccess(stack: ReadableStack, config: StackConfig): Promis
 async function readAccess(stack: ReadableStack, config: StackConfig): Promise<ClusterAccess> {
   const [{ kubeconfig, talosconfig }] = await Promise.all([decryptedOutputs(stack), decryptedConfig(stack)]);
   if (typeof kubeconfig !== 'string' || typeof talosconfig !== 'string')
-    throw new CommandError(Object.keys(config.adopted.nodes).length > 0 ? NOT_TAKEN_OVER : NOT_BUILT);
+    throw new CommandError(Object.keys(config.adopted.nodes).length > 0 ? notTakenOver() : notBuilt());
   warnOfExpiry({ kubeconfig, talosconfig });
   secrets.addDocument(kubeconfig);
   secrets.addDocument(talosconfig);

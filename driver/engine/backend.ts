@@ -40,7 +40,7 @@ export function requireBackend(directory: string, environment = process.env): Ba
   const backend = namedBackend(directory, environment);
   if (backend) return backend;
   throw new Blocked(
-    'State backend: expected a folder or an S3 bucket, found none. Pulumi would use Pulumi Cloud, which prox-ops cannot ' +
+    'No folder or S3 bucket is set for the state. Pulumi would use Pulumi Cloud, which prox-ops cannot ' +
       `lock. Nothing was changed. ${NEXT}`,
   );
 }

@@ -18,7 +18,7 @@ const CALL_BROKEN = /^(?:\w+ing \S+: )?rpc error: code = Unavailable/;
 const LIST_OF_ONE = /\b1 error occurred:\s+\* /g;
 const ACTION_ON_URN = /\b((?:creat|updat|delet|read)ing )urn:pulumi:\S+::([\w.-]+)/g;
 /** Of our checks that run before or after a resource is changed. */
-const HOOK = /^(?:before|after) hook "[^"]+" failed: /gm;
+const HOOK = /\b(?:before|after) hook "[^"]+" failed: /g;
 /** The engine adds this when a failure has cancelled the policies that it was still running. */
 const CANCELLED_POLICY = /failed to run remediation: .*context canceled/;
 
@@ -29,7 +29,7 @@ function withAdvice(message: string): string {
   if (!CILIUM_CHART.test(message)) return message;
   return (
     `${message}\nOnce Cilium is installed, every preview loads the chart of that installation, even if cilium.chart has changed. ` +
-    'If you have moved a local chart, npx prox-ops up or roll records its new path. Otherwise set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
+    'If you have moved a local chart, the command up or roll records its new path. Otherwise set cluster.cni to none and remove prox-ops:cilium, which leaves Cilium running.'
   );
 }
 
@@ -47,8 +47,8 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
     environment.PULUMI_CONFIG_PASSPHRASE === undefined ? 'PULUMI_CONFIG_PASSPHRASE_FILE' : 'PULUMI_CONFIG_PASSPHRASE';
   return new CommandError(
     wrong
-      ? `${used}: expected the passphrase that encrypted this stack's secrets, found another one. Nothing was changed.`
-      : `Expected the passphrase of this stack's secrets in ${variables}, found neither. Nothing was changed.`,
+      ? `The passphrase in ${used} is not the one that encrypted this stack's secrets. Nothing was changed.`
+      : `This stack's secrets cannot be read without their passphrase. Nothing was changed. Set ${variables}.`,
   );
 }
 

@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { kubeconfigClient, talosClient } from './stateEntries';
 
 /** In milliseconds. Longer than the month before the expiry in which the Talos provider plans a renewal. */
@@ -30,5 +31,5 @@ export function warnOfExpiry(outputs: Record<string, unknown>): void {
   if (!end) return;
   warned = true;
   const when = `${end < new Date() ? 'expired' : 'expire'} on ${end.toISOString().slice(0, 10)}`;
-  process.stderr.write(`The client certificates of this stack ${when}. To renew them: npx prox-ops secrets rotate\n`);
+  process.stderr.write(`The client certificates of this stack ${when}. To renew them: ${proxOps('secrets rotate')}\n`);
 }

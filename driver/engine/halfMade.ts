@@ -7,6 +7,7 @@ import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfM
 import { isBegun, isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { connectCluster, proxmoxToken, savedEtcd } from './access';
 import { isUsersResource, nodeOf } from '../run/urn';
 import { Blocked, messageOf } from '../run/exit';
@@ -44,8 +45,7 @@ export async function halfMadeVms(stack: Stack, state: StackState, { destroys = 
 export function refuseInUse(halfMade: HalfMade[]): void {
   const [finding] = halfMadeFindings(halfMade.filter(({ inUse }) => inUse !== undefined));
   if (!finding) return;
-  const { object, expected, found, remedy } = finding;
-  throw new Blocked(`${object}: expected ${expected}, found: ${found}. Nothing was changed. Next: ${remedy}`);
+  throw new Blocked(`${finding.message} Nothing was changed. Next: ${finding.remedy}`);
 }
 
 /** Half-made VMs as findings of a plan. */
@@ -55,8 +55,13 @@ export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
     topic: 'proxmox',
     ...(vm.node && { node: vm.node.name }),
     object: `VM ${vm.vmId} (${vm.name})`,
+    message:
+      inUse === undefined
+        ? `An earlier run has left VM ${vm.vmId} (${vm.name}) half made.`
+        : `The state has VM ${vm.vmId} (${vm.name}) as half made, but it is not removed, because it may be in use: ${ended(inUse)}`,
     expected: inUse === undefined ? 'a complete VM' : 'a half-made VM, as in the state',
     found: inUse ?? 'a half-made VM of an earlier run',
+    ...(inUse === undefined && { advice: 'A rollout removes it after you confirm.' }),
     remedy:
       inUse === undefined
         ? 'none: a roll removes it after you confirm'

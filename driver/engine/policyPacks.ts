@@ -10,7 +10,7 @@ function ownPack(from: string): string {
   const folder = join(from, 'policies');
   if (existsSync(join(folder, 'PulumiPolicy.yaml'))) return folder;
   if (dirname(from) === from)
-    throw new Error(`expected policies/PulumiPolicy.yaml above ${__dirname}; is this checkout complete?`);
+    throw new Error(`There is no policies/PulumiPolicy.yaml above ${__dirname}. Is this checkout complete?`);
   return ownPack(dirname(from));
 }
 

@@ -13,7 +13,7 @@ const LAYOUT = '.pulumi/meta.yaml';
 export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
   if (/^version: *[1-9]/m.test((await files.read(LAYOUT)) ?? '')) return;
   throw new Blocked(
-    `The state has the layout of Pulumi before 3.61: expected version 1 in ${LAYOUT}. Nothing was changed. ` +
+    `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. Nothing was changed. ` +
       'Next: pulumi state upgrade',
   );
 }

@@ -1,5 +1,6 @@
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { StackNotFoundError } from '@pulumi/pulumi/automation/errors';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, type ExitCode } from '../run/exit';
 import { shownBackend } from './backend';
 
@@ -8,7 +9,7 @@ export function unreadableState(stackName: string, error: unknown, exitCode: Exi
   if (!(error instanceof Error) || error instanceof CommandError) return error;
   if (error instanceof StackNotFoundError)
     return new CommandError(
-      `Stack '${stackName}' has no state. To build a new cluster: npx prox-ops up. If the cluster exists, its state was lost: ` +
+      `Stack '${stackName}' has no state. To build a new cluster: ${proxOps('up')}\nIf the cluster exists, its state was lost: ` +
         LOST_STATE,
     );
   const reason = /(?:^|\n) ?stderr: ?([\s\S]*?)(?:\n err\?:|$)/.exec(error.message)?.[1] ?? error.message;

@@ -1,4 +1,5 @@
 import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { ended } from '@prox-ops/operations/runtime/words';
 import type { RunLog } from '../run/runLog';
 import { messageOf } from '../run/exit';
 
@@ -17,7 +18,7 @@ export async function bestEffort(
     await step();
     return true;
   } catch (error) {
-    log.emit({ type: 'notice', subject, message: [messageOf(error), left].filter(Boolean).join('. ') });
+    log.emit({ type: 'notice', subject, message: [ended(messageOf(error)), left].filter(Boolean).join(' ') });
     return !(error instanceof KubernetesUnreachable);
   }
 }

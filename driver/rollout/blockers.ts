@@ -1,6 +1,8 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../engine/state';
 import { ipFamilyFindings } from '../plan/ipFamilies';
@@ -32,8 +34,7 @@ export async function findBlockers(
   log.emit({ type: 'preflight', blockers, warnings, replicas });
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
   if (blocking.length === 0) return { expected, replicas };
-  const lines = blocking.flatMap(findingLines).join('\n');
-  const blocked = `${blocking.length} blocker(s), nothing was changed:\n${lines}\nShow the whole plan: npx prox-ops plan`;
+  const blocked = `${blockersText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
   return { blocked, expected, replicas };
 }
 
@@ -63,7 +64,7 @@ export async function refuseLostSettings(stack: ReplacementOptions['stack'], pla
   if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
   const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  refuse(blockers, '\nTo let a setting go, run npx prox-ops roll with that flag: npx prox-ops up has no --set.');
+  refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
 }
 
 /** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
@@ -80,28 +81,35 @@ export async function refuseUncreatable(
 
 function refuse(findings: Finding[], more = ''): void {
   if (findings.length === 0) return;
-  const lines = findings.flatMap(findingLines).join('\n');
-  throw new Blocked(`${findings.length} blocker(s), nothing was changed:\n${lines}${more}`);
+  throw new Blocked(blockersText(findings) + more);
+}
+
+function blockersText(blockers: Finding[]): string {
+  const heading = `Nothing was changed, because of ${counted(blockers.length, 'blocker')}:`;
+  return [heading, ...blockers.flatMap(findingLines)].join('\n');
 }
 
 /** Exported for its test. */
 export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
-  const failed = (expected: string, next: string) =>
-    new Blocked(`Expected ${expected}, found: ${error.message}. Nothing was changed. Next: ${next}.`);
+  const failed = (what: string, next: string) =>
+    new Blocked(`${what} (${error.message}). Nothing was changed.\nNext: ${next}`);
   if (error.status === 401)
     return failed(
-      `${endpoint} to accept the API token ${token.split('=')[0] ?? ''}`,
+      `${endpoint} does not accept the API token ${token.split('=')[0] ?? ''}`,
       'correct PROXMOX_VE_API_TOKEN, or the secret prox-ops:proxmoxToken',
     );
   if (/not yet valid|has expired/.test(error.message))
     return failed(
-      `a certificate of ${endpoint} that is valid at ${new Date().toISOString()}`,
+      `The certificate of ${endpoint} is not valid at ${new Date().toISOString()}`,
       'correct the clock of this machine; or renew the certificate on that host: pvecm updatecerts --force',
     );
   if (/certificate/.test(error.message))
     return failed(
-      `a trusted certificate at ${endpoint}`,
+      `The certificate of ${endpoint} is not trusted`,
       'set proxmox.certificate in the stack file to the text of /etc/pve/pve-root-ca.pem',
     );
-  return failed(`an answer from ${endpoint}`, 'check that host, or correct proxmox.endpoint in the stack file');
+  return failed(
+    `Proxmox cannot be reached at ${endpoint}`,
+    'check that host, or correct proxmox.endpoint in the stack file',
+  );
 }

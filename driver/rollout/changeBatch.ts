@@ -53,7 +53,7 @@ export function replacements(options: ReplacementOptions, nodes: PlannedNode[]):
     if (node.metal) return method;
     return withRollback(method, options, node, (run, { withoutApi }) =>
       withoutApi && !method.hasCreatedVm
-        ? 'an earlier run has created its VM, which may have data by now'
+        ? 'An earlier run has created its VM, which may have data by now.'
         : new Replacement(run, { ...node, action: 'roll back' }, withoutApi),
     );
   });

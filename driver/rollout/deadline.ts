@@ -1,4 +1,6 @@
 import type { Replicas } from '@prox-ops/operations/storage/backend';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../config/windows';
 import type { PlannedNode } from '../plan/plan';
 import type { PreflightReport } from '../plan/preflightReport';
@@ -80,7 +82,7 @@ export class Deadline {
     if (needs && !hasProgressed) {
       const final = (found: string, remedy: string): OutOfTime => ({
         isFinal: true,
-        message: `${needs}, but ${found}. No node was changed. Next: ${remedy}, or run it yourself: npx prox-ops roll`,
+        message: `${needs}, but ${found}. No node was changed. Next: ${remedy}, or run it yourself: ${proxOps('roll')}`,
       });
       if (isLimit || needed > timeLimit * 1000)
         return final(
@@ -96,13 +98,13 @@ export class Deadline {
     const what = isLimit ? 'the time limit' : 'the maintenance window';
     const why =
       needs && !this.isOver() ? `${needs}, and ${what} ends in ${duration(this.left())}` : `${what} has ended`;
-    const names = [...new Set(left.map(({ name }) => name))].join(', ') || 'changes that replace no node';
+    const names = named([...new Set(left.map(({ name }) => name))], Infinity) || 'the changes that replace no node';
     const later = next ?? openings[0];
     const when =
       isLimit || !later
-        ? 'The next run continues: npx prox-ops roll'
-        : `Continues in the window of ${openingText(later)}.`;
-    return { isFinal: false, message: `${why}. Left: ${names}. ${when}` };
+        ? `To continue, run ${proxOps('roll')}`
+        : `The rollout continues in the window of ${openingText(later)}.`;
+    return { isFinal: false, message: `${why}. That leaves ${names} for later. ${when}` };
   }
 
   private left(): number {

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from '../plan/plan';
 
@@ -41,7 +42,7 @@ export function refuseFailedReleases(failed: FailedRelease[], nodes: PlannedNode
     ({ node, talos, kubernetes, at, run }) =>
       `${node} was rolled back from Talos ${talos} with Kubernetes ${kubernetes} on ${at.slice(0, 10)} (run ${run}).`,
   );
-  const clear = met.map(({ node }) => `npx prox-ops rollback ${node} --clear`).join(', ');
+  const clear = met.map(({ node }) => proxOps(`rollback ${node} --clear`)).join(' && ');
   return [
     ...lines,
     `An unattended run does not try that release again. Nothing was changed. Next: set another release, or to try it again: ${clear}`,

@@ -4,6 +4,8 @@ import {
   type KustomizationName,
 } from '@prox-ops/operations/addOns/fluxSuspension';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { Blocked, messageOf } from '../run/exit';
 import type { RunLog } from '../run/runLog';
 import { bestEffort } from './bestEffort';
@@ -26,14 +28,16 @@ export class FluxSuspension {
         this.run.log.progress(`Kustomization ${name} was suspended already, and stays suspended`);
     } catch (error) {
       const why = messageOf(error);
-      throw new Blocked(`Flux: ${why}\nIt may be suspended. No node was changed. Next: npx prox-ops roll`);
+      throw new Blocked(
+        `No node was changed, because Flux could not be suspended: ${ended(why)} A part of it may be suspended.\nNext: ${proxOps('roll')}`,
+      );
     }
   }
 
   /** Call it before each node: another run that ended before this one had the rollout lease has resumed them. */
   async suspendAgain(): Promise<void> {
     if (this.names.length > 0)
-      await bestEffort(this.run.log, 'Flux', () => this.suspendAll(), 'It may not be suspended');
+      await bestEffort(this.run.log, 'Flux', () => this.suspendAll(), 'Flux may not be suspended.');
   }
 
   /** @returns those that someone else has suspended. */
@@ -49,6 +53,11 @@ export class FluxSuspension {
       for (const name of await resumeKustomizations(this.kubernetes))
         this.run.log.progress(`resumed Kustomization ${name}`);
     };
-    return bestEffort(this.run.log, 'Flux', resume, 'It may still be suspended. To resume it: npx prox-ops roll');
+    return bestEffort(
+      this.run.log,
+      'Flux',
+      resume,
+      `Flux may still be suspended. To resume it, run ${proxOps('roll')}`,
+    );
   }
 }

@@ -1,5 +1,6 @@
 import { kubernetesImages } from '@prox-ops/operations/methods/settings/differences';
 import { pullImage } from '@prox-ops/operations/node/downloads';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { connectCluster } from '../engine/access';
 import { clusterPorts } from '../engine/ports';
 import { readState } from '../engine/state';
@@ -32,7 +33,9 @@ export async function pullKubernetesImages(
       log.progress(`pulling ${image}`, name);
       const node = { name, address: config.nodes[name]?.address ?? '' };
       await pullImage({ node, session, ctx }, image, namespace).catch((error: unknown) => {
-        throw new CommandError(`Kubernetes stays as it is, because ${name} cannot pull ${image}: ${messageOf(error)}`);
+        throw new CommandError(
+          `Kubernetes stays as it is, because ${name} cannot pull ${image}: ${ended(messageOf(error))}`,
+        );
       });
     }
 }

@@ -1,6 +1,7 @@
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { isHeld } from '@prox-ops/operations/preflight/lease';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { connectKubernetes } from '../engine/access';
 import type { RolloutContext } from '../plan/rolloutContext';
 import { Blocked } from '../run/exit';
@@ -52,5 +53,7 @@ export async function isLeaseHeldByAnotherRun({ stack, runId }: Required<Asker>)
 /** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
 export function refuseDrainedHost(lease: RolloutLease | undefined): void {
   if (lease?.host === undefined) return;
-  throw new Blocked(`Host ${lease.host} is drained. Nothing was changed. Next: npx prox-ops host resume ${lease.host}`);
+  throw new Blocked(
+    `Host ${lease.host} is drained. Nothing was changed. Next: ${proxOps(`host resume ${lease.host}`)}`,
+  );
 }

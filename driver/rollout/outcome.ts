@@ -1,4 +1,5 @@
 import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { RunEvent } from '../run/events';
 import { CommandError, ExitCode } from '../run/exit';
 import type { OutOfTime } from './deadline';
@@ -43,8 +44,9 @@ export function exitCodeOf(ending: Ending, signal?: AbortSignal): ExitCode {
 export function afterSettings(exitCode: ExitCode, name: string, done: number, command: string): string {
   const others = done === 0 ? 'no other node was changed' : 'no further node was changed';
   if (exitCode === ExitCode.outOfService)
-    return `The change of ${name} is not finished, and ${others}. Fix the cause, then: npx prox-ops roll`;
+    return `The change of ${name} is not finished, and ${others}. Fix the cause, then run ${proxOps('roll')}`;
+  // The cause need not be in the stack file: Proxmox may have locked the VM, for example.
   if (exitCode === ExitCode.restored)
-    return `${name} has its previous settings again, and ${others}. Correct the stack file, then: npx prox-ops ${command}`;
-  return `${name} keeps its settings, and ${others}. To continue: npx prox-ops ${command}`;
+    return `${name} has its previous settings again, and ${others}. Fix the cause, then run ${proxOps(command)}`;
+  return `${name} keeps its settings, and ${others}. To continue: ${proxOps(command)}`;
 }

@@ -1,3 +1,4 @@
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { PlannedNode } from '../plan/plan';
 import { OWN_NODE } from '../run/choices';
 import { Blocked } from '../run/exit';
@@ -12,8 +13,8 @@ export function ownNode(environment: Readonly<Record<string, string | undefined>
 export function refuseOwnNode(node: string, command: string): void {
   if (node !== ownNode()) return;
   throw new Blocked(
-    `${node}: this command runs on that node itself (${OWN_NODE}). Nothing was changed. ` +
-      `Run it on another node: npx prox-ops ${command} ${node}`,
+    `Nothing was changed, because this command runs on ${node} itself (${OWN_NODE}). ` +
+      `Run it on another node: ${proxOps(`${command} ${node}`)}`,
   );
 }
 

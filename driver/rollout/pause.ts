@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
 
@@ -19,7 +20,7 @@ export async function readPause(project: Project): Promise<Pause | undefined> {
 
 export function pauseText({ by, at, reason }: Pause): string {
   const why = reason === undefined ? '' : ` (${reason})`;
-  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: npx prox-ops pause --clear`;
+  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: ${proxOps('pause --clear')}`;
 }
 
 /**

@@ -39,7 +39,7 @@ export async function rollBackOnRequest(
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
     throw new Blocked(
-      `${name}: its rollback to slot ${kept} is not finished. Nothing was changed. Next: npx prox-ops roll --nodes ${name}`,
+      `The rollback of ${name} to slot ${kept} is not finished. Nothing was changed. Next: ${proxOps(`roll --nodes ${name}`)}`,
     );
   const slot = otherSlot(config, name);
   const release = config.releases[slot];
@@ -55,11 +55,12 @@ export async function rollBackOnRequest(
   const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
   if (action === 'refuse')
     throw new Blocked(
-      `${name} cannot be rolled back: ${reason}. Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
+      `${name} cannot be rolled back. ${reason} Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
-  const question = `${replaces ? 'Replace' : 'Reinstall'} ${name} with slot ${slot} (Talos ${to}, Kubernetes ${kubernetes}) and keep it there?`;
+  const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
+  const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
-  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'requested with npx prox-ops rollback' }));
+  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'The command rollback has asked for it.' }));
 }
 
 async function methodFor(
@@ -92,12 +93,12 @@ async function methodFor(
   const mayDiffer = isHeld && (isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic));
   if (running && runs && (runs.talos !== to || mayDiffer))
     return { method: talosRollback(options, running, runs), from: runs.talos };
-  if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}: nothing to roll back.`);
+  if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
   if ((await stackConfig(stack)).nodes[name]?.metal)
     throw new Blocked(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
-        `its boot menu, and run ${proxOps('abort')}.`,
+        `its boot menu, and run ${proxOps('abort')}`,
     );
   const { vm } = await readProgress(stack, name);
   return methodFor(options, name, slot, to, vm ? [vm.urn] : []);
@@ -116,7 +117,7 @@ async function inPlace(
   if (kubernetes)
     throw new Blocked(
       `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. Nothing was changed. To go ` +
-        `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}.`,
+        `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
   const running = await runningNode(options.stack, name);
   const { release } = running.inputs;
@@ -129,7 +130,7 @@ async function inPlace(
   const schematic = planned.installer ?? ofFactory;
   if (schematic === undefined)
     throw new Blocked(
-      `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}.`,
+      `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
   const previous = { ...joined, talos: to, schematic };
   const method: Method = talosRollback(options, { ...running, joined: previous }, release);

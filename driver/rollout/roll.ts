@@ -56,7 +56,7 @@ interface Planning {
 /** What a run does next. With a request it plans again. A result ends it, unless that is `done` and more follows. */
 type Agenda = (Request | Result)[];
 
-const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'not confirmed');
+const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'Nothing was changed, because you did not confirm it.');
 
 /** The first stage that returns an agenda is the last one for this plan. If none does, `rollOut` follows. */
 const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endIfDone, preflight, endIfLate, confirm];
@@ -203,12 +203,12 @@ async function finishOnly({ options, context, nodes }: Planning, blocked: string
     if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
     if (others === '' || lease?.host !== undefined) return [stopped(ExitCode.blocked, blocked)];
-    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: npx prox-ops abort, then npx prox-ops roll`;
+    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${proxOps('roll')}`;
     return [stopped(ExitCode.blocked, `${blocked}\n${advice}`)];
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const message = `${names} finished. Other nodes were blocked before that. Next: npx prox-ops roll`;
+  const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${proxOps('roll')}`;
   const end = stopped(ExitCode.blocked, message);
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
   return [{ ...options, nodes: unfinished }, options.unattended === true ? options : end];
@@ -240,7 +240,7 @@ async function refuseWithoutVm(stack: Stack, replace: string[]): Promise<void> {
   if (name === undefined) return;
   throw new Blocked(
     `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
-      `and run ${proxOps('roll')}, then reset the machine and add it again.`,
+      `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
   );
 }
 

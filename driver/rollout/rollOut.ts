@@ -1,4 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { kustomizations } from '../../config/kustomizations';
 import type { StackConfig } from '../../config/schema';
 import { connectKubernetes } from '../engine/access';
@@ -40,7 +42,7 @@ const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges];
 export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
   const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
   await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-  await status.rolling(`${confirmed.nodes.length} node(s) to go`);
+  await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
   const rollout = { ...confirmed, options: { ...options, beforeUpdate: () => status.flux.suspendAgain() }, status };
   let result: Result | undefined;
   try {
@@ -70,8 +72,11 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
     return undefined;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const what = error instanceof UpdateError ? 'templates and images: ' : '';
-    return stopped(ExitCode.blocked, `${what}${error.message}\nNo node was changed. Fix this, then: npx prox-ops roll`);
+    const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
+    return stopped(
+      ExitCode.blocked,
+      `${what}${error.message}\nNo node was changed. Fix the cause, then run ${proxOps('roll')}`,
+    );
   }
 }
 
@@ -93,7 +98,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
     const [first] = batch as [PlannedNode];
     if (options.signal.aborted)
-      return stopped(ExitCode.interrupted, `stopped before ${first.name}. To continue: npx prox-ops roll`);
+      return stopped(ExitCode.interrupted, `The run stopped before ${first.name}. To continue: ${proxOps('roll')}`);
     if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
     if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
     const names = batch.map(({ name }) => name).join(', ');
@@ -107,9 +112,9 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
     if (exitCode !== ExitCode.ok && batch.some(changesSettings))
       return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
     if (exitCode === ExitCode.interrupted)
-      return stopped(exitCode, `stopped at ${names}, which was not changed. To continue: npx prox-ops roll`);
+      return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${proxOps('roll')}`);
     if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `${names}: not finished. Next: fix the cause, then: npx prox-ops roll`);
+      return stopped(exitCode, `The change of ${names} is not finished. Fix the cause, then run ${proxOps('roll')}`);
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
   }
@@ -149,11 +154,11 @@ async function handOver(name: string, status: RolloutStatus): Promise<Result> {
   if (await status.keepDriversOff(name))
     return stopped(
       ExitCode.handedOver,
-      `stopped before ${name}, on which this run itself runs. To continue, run on another node: npx prox-ops roll`,
+      `The run stopped before ${name}, because it runs on that node itself. To continue, run on another node: ${proxOps('roll')}`,
     );
   return stopped(
     ExitCode.blocked,
-    `${name}: expected this run on another node, because an earlier run stopped here for the same reason. Give its pod ` +
-      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: npx prox-ops roll`,
+    `${name} cannot be changed, because this run is on that node, like the one before it. Give its pod ` +
+      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: ${proxOps('roll')}`,
   );
 }

@@ -1,6 +1,7 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { hasImageOf, noNewVm, whyNoDisk } from '../../config/images';
 import { planCluster } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
@@ -61,10 +62,10 @@ async function planRollback(
   const slot = talos === from && (from !== to || isSame) ? other : undefined;
   // An installer needs no template.
   if (from === undefined || (slot === undefined && action !== 'upgrade'))
-    return impossible('no release slot has the release that it ran before');
+    return impossible('No release slot has the release that it ran before.');
   // While the only control plane is replaced, there is no API that could answer.
   if (!lease && planCluster(config).controlPlanes.length > 1)
-    return impossible(`the Kubernetes API does not answer, so ${name} may be healthy`);
+    return impossible(`The Kubernetes API does not answer, so ${name} may be healthy.`);
   const method = reverse(options, { slot: other, withoutApi });
   if (typeof method === 'string') return impossible(method);
   const noDisk = whyNoDisk(config, { slot: other, variant: planned.variant });
@@ -98,11 +99,11 @@ export async function rollBack(
   } else if (ending === 'unfinished') {
     const next = needsEntry ? 'finishes the rollback' : `tries ${from} again`;
     log.progress(
-      `the rollback to ${to} failed as well. No other node was changed, and the rollout lease is still held for ${name}. ` +
-        `Find the cause with: npx prox-ops status. Fix it, then: npx prox-ops roll --nodes ${name}, which ${next}`,
+      `the rollback to ${to} failed as well. No other node was changed, and the rollout lease is still held for ${name}.\n` +
+        `To find the cause, run ${proxOps('status')}\nFix it, then run ${proxOps(`roll --nodes ${name}`)}\nThat command ${next}.`,
       name,
     );
   } else if (needsEntry) await setSlot(before);
-  if (ending === 'restored') log.progress(`not rolled back: it is healthy, and stays on ${from}`, name);
+  if (ending === 'restored') log.progress(`the node was not rolled back: it is healthy, and stays on ${from}`, name);
   return ending;
 }

@@ -49,7 +49,7 @@ export class RolloutStatus {
     if (exitCode === ExitCode.handedOver) return this.report('HandedOver', message);
     if (!(await this.flux.resume())) return;
     const allow = (): Promise<unknown> => allowDrivers(this.kubernetes);
-    if (!(await bestEffort(this.run.log, 'nodes', allow, 'The next run removes its labels'))) return;
+    if (!(await bestEffort(this.run.log, 'nodes', allow, 'The next run removes the labels of this one.'))) return;
     await this.report(outcome === 'paused' ? 'Paused' : (REASONS[exitCode] ?? 'Failed'), message, false);
   }
 

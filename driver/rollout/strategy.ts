@@ -1,5 +1,6 @@
 import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
 import semver from 'semver';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
 import type { STRATEGIES } from '../run/choices';
 import { Blocked } from '../run/exit';
@@ -132,7 +133,7 @@ function keptConfiguration(node: PlannedNode, strategy: Strategy, { nodes }: Sta
   if (node.metal || !node.kubernetes || !isInPlace(node, strategy) || nodes[node.name]?.keepConfiguration !== true)
     return [];
   return [
-    `${node.name}: Kubernetes ${node.kubernetes?.to ?? ''} needs a change of the machine configuration, which the stack ` +
+    `${node.name} cannot get Kubernetes ${node.kubernetes?.to ?? ''}, because that needs a change of the machine configuration, which the stack ` +
       `file forbids. Remove adopted.nodes.${node.name}.keepConfiguration from it, or replace the node first.`,
   ];
 }
@@ -152,17 +153,15 @@ function problemsOf(node: PlannedNode, strategy: Strategy, approveMajor: boolean
   const { name, from, to, needsReplacement } = node;
   const difference = differenceOf(node);
   if (difference === 'major' && !approveMajor)
-    return [`${name}: Talos ${from} -> ${to} is a new major release. To approve it: --approve-major`];
+    return [`${name} would go from Talos ${from} to ${to}, a new major release. To approve that, add --approve-major`];
   if (node.metal || strategy !== 'in-place' || node.kubernetes?.alone === true) return [];
   if (needsReplacement.length > 0)
     return [
-      `${name}: it cannot keep its VM for this change: ${needsReplacement.join(', ')}. ` +
-        `Replace the node: npx prox-ops roll --strategy replace --nodes ${name}`,
+      `${name} cannot keep its VM for this change: ${needsReplacement.join(', ')}. ` +
+        `Replace the node: ${proxOps(`roll --strategy replace --nodes ${name}`)}`,
     ];
   if (difference === 'major')
-    return [
-      `${name}: a new major release cannot be installed in place. Replace the node: npx prox-ops roll --strategy replace`,
-    ];
+    return [`${name} cannot get a new major release in place. Replace the node: ${proxOps('roll --strategy replace')}`];
   return [];
 }
 

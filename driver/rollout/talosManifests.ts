@@ -1,6 +1,8 @@
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess } from '../engine/access';
 import type { RollPlan } from '../plan/plan';
 import { isKubernetesUp, type RolloutContext } from '../plan/rolloutContext';
@@ -45,7 +47,7 @@ export async function plannedComponents(
 export async function updateComponents(options: Options): Promise<string | undefined> {
   const { stack, log, signal } = options;
   const outdated: Component[] = [];
-  const left = 'kube-proxy, flannel and CoreDNS may be outdated. Next: npx prox-ops roll';
+  const left = `kube-proxy, flannel and CoreDNS may be outdated. Next: ${proxOps('roll')}`;
   await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
   for (const component of outdated) {
     const config = await stackConfig(stack);
@@ -59,8 +61,8 @@ export async function updateComponents(options: Options): Promise<string | undef
       report(`updating ${changeOf(component)}`);
       await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
     } catch (error) {
-      const next = (error instanceof PreconditionFailed && error.next) || 'npx prox-ops roll';
-      return `All nodes are up to date, but ${component.name} is not: ${messageOf(error)}. Next: ${next}`;
+      const next = (error instanceof PreconditionFailed && error.next) || proxOps('roll');
+      return `All nodes are up to date, but ${component.name} is not. ${ended(messageOf(error))}\nNext: ${next}`;
     }
   }
   return undefined;

@@ -1,6 +1,7 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
 import { sameName } from '@prox-ops/operations/storage/linstor/rules';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Change } from '../engine/changes';
 import { UpdateError } from '../engine/engine';
 import { CONFIGURATION_TYPE } from '../engine/state';
@@ -29,7 +30,7 @@ export function urgentConfigurations(
   );
   if (urgent.length > 0)
     log.progress(
-      'not healthy or in progress, with an old machine configuration: it gets the new one first',
+      'the new machine configuration is applied first, because it may cure a node that is not healthy or not finished',
       namesOf(urgent),
     );
   return urgent;
@@ -68,7 +69,7 @@ export async function configureFirst(options: RollOptions, urgent: Change[]): Pr
 export async function configureBlocked(options: RollOptions, urgent: Change[], blocked: string): Promise<string> {
   if (urgent.length === 0 || !(await options.confirm({ nodes: [], prepare: [], inPlace: urgent }))) return blocked;
   if (!(await configureFirst(options, urgent))) return blocked;
-  return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: npx prox-ops roll`;
+  return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: ${proxOps('roll')}`;
 }
 
 function namesOf(changes: Change[]): string {

@@ -4,6 +4,7 @@ import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed, mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { etcdOf } from '../../config/etcd';
 import { installerImage } from '../../config/plan';
 import { clusterAccess } from '../engine/access';
@@ -35,12 +36,12 @@ export async function noWayBack(
     const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
       ({ severity }) => severity === 'blocker',
     );
-    return blocker && mismatchText(blocker);
+    return blocker && ended(mismatchText(blocker));
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.
     return action === 'roll back' && controlPlanes.length > 1
-      ? `expected the version of etcd, found: ${error.found}`
+      ? `The version of etcd is not known. ${error.reason}`
       : undefined;
   }
 }

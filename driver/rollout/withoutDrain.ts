@@ -1,6 +1,8 @@
 import { openStep } from '@prox-ops/operations/step/step';
 import { needsReboot } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
 import { readState } from '../engine/state';
 import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
@@ -43,7 +45,7 @@ export async function planUp(
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(
-      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: npx prox-ops roll`,
+      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: ${proxOps('roll')}`,
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
@@ -63,12 +65,9 @@ function withoutReboot(node: PlannedNode): PlannedNode {
 
 function refuseRollout(nodes: PlannedNode[]): void {
   const groups = [...groupedBy(nodes, ({ action }) => OF_ROLLOUT[action] ?? '')].filter(([verb]) => verb !== '');
-  const what = groups.map(([verb, same]) => {
-    const names = [...new Set(same.map(({ name }) => name))];
-    return `${verb} ${names.length} node(s): ${names.join(', ')}`;
-  });
+  const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
   if (what.length > 0)
-    throw new Blocked(`This update would ${what.join('; ')}. Nothing was changed. Next: npx prox-ops roll`);
+    throw new Blocked(`This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`);
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
@@ -97,7 +96,7 @@ export async function applyWithoutDrain(
   if (targets.length > 0) await applyUpdate(options, early);
   for (const [index, node] of watched.entries()) {
     if (options.signal.aborted)
-      throw new CommandError(`Stopped before ${node.name}. To continue: npx prox-ops up`, ExitCode.interrupted);
+      throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
     const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
     if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
   }

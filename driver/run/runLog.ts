@@ -89,7 +89,9 @@ export class RunLog {
       this.unwritten = '';
       return undefined;
     } catch (error) {
-      return first ? `not written, will retry: ${(error as Error).message}` : undefined;
+      return first
+        ? `an event could not be written, and is tried again with the next one: ${(error as Error).message}`
+        : undefined;
     }
   }
 }

@@ -62,7 +62,10 @@ describe('a worker whose machine is dead', () => {
     for (const command of ['refresh', 'up']) {
       const direct = await engine.pulumi([command, '--yes', '--skip-preview']);
       assert.notEqual(direct.code, 0, direct.output);
-      assert.match(direct.output, /found that it was deleted in Proxmox.*prox-ops roll --replace k8s-work-5/);
+      assert.match(
+        direct.output,
+        /of k8s-work-5 was deleted in Proxmox\.\s+To create .*prox-ops roll --replace k8s-work-5/,
+      );
     }
     await waitUntilUnknown();
     const { code, output } = await engine.proxOps('roll', '--yes', '--nodes', NODE);

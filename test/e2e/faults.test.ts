@@ -38,7 +38,7 @@ describe('a fault in the middle of a replacement', () => {
       () => faults.set('pod-never-terminates', `${node}/${workload}`),
       () => void faults.clear(),
     );
-    assert.match(first.output, new RegExp(String.raw`Found: 1 pods? left: shop/${workload}-\S+ \(terminating\)`));
+    assert.match(first.output, new RegExp(String.raw`\. 1 pod left: shop/${workload}-\S+ \(terminating\)`));
     return first;
   }
 
@@ -50,7 +50,7 @@ describe('a fault in the middle of a replacement', () => {
   it('pod-never-terminates: exits with 4 if the anti-affinity of the pod keeps its successor from starting', async () => {
     const { code, output } = await withStuckPod('api');
     assert.equal(code, 4, output);
-    assert.match(output, /abort failed: .*workloads: \w+ shop\/api has 2 of 3 pods Ready/);
+    assert.match(output, /could not be returned to service\. .*workloads: \w+ shop\/api has 2 of 3 pods Ready/);
   });
 
   it('start-fails: rolls the node back, and keeps it on its release', async () => {

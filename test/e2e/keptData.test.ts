@@ -63,7 +63,7 @@ describe('a replacement that would lose data', () => {
     byHand.snapshot(user.vmid);
     const { name = '', tags = '' } = holder.config;
     byHand.remove(holder.vmid, { keepDisks: true });
-    await refused(/no such VM.*qm disk rescan --vmid/s);
+    await refused(/that keeps it does not exist.*qm disk rescan --vmid/s);
     // The next test replaces the node with this holder.
     byHand.create({ name, vmid: holder.vmid, host: holder.host, options: { tags, protection: '1' } });
     byHand.edit(holder.vmid, { unused0: volid });

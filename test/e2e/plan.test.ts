@@ -84,7 +84,7 @@ describe('a new cluster', () => {
 
   it('reports a wrong passphrase and a misspelt node in one line', async () => {
     const wrong = await engine.proxOpsWith({ PULUMI_CONFIG_PASSPHRASE: 'wrong' }, 'plan');
-    assert.match(wrong.output, /^prox-ops: PULUMI_CONFIG_PASSPHRASE: expected the passphrase .*\n$/);
+    assert.match(wrong.output, /^prox-ops: The passphrase in PULUMI_CONFIG_PASSPHRASE is not the one .*\n$/);
     const abort = await engine.proxOps('abort', 'k8s-wrok-1');
     assert.equal(abort.code, 1, abort.output);
     assert.match(abort.output, /^prox-ops: Expected a node of the stack \(k8s-ctrl-1, .*, found k8s-wrok-1\.$/m);

@@ -95,17 +95,17 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     withForeignVm(9000, 'baldar', async () => {
       const up = await engine.proxOps('up');
       assert.notEqual(up.code, 0);
-      assert.match(up.output, /VM id 9000: expected it to be free for \S+, found nas \(qemu, running\) on baldar/);
+      assert.match(up.output, /\S+ cannot get the VM id 9000, because nas \(qemu, running\) on baldar/);
       const preview = await engine.pulumi(['preview']);
       assert.notEqual(preview.code, 0);
-      assert.match(preview.output, /VM id 9000: expected it to be free .* found nas/);
+      assert.match(preview.output, /cannot get the VM id 9000, because nas/);
     }));
 
   it('does not take over a foreign VM with the id of a node', () =>
     withForeignVm(8004, HOST, async () => {
       const up = await engine.pulumi(['up', '--yes', '--skip-preview']);
       assert.notEqual(up.code, 0);
-      assert.match(up.output, /VM id 8004: expected it to be free for k8s-work-1, found nas/);
+      assert.match(up.output, /k8s-work-1 cannot get the VM id 8004, because nas/);
     }));
 
   it('removes the VM of a killed clone after you confirm, though Proxmox lists it with another name', async () => {
@@ -185,7 +185,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     });
     const up = await engine.proxOps('up');
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /VM 8004 \(k8s-work-1\): expected only the disks of the stack file.*found also scsi2/);
+    assert.match(up.output, /VM 8004 \(k8s-work-1\) was not changed, because a change of its disks would detach scsi2/);
     assert.equal(site.vms.find(8004)?.config['scsi2'], photos);
     byHand.edit(8004, { scsi2: undefined });
     byHand.remove(300);

@@ -89,7 +89,7 @@ describe('Proxmox privileges and memberships', () => {
 
     const bare = await engine.pulumi(['preview']);
     assert.notEqual(bare.code, 0);
-    assert.match(bare.output, /expected a VM whose deletion destroys only its own disks/);
+    assert.match(bare.output, /deleting the VM of \S+ could destroy other disks/);
     const refused = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-2');
     assert.equal(refused.code, 2, refused.output);
     assert.match(refused.output, /expected Sys\.Console;[^]*expected Pool\.Allocate;/);

@@ -165,7 +165,10 @@ describe('silences in a real Alertmanager', function () {
     const { start, end, notices } = run({ transport: urlTransport(`${url}/prefix/`), login: 'me:word' });
     await start();
     await end('replaced');
-    assert.match(notices().join('\n'), /^silences not updated: expected an answer of Alertmanager, found: <h1>[^\n]*$/);
+    assert.match(
+      notices().join('\n'),
+      /^the silences were not updated: the answer is not one of Alertmanager: <h1>[^\n]*$/,
+    );
     assert.deepEqual([...logins], ['/prefix/api/v2/silences Basic bWU6d29yZA==']);
   });
 
@@ -230,6 +233,6 @@ describe('silences in a real Alertmanager', function () {
 
   it('name a Service that does not exist', async () => {
     const { notices } = await throughService('default/main', false);
-    assert.match(notices.join(), /expected a Ready pod of the Service default\/main, found none\. The run continues/);
+    assert.match(notices.join(), /the Service default\/main has no Ready pod\. The run continues/);
   });
 });

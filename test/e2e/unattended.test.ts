@@ -121,7 +121,7 @@ describe('unattended rollouts', function () {
     checkOut();
     const { code, output } = await engine.proxOps(...ROLL, '--max-nodes', '1');
     assert.equal(code, 0, output);
-    assert.equal(output.match(/Alertmanager: silences not updated/g)?.length, 1, output);
+    assert.equal(output.match(/Alertmanager: the silences were not updated/g)?.length, 1, output);
     assert.match(messages.at(-1)?.title ?? '', /^lab: 1 node now runs Talos v1\.12\.4/);
     await assertInvariants(engine);
   });

@@ -83,5 +83,5 @@ function parse(id: string, text: string | undefined): StackLock | undefined {
   } catch {
     // Invalid JSON is reported below.
   }
-  throw new CommandError(`${id}: expected a lock of the Pulumi CLI (pid, username, hostname, timestamp), found none`);
+  throw new CommandError(`${id} is not a lock of the Pulumi CLI: it lacks pid, username, hostname or timestamp.`);
 }

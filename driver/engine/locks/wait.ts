@@ -1,5 +1,6 @@
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { CommandError, ExitCode } from '../../run/exit';
 import { describeLock, ownership, type Ownership } from './owner';
 import type { StackLock, StackLocks } from './store';
@@ -51,7 +52,7 @@ export async function waitForFreeLock(wait: LockWait): Promise<void> {
 }
 
 function held(found: string): CommandError {
-  const next = 'When you are sure that this run is gone: npx prox-ops unlock';
+  const next = `When you are sure that this run is gone: ${proxOps('unlock')}`;
   return new CommandError(`The stack is locked: ${found}. Nothing was changed. ${next}`, ExitCode.held);
 }
 

@@ -41,6 +41,6 @@ export function withBootstrap(exported: Deployment, first: { name: string; addre
 
 function findOne(resources: StateEntry[], type: string, suffix = ''): StateEntry {
   const found = resources.find((entry) => entry.type === type && entry.urn.endsWith(suffix) && entry.delete !== true);
-  if (!found) throw new Error(`expected ${type}${suffix} in the state before etcd is restored, found none`);
+  if (!found) throw new Error(`etcd cannot be restored, because the state has no ${type}${suffix}.`);
   return found;
 }

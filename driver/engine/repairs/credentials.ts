@@ -61,7 +61,7 @@ export function credentialsIn(resources: StateEntry[]): { clientCertificate: str
 
 function entryOf(resources: StateEntry[], type: string): StateEntry {
   const found = resources.find((entry) => entry.type === type && entry.delete !== true);
-  if (!found) throw new Error(`expected a resource of type ${type} in the state, found none`);
+  if (!found) throw new Error(`The state has no resource of type ${type}.`);
   return found;
 }
 
@@ -102,5 +102,5 @@ function partsOf({ talosconfig, kubeconfig }: Credentials): string[] {
   const clients = [talosClient(talosconfig), kubeconfigClient(kubeconfig).client];
   const parts = clients.flatMap(({ clientCertificate, clientKey }) => [clientCertificate, clientKey]);
   if (parts.every((part) => /^[A-Za-z0-9+/=]{64,}$/.test(part))) return parts;
-  throw new Error('expected client certificates and keys in base64, found another form');
+  throw new Error('The client certificates and keys are not in base64.');
 }

@@ -1,6 +1,7 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { ForeignVmError, removeHalfMadeVm, vmExists, type HalfMadeVm } from '@prox-ops/operations/vm/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { Blocked, CommandError, messageOf, ExitCode, failAs } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
@@ -47,15 +48,16 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     }
     for (const { urn, vm } of halfMade) await remove(stack, state, urn, vm, report);
     const spared = state.spareUnreferencedDisks();
-    if (spared > 0) report(`${spared} VM(s) corrected in the state: deleting them keeps disks that they do not use`);
-    if (state.hadEarlierTypes) report('lifecycle resources got their current names in the state');
+    if (spared > 0)
+      report(`corrected ${counted(spared, 'VM')} in the state, so that deleting a VM keeps disks that it does not use`);
+    if (state.hadEarlierTypes) report('updated names in the state that an earlier release had written');
     const retried = state.forgetFailedCni();
     if (retried) report('the installation of a Helm chart failed before: the next update repeats it');
     if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
     const lost = found ? await forgetLostHosts(state, found, report) : 0;
     const deleted = await noteDeletedVms(stack, state, report);
     const cleared = state.pendingOperations().length;
-    if (cleared > 0) report(`cleared ${cleared} pending operation(s) of a killed run`);
+    if (cleared > 0) report(`cleared ${counted(cleared, 'pending operation')} of a killed run`);
     const corrected =
       cleared + deleted + lost + spared + halfMade.length > 0 || retried || moved || state.hadEarlierTypes;
     return corrected ? state.withoutPending() : undefined;
@@ -87,7 +89,8 @@ async function forgetLostHosts(state: StackState, { proxmox, vms }: ProxmoxVms, 
       lost,
       vms.map(({ vmid }) => vmid),
     );
-    if (length > 0) report(`${lost.join(', ')} left the Proxmox cluster: ${length} resource(s) there forgotten`);
+    if (length > 0)
+      report(`${lost.join(', ')} left the Proxmox cluster, so the state forgets ${counted(length, 'resource')} there`);
     return length;
   } catch (error) {
     if (error instanceof ProxmoxError) return 0;
@@ -122,7 +125,7 @@ async function noteIfDeleted(
 ): Promise<boolean> {
   const vm = await vmAccess(stack, inputs);
   const exists = await vmExists(vm, proxmoxOf(stack, vm)).catch((error: unknown) => {
-    const question = `VM ${vm.vmId} (${vm.name}): cannot find out from Proxmox whether it still exists`;
+    const question = `Proxmox cannot show whether VM ${vm.vmId} (${vm.name}) still exists`;
     const why = messageOf(error);
     throw new Blocked(`${question}: ${why}. Nothing was changed.`);
   });

@@ -5,6 +5,8 @@ import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOp
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
+import { sentence } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -29,7 +31,7 @@ interface KnownVm {
   memory?: { dedicated?: number };
 }
 
-const CATCH_UP = 'use the folder that changed it. If this one takes its place: npx prox-ops catch-up';
+const catchUp = (): string => `use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`;
 
 /** How the VMs differ from both the state and the stack file. Leaves out VMs that do not answer. */
 export async function staleFindings(
@@ -67,7 +69,7 @@ export async function refuseStaleState(stack: Stack): Promise<void> {
   if (blockers.length === 0) return;
   const lines = blockers.map(({ found }) => `  ${found}.\n`).join('');
   throw new Blocked(
-    `The state of this folder is older than the cluster. Nothing was changed.\n${lines}Next: ${CATCH_UP}`,
+    `The state of this folder is older than the cluster. Nothing was changed.\n${lines}Next: ${catchUp()}`,
   );
 }
 
@@ -94,7 +96,7 @@ function sizes({ name, hardware }: NodePlan, { cpu, memory }: KnownVm, options: 
     if (inState[key] === undefined || has === inState[key] || has === hardware[key]) return [];
     const text = key === 'memory' ? `${has} MiB of memory` : `${key}: ${has}`;
     const finding = difference(isResized && isOurs, name, key, text, String(inState[key]));
-    return { ...finding, remedy: `to keep that, set nodes.${name}.hardware.${key}: ${has}. Or ${CATCH_UP}` };
+    return { ...finding, remedy: `to keep that, set nodes.${name}.hardware.${key}: ${has}. Or ${catchUp()}` };
   });
 }
 
@@ -104,9 +106,10 @@ function difference(blocks: boolean, node: string, object: string, has: string, 
     topic: 'proxmox',
     node,
     object,
+    message: `The state may be older than the cluster: ${node} has ${has}, but the state has ${had}.`,
     expected: 'a VM as the state describes it',
     found: `${node} has ${has}, but the state has ${had}`,
-    remedy: CATCH_UP,
+    remedy: catchUp(),
   };
 }
 
@@ -118,6 +121,7 @@ function grownDisks({ name: node, dataDisks }: NodePlan, options: VmOptions): Fi
     const found = `the data disk scsi${slot} of ${node} has ${has} GiB, but the stack file has ${size}`;
     const remedy = `set its size to ${has} in nodes.${node}.hardware.dataDisk`;
     const expected = 'the size of the stack file';
-    return [{ severity: 'warning', topic: 'proxmox', node, object: `scsi${slot}`, expected, found, remedy }];
+    const message = `${sentence(found)} If the disk is ever lost, the new one would be too small.`;
+    return [{ severity: 'warning', topic: 'proxmox', node, object: `scsi${slot}`, message, expected, found, remedy }];
   });
 }

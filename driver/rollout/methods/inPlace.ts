@@ -1,6 +1,7 @@
 import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { installerImage } from '../../../config/plan';
 import type { Slot } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
@@ -24,7 +25,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
   // The image factory chose the id of the schematic, which is in the state by now.
   const schematic = planned.installer ?? wantedSchematics(state)[planned.variant];
   if (schematic === undefined)
-    throw new CommandError(`Expected the schematic '${planned.variant}' in the stack's state, found none.`);
+    throw new CommandError(`${name} cannot be upgraded, because the state has no schematic '${planned.variant}'.`);
   // A new Kubernetes follows as another change.
   const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
   const image = installerImage(config, schematic, release.talos, planned);
@@ -32,7 +33,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
   method.record = async () => {
     await recordInState(options, planned, node, {
       what: `Talos ${node.to}`,
-      again: `npx prox-ops upgrade ${name}`,
+      again: proxOps(`upgrade ${name}`),
       run: keepsRelease ? { changedInPlace: { [name]: { release } } } : { upgradedInPlace: [name] },
     });
     await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
@@ -49,12 +50,12 @@ export async function kubernetesUpdate(options: ReplacementOptions, node: Planne
   const running = await runningNode(options.stack, name);
   const method = kubernetesPart(options, node, running);
   const what = `Kubernetes ${running.planned.release.kubernetes}`;
-  const recorded = { what, again: `npx prox-ops roll --nodes ${name}`, run: { upgradedInPlace: [name] } };
+  const recorded = { what, again: proxOps(`roll --nodes ${name}`), run: { upgradedInPlace: [name] } };
   if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
   return withRollback(method, options, node, (run, back) =>
     (back.withoutApi && part === 'control plane') || isPatchRelease(kubernetes?.from, kubernetes?.to)
       ? kubernetesPart(run, node, running, back)
-      : 'Kubernetes does not support a downgrade to an older minor release in place',
+      : 'Kubernetes does not support a downgrade to an older minor release in place.',
   );
 }
 

@@ -38,7 +38,7 @@ export async function recordInState(
     });
     if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
-    const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then: ${again}`;
+    const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;
     throw new CommandError(`${messageOf(error)}\n${next}`);
   }
 }

@@ -9,6 +9,7 @@ import { SettingsChange, type NewSettings } from '@prox-ops/operations/methods/s
 import { takeBack } from '@prox-ops/operations/methods/settings/takeBack';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { vmHardware } from '../../../config/vmHardware';
 import { plain } from '../../engine/deployment';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
@@ -29,7 +30,7 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   const record = (): Promise<void> =>
     recordInState(options, planned, node, {
       what: 'its new settings',
-      again: `npx prox-ops roll --nodes ${name}`,
+      again: proxOps(`roll --nodes ${name}`),
       run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
     });
   if (!settings) return recording(name, record);

@@ -58,7 +58,7 @@ export class Alertmanager {
     };
     const { status, text } = await this.transport({ method, path: `/api/v2/${path}`, headers }, body);
     if (status === 404 && method !== 'POST') return undefined;
-    if (status !== 200) throw new Error(`expected HTTP 200, found ${status} ${printable(text).slice(0, 200)}`.trim());
+    if (status !== 200) throw new Error(`Alertmanager answered ${status} ${printable(text).slice(0, 200)}`.trim());
     return text;
   }
 }
@@ -71,6 +71,6 @@ function parsed<T>(shape: z.ZodType<T>, text = ''): T {
   try {
     return shape.parse(JSON.parse(text));
   } catch {
-    throw new Error(`expected an answer of Alertmanager, found: ${printable(text).slice(0, 80)}`);
+    throw new Error(`the answer is not one of Alertmanager: ${printable(text).slice(0, 80)}`);
   }
 }

@@ -113,7 +113,7 @@ export class NodeSilences {
   private notice(why: string): void {
     if (this.isFailing || this.isClosed) return;
     this.isFailing = true;
-    const message = `silences not updated: ${why}. The run continues. If this stays, check rollout.silences`;
+    const message = `the silences were not updated: ${why}. The run continues. If this stays, check rollout.silences`;
     this.session.log.emit({ type: 'notice', subject: 'Alertmanager', message });
   }
 }

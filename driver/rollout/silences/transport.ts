@@ -45,7 +45,7 @@ export function serviceTransport(connect: () => Promise<Kubernetes>, access: Ser
       { labelSelector: `kubernetes.io/service-name=${name}` },
     );
     const endpoints = (slices ?? []).flatMap((slice) => slice.endpoints ?? []);
-    let failure: unknown = new Error(`expected a Ready pod of the Service ${service}, found none`);
+    let failure: unknown = new Error(`the Service ${service} has no Ready pod`);
     const sent = { ...options, path: pathPrefix.replace(/\/$/, '') + options.path, port };
     for (const { addresses, targetRef } of endpoints.filter(({ conditions }) => conditions?.ready !== false)) {
       try {

@@ -13,6 +13,6 @@ describe('a stack without credentials in its outputs', () => {
   it('must finish its adoption with the release that the nodes run', () => {
     const config = production();
     Object.assign(config.adopted.nodes, { 'k8s-work-1': {} });
-    return assert.rejects(clusterAccess(stack, config), /adoption is not finished.*set releases\.active back/);
+    return assert.rejects(clusterAccess(stack, config), /adoption is not finished.*\n.*set releases\.active back/);
   });
 });

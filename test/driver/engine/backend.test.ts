@@ -17,7 +17,7 @@ describe('the state backend', () => {
 
   it('is that of the variable, else of the project, else of the login', () => {
     const chosen = (env = {}) => requireBackend(project, { PULUMI_HOME: project, ...env }).url;
-    assert.throws(chosen, /found none. Pulumi would use Pulumi Cloud/);
+    assert.throws(chosen, /No folder or S3 bucket is set for the state. Pulumi would use Pulumi Cloud/);
     write('credentials.json', '{"current": "file://login"}');
     assert.equal(chosen(), 'file://login');
     write('Pulumi.yaml', 'backend: { url: "s3://project" }');

@@ -41,11 +41,14 @@ describe('driver: the message of an interrupted update', () => {
     const wrong = 'error: getting stack configuration: get stack secrets manager: incorrect passphrase';
     assert.match(
       problem(wrong, { PULUMI_CONFIG_PASSPHRASE: 'a' }) ?? '',
-      /^PULUMI_CONFIG_PASSPHRASE: expected .*another/,
+      /^The passphrase in PULUMI_CONFIG_PASSPHRASE is not the one/,
     );
-    assert.match(problem(wrong, {}) ?? '', /^PULUMI_CONFIG_PASSPHRASE_FILE: expected/);
+    assert.match(problem(wrong, {}) ?? '', /^The passphrase in PULUMI_CONFIG_PASSPHRASE_FILE is not the one/);
     const none = 'error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE';
-    assert.match(problem(none, {}) ?? '', /PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE, found neither/);
+    assert.match(
+      problem(none, {}) ?? '',
+      /without their passphrase.* Set PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE/,
+    );
     assert.equal(problem('error: no stack', {}), undefined);
   });
 
@@ -58,10 +61,10 @@ describe('driver: the message of an interrupted update', () => {
   });
 
   it('keeps the messages of lifecycle steps', () => {
-    const step = 'w1: drain stopped. Expected: pods that may be evicted.';
+    const step = 'w1 could not be drained. 1 pod must not be evicted.';
     assert.deepEqual(plainFailure([step], 'code: 255'), [step]);
     assert.deepEqual(plainFailure([step, BROKEN], 'code: 255')[0], step);
-    const machine = `w1: health stopped. Found: talosctl health: ${BROKEN}.`;
+    const machine = `A request to Talos failed (talosctl health: ${BROKEN}).`;
     assert.deepEqual(plainFailure([machine], 'code: 255'), [machine]);
   });
 });

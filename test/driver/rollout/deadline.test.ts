@@ -46,7 +46,7 @@ describe('a rollout with a deadline', () => {
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
     assert.match(
       site.message,
-      /^w2 needs about 25m00s, and the maintenance window ends in \w+\. Left: w2, w3\. Continues in the window of Sun 2026-11-29 02:00 to 06:00 \(UTC\)\.$/,
+      /^w2 needs about 25m00s, and the maintenance window ends in \w+\. That leaves w2 and w3 for later\. The rollout continues in the window of Sun 2026-11-29 02:00 to 06:00 \(UTC\)\.$/,
     );
     assert.match(site.story, /resumed Kustomization/);
     site.assertHealthy();
@@ -59,7 +59,7 @@ describe('a rollout with a deadline', () => {
   it('changes nothing outside a window, unless a person starts it', async () => {
     const { site, start, changed } = await cluster('4h');
     await site.expect(0, start(unattended));
-    assert.match(site.message, /Continues in the window of Sun 2026-11-22/);
+    assert.match(site.message, /continues in the window of Sun 2026-11-22/);
     assert.doesNotMatch(site.story, /suspended Kustomization/);
     assert.deepEqual(changed(), []);
     await site.expect(0, start({}));
@@ -72,7 +72,7 @@ describe('a rollout with a deadline', () => {
     await waitUntil('22T02:03:30');
     await site.expect(0, start(unattended, 1));
     assert.deepEqual([changed(), site.outcomeOf('w1')], [['w1'], 'replaced']);
-    assert.match(site.message, /^the maintenance window has ended\. Left: w2, w3\./);
+    assert.match(site.message, /^the maintenance window has ended\. That leaves w2 and w3 for later\./);
     site.assertHealthy();
   });
 
@@ -104,7 +104,7 @@ describe('a rollout with a deadline', () => {
     site.file.edit('windows: [', 'windows: [{ cron: 0 1 1 * *, duration: 3h, timeZone: UTC }, ');
     await waitUntil('22T02:00:00');
     await site.expect(0, start(unattended));
-    assert.match(site.message, /Continues in the window of Tue 2026-12-01 01:00 to 04:00/);
+    assert.match(site.message, /continues in the window of Tue 2026-12-01 01:00 to 04:00/);
   });
 
   it('estimates from the first node of the run what was never measured', async () => {
@@ -121,7 +121,7 @@ describe('a rollout with a deadline', () => {
     assert.match(site.message, /^w1 needs about 25m06s, but --time-limit leaves \w+\. No node was changed\./);
     await site.expect(0, start({ timeLimit: 25 * 60 + 10 }, 20));
     assert.deepEqual([changed(), outcome()], [['w1'], 'paused']);
-    assert.match(site.message, /the time limit ends in .* The next run continues: npx prox-ops roll$/);
+    assert.match(site.message, /the time limit ends in .* To continue, run npx prox-ops roll$/);
     site.assertHealthy();
   });
 

@@ -13,7 +13,7 @@ describe('a roll whose node in progress blocks another node', () => {
   it('finishes that node with a separate plan, and then stops', async () => {
     const site = await interrupted();
     await site.expect(2, site.roll());
-    assert.match(site.message, /^w1 finished\. Other nodes were blocked/);
+    assert.match(site.message, /^This run has only finished w1, because other nodes were blocked/);
     assert.deepEqual([site.outcomeOf('w1'), site.outcomeOf('w3')], ['finished', undefined]);
   });
 

@@ -46,7 +46,7 @@ describe('a rollback', () => {
         const event: Event = { step: 'health w1', request: 1, fault: { kind: 'power cut', node: 'c3', seconds: 4000 } };
         const site = await Scenario.start({ nodes: ['w1'], ...method }, event);
         await site.expect(4, site.roll());
-        assert.match(site.story, /not rolled back: the failure is not caused by w1 itself/);
+        assert.match(site.story, /not rolled back, .* The failure is not caused by w1 itself/);
         assertKept(site, 'w1');
         await site.assertRecovers();
       });
@@ -54,7 +54,7 @@ describe('a rollback', () => {
       it('waits for prox-ops rollback if rollout.rollback is manual', async () => {
         const site = await Scenario.start({ nodes: ['w1'], manual: true, ...method }, broken('kubelet'));
         await site.expect(4, site.roll());
-        assert.match(site.story, /not rolled back: rollout.rollback is manual/);
+        assert.match(site.story, /not rolled back, .* rollout.rollback is manual/);
         assertKept(site, 'w1');
         await site.expect(0, site.rollback('w1'));
         assertRolledBack(site, 'w1');

@@ -23,7 +23,9 @@ describe('driver: the end of a rollout', () => {
   it('sends no further request once the API did not answer, because each waits for the timeout', async () => {
     const { requests, messages } = await endWith(new KubernetesUnreachable('GET /apis: ECONNREFUSED'));
     assert.equal(requests.length, 1);
-    assert.deepEqual(messages, ['GET /apis: ECONNREFUSED. It may still be suspended. To resume it: npx prox-ops roll']);
+    assert.deepEqual(messages, [
+      'GET /apis: ECONNREFUSED. Flux may still be suspended. To resume it, run npx prox-ops roll',
+    ]);
   });
 
   it('sends all requests when the API refuses one', async () => {

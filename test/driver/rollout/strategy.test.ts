@@ -27,7 +27,10 @@ describe('how a node gets its release', () => {
   });
 
   it('replaces the node for a major release, and only when it is approved', () => {
-    assert.throws(() => action({ to: 'v2.0.0' }), /w1: Talos v1\.12\.4 -> v2\.0\.0 is a new major .* --approve-major/);
+    assert.throws(
+      () => action({ to: 'v2.0.0' }),
+      /w1 would go from Talos v1\.12\.4 to v2\.0\.0, a new major .* --approve-major/,
+    );
     assert.equal(action({ to: 'v2.0.0' }, { approveMajor: true }), 'replace');
   });
 
@@ -79,7 +82,7 @@ describe('how a node gets its release', () => {
       const adopted = { ...config.adopted, nodes: { w1: entry } };
       assert.throws(
         () => withStrategy([node({ ...same, action: 'kubernetes' })], { ...config, adopted }, {}),
-        /w1: Kubernetes v1\.36\.1 needs a change of the machine configuration.* adopted\.nodes\.w1\.keepConfiguration/,
+        /w1 cannot get Kubernetes v1\.36\.1, .* a change of the machine configuration.* adopted\.nodes\.w1\.keepConfiguration/,
       );
       const both = node({ ...same, to: 'v1.12.5', kubernetes: { ...kubernetes, alone: false } });
       assert.throws(() => steps([both]), /cannot keep its VM for this change: Kubernetes v1\.35\.0 -> v1\.36\.1/);
@@ -137,7 +140,7 @@ describe('how a node gets its release', () => {
     ];
     assert.throws(
       () => withStrategy(nodes, config, { strategy: 'in-place', approveMajor: true }),
-      /^CommandError: w1: it cannot keep its VM for this change: bios changed\. .* --strategy replace --nodes w1\nw3: .* cannot be installed in place/,
+      /^CommandError: w1 cannot keep its VM for this change: bios changed\. .* --strategy replace --nodes w1\nw3 cannot get a new major release in place/,
     );
   });
 

@@ -78,6 +78,6 @@ describe('locks in a folder', () => {
 
   it('are reported by name when damaged', async () => {
     write('a.json', '{"pid":');
-    await assert.rejects(store().list(), /a\.json: expected a lock of the Pulumi CLI/);
+    await assert.rejects(store().list(), /a\.json is not a lock of the Pulumi CLI/);
   });
 });

@@ -82,7 +82,7 @@ describe('client credentials in a state', () => {
   });
 
   it('cause an error if they are missing', () => {
-    assert.throws(() => credentialsIn([]), /expected a resource of type talos:machine\/secrets:Secrets/);
+    assert.throws(() => credentialsIn([]), /no resource of type talos:machine\/secrets:Secrets/);
     assert.throws(() => talosClient('context: a\ncontexts: {b: {}}'), /expected ca, crt and key/);
   });
 });

@@ -5,6 +5,7 @@ import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { NoDisk } from '../../config/images';
 import { describeMachine, describesSecureBoot, readDescription, replacementOrder } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
@@ -143,8 +144,8 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
   const lines = findings
     .filter(({ level }) => level === 'mandatory')
     .map(({ policy, message }) => `  ${policy}: ${message}`);
-  const text = `${lines.length} policy violation(s). Nothing was changed.\n${lines.join('\n')}`;
-  return new Blocked(`${text}\nMore: npx prox-ops check --stack ${stack}`);
+  const text = `Nothing was changed, because of ${counted(lines.length, 'policy violation')}:\n${lines.join('\n')}`;
+  return new Blocked(`${text}\nTo see all results of the policies: npx prox-ops check --stack ${stack}`);
 }
 
 export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {

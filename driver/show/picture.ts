@@ -98,7 +98,8 @@ export class Picture {
     const rows = [...this.nodes.values()];
     const above = [...this.head(rows, now), ...this.progressLines(now)];
     // The last picture stays, and a cut note could lose the command to run next.
-    const whole = (note: string): string[] => wrapped(note, screen.columns - 1, 2).split('\n');
+    const whole = (note: string): string[] =>
+      wrapped(note, screen.columns - 1, note.startsWith(' ') ? undefined : 2).split('\n');
     const notes = this.ended ? this.notes.flatMap(whole).slice(-screen.rows) : this.notes.slice(-NOTES);
     const height = screen.rows - 1;
     // On a small screen, current nodes come first, then notes, then other nodes.

@@ -56,6 +56,6 @@ describe('notifications in a real ntfy', function () {
     );
     assert.deepEqual([long.message.slice(0, 6), long.attachment], ['✗"\n✗"\n', undefined]);
     const notices = log.events.flatMap((event) => (event.type === 'notice' ? event.message : []));
-    assert.deepEqual(notices, Array(2).fill('expected HTTP 2xx, found 403'));
+    assert.deepEqual(notices, Array(2).fill('The server refused the notification with HTTP 403.'));
   });
 });

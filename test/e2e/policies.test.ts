@@ -36,7 +36,10 @@ describe('policies on the real engine', () => {
     configure({ 'vm-tags': { required: ['backup-daily'] } });
     const up = await engine.proxOps('up');
     assert.notEqual(up.code, 0);
-    assert.match(up.output, /policy violation\(s\)\. Nothing was changed\.[^]*the tag backup-daily would miss/);
+    assert.match(
+      up.output,
+      /Nothing was changed, because of \d+ policy violations?:[^]*the tag backup-daily would miss/,
+    );
     assert.deepEqual(engine.lab.status().vms, []);
   });
 

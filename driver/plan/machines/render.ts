@@ -1,4 +1,5 @@
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { ended } from '@prox-ops/operations/runtime/words';
 import { imageKeyOf, ownImageOf } from '../../../config/images';
 import { patchLayers } from '../../../config/machinePatches';
 import { installerImage, planCluster } from '../../../config/plan';
@@ -60,7 +61,7 @@ export async function render(
   ports: RenderPorts = { renderMachine },
 ): Promise<string> {
   const planned = planCluster(config).nodes.find((one) => one.name === name);
-  if (!planned) throw new Error(`expected a node of the stack file, found ${name}`);
+  if (!planned) throw new Error(`The stack file has no node ${name}.`);
   const node = { ...planned, release: { ...planned.release, ...release } };
   try {
     return await ports.renderMachine(
@@ -74,8 +75,8 @@ export async function render(
     // Further lines quote the patch.
     const [reason] = error.message.replace(/^generating .*\n/, '').split('\n');
     throw new Blocked(
-      `${name}: expected talosctl to render its machine configuration, found: ${reason}\nNothing was changed. ` +
-        'Next: set PROX_OPS_TALOSCTL to a talosctl of the Talos release that the node runs',
+      `Nothing was changed, because talosctl cannot render the machine configuration of ${name}: ${ended(reason ?? '')}\n` +
+        'Set PROX_OPS_TALOSCTL to a talosctl of the Talos release that the node runs.',
     );
   }
 }

@@ -20,14 +20,16 @@ const PAUSE = 1_000;
 export async function send(url: string, body: unknown, options: SendOptions): Promise<void> {
   const first = await post(url, body, options);
   if (first.ok) return;
-  if (first.status !== 429 && first.status < 500) throw new Error(`expected HTTP 2xx, found ${first.status}`);
+  if (first.status !== 429 && first.status < 500)
+    throw new Error(`The server refused the notification with HTTP ${first.status}.`);
   const pause = retryAfter(first.headers.get('retry-after'));
   if (pause > options.longestPause)
     throw new Error(`HTTP ${first.status}, retry after ${Math.ceil(pause / 1000)} s: too long to wait`);
   const { signal } = options;
   await (options.pause?.(pause, signal) ?? sleep(pause, undefined, { signal }));
   const second = await post(url, body, options);
-  if (!second.ok) throw new Error(`expected HTTP 2xx, found ${first.status} and then ${second.status}`);
+  if (!second.ok)
+    throw new Error(`The server refused the notification with HTTP ${first.status}, and again with ${second.status}.`);
 }
 
 /** Milliseconds; the header holds seconds (Discord's with a fraction) or a date. */

@@ -102,7 +102,7 @@ describe('driver/show/notify', () => {
           response.writeHead(status).end(),
     );
     const { log } = await run('webhook');
-    assert.deepEqual(notices(log), ['expected HTTP 2xx, found 500 and then 503']);
+    assert.deepEqual(notices(log), ['The server refused the notification with HTTP 500, and again with 503.']);
     assert.equal(received.length, 5);
   });
 
@@ -114,9 +114,9 @@ describe('driver/show/notify', () => {
     ];
     const { log, pauses } = await run('webhook');
     assert.deepEqual(notices(log), [
-      'expected HTTP 2xx, found 404',
+      'The server refused the notification with HTTP 404.',
       'HTTP 429, retry after 3600 s: too long to wait',
-      'expected HTTP 2xx, found 302',
+      'The server refused the notification with HTTP 302.',
     ]);
     assert.deepEqual(pauses, []);
   });

@@ -60,13 +60,19 @@ function changesAt(place: Place, sides: unknown[]): SettingChange[] {
     (key) => path.length > 0 || !(nic && key in nic),
   );
   if (![live, next].some(isMapping) || REPLACED.test(path.at(-1) ?? ''))
-    return isSame(live, next) ? [] : [{ ...place, live, next, applied }];
+    return isSame(live, next) || differsOnlyInOrder(place, live, next) ? [] : [{ ...place, live, next, applied }];
   return keys.flatMap((key) =>
     changesAt(
       { ...place, name: name === '' ? key : `${name}.${key}`, path: [...path, key] },
       sides.map((side) => mapping(side)[key]),
     ),
   );
+}
+
+/** The order of a NIC's addresses and routes has no effect, and a patch cannot change it. That of subnets has one. */
+function differsOnlyInOrder({ nic, path }: Place, live: unknown, next: unknown): boolean {
+  const isUnordered = nic !== undefined && /^(addresses|routes)$/.test(path.join('.'));
+  return isUnordered && onlyIn(live, next).length + onlyIn(next, live).length === 0;
 }
 
 function meaningOf(value: unknown, path: string[]): unknown {

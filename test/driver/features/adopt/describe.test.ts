@@ -181,7 +181,12 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
   });
 
   it('keeps IPv6 first, its VIP and the addresses without a patch, and the loopback addresses of etcd with one', async () => {
-    const { lost, config } = await adopted(ipv6FirstLab);
+    const { lost, config, differences } = await adopted(ipv6FirstLab);
+    // The machines list their IPv6 address and route first, and prox-ops lists them last.
+    assert.deepEqual(
+      differences.filter(({ setting }) => /\.(addresses|routes)$/.test(setting)),
+      [],
+    );
     const { vip, endpoint, ipv6 } = config.cluster;
     assert.deepEqual([lost, vip, endpoint, ipv6?.first], [[], '::1', undefined, true]);
     const { nodes, first } = planCluster(config);

@@ -66,6 +66,7 @@ ${hosts.map(hostText).join('\n')}
     templateIds: { a: ${ids.templates[0]}, b: ${ids.templates[1]} }
   prox-ops:talos:
     # The form of the machine configurations. Keep it when you upgrade Talos.
+    # Write patches as the manual of Talos ${newestContract(release.talos)} does, also for a newer release.
     contract: ${newestContract(release.talos)}
 ${imageFactory === undefined ? '' : `    imageFactory: ${imageFactory}\n`}    imageFormat: qcow2
     # System extensions: https://factory.talos.dev lists them.
@@ -152,7 +153,7 @@ function chooseIds({ usedIds, idRules, storages, placement }: NewStack): {
     if (![...usedIds].some((id) => id >= first && id < first + width))
       return { first: first + 1, templates: [first + nodes, first + nodes + slot] };
   throw new Refused(
-    `Expected ${width} free VM ids in a row from ${start} to ${upper - 1}, found none. Widen the range in Proxmox: ` +
+    `The cluster needs ${width} free VM ids in a row, and there are none from ${start} to ${upper - 1}. Widen the range in Proxmox: ` +
       'Datacenter > Options > Next Free VMID Range.',
   );
 }

@@ -203,7 +203,7 @@ describe('prox-ops init', () => {
 
   it('refuses a Proxmox that never reuses a VM id', async () => {
     await start({ nextId: { enforce: 1, unique: 1 } });
-    await refuses({}, {}, /next-id, which enforces unique ids.*pvesh set/);
+    await refuses({}, {}, /next-id forbids using a VM id again.*pvesh set/);
   });
 
   it('does not use ids and addresses of existing machines, even if they are off', async () => {
@@ -247,13 +247,13 @@ describe('prox-ops init', () => {
     await start();
     const token = lab.cluster.byHand.makeToken('prox-ops@pve!ops');
     for (const lacking of ['VM.Audit', 'VM.Clone']) lab.world.faults.set('privilege-missing', lacking);
-    await refuses({}, { 'API token': token }, /expected VM\.Audit, VM\.Clone;[^]*pveum role modify ProxOps --append 1/);
+    await refuses({}, { 'API token': token }, /lacks VM\.Audit and VM\.Clone [^]*pveum role modify ProxOps --append 1/);
   });
 
   it('refuses an address where nothing answers', async () => {
     await start();
     const proxmox = `${lab.world.network.map('10.20.66.99')}:8006`;
-    await refuses({ proxmox }, {}, /Expected Proxmox at .*ECONNREFUSED.*Check the address/);
+    await refuses({ proxmox }, {}, /Proxmox does not answer at .*ECONNREFUSED.*Check the address/);
   });
 
   it('refuses a certificate with another fingerprint', async () => {
@@ -261,7 +261,7 @@ describe('prox-ops init', () => {
     await refuses(
       { proxmox: endpoint(), fingerprint: '00'.repeat(32) },
       {},
-      /--fingerprint: expected that of the cert/,
+      /may be another server, because its certificate has the fingerprint/,
     );
     await refuses({}, { 'Is it the same': 'no' }, /not confirmed.*pass --fingerprint [0-9A-F:]{95}/);
   });
@@ -289,7 +289,7 @@ describe('prox-ops init', () => {
     await refuses(
       { controlPlanes: 3 },
       {},
-      /Expected \d+ GiB.*found:\n {2}baldar: 10 GiB of memory[^]*--control-planes 1 --workers 1/,
+      /which need \d+ GiB.*They have:\n {2}baldar: 10 GiB of memory[^]*--control-planes 1 --workers 1/,
     );
   });
 
@@ -300,15 +300,19 @@ describe('prox-ops init', () => {
     create(9001, 'prox-ops;home;data-of-home-work-1');
     await init({}, usual());
     create(9002, 'controlplane;home;prox-ops');
-    await refuses({}, {}, /Expected no cluster with the name home, found VM 9002 \(home-9002\).*--stack/);
+    await refuses({}, {}, /already has a cluster named home: VM 9002 \(home-9002\).*--stack/);
   });
 
   it('refuses answers that make no valid cluster, each with its option', async () => {
     await start();
-    await refuses({ controlPlanes: 2 }, {}, /^--control-planes: expected an odd number of control planes.*found 2/);
+    await refuses(
+      { controlPlanes: 2 },
+      {},
+      /^--control-planes: The cluster has 2 control planes, but etcd needs an odd number/,
+    );
     await refuses({ repository: 'home' }, {}, /^--repository: expected a Git repository as https/);
     const address = lab.world.network.map('10.20.67.250');
-    await refuses({ address }, {}, /^--address: expected the first of 8 free addresses/);
+    await refuses({ address }, {}, /^--address: \S+ cannot be the first of 8 addresses/);
   });
 
   it('has VM ids for many nodes', async () => {
@@ -320,7 +324,7 @@ describe('prox-ops init', () => {
   it('refuses addresses that others use', async () => {
     await start();
     const address = lab.world.network.map('10.20.66.9');
-    await refuses({ address }, {}, /expected 8 free addresses in a row, found that others use 127\.\d+\.66\.10, /);
+    await refuses({ address }, {}, /needs 8 free addresses in a row, but others use 127\.\d+\.66\.10, /);
   });
 });
 

@@ -1,3 +1,5 @@
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { installedAutomation } from './automation/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
 import { unconfiguredExtensions } from './patches/extensionSettings';
@@ -43,9 +45,14 @@ function tooFewDriverHosts(config: StackConfig): Problem[] {
     names.length === 0
       ? 'no node for its pods: they stay Pending'
       : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run npx prox-ops roll outside the cluster`;
+  const sentence =
+    names.length === 0
+      ? `A rollout cannot run inside the cluster, because no node takes its pod. It needs ${expected}.`
+      : `A rollout inside the cluster cannot change ${names.join()}, because no other node takes its pod. ` +
+        `It needs ${expected}. Until then, run this outside the cluster: ${proxOps('roll')}`;
   const installed = installedAutomation(config.automation);
   const features = (['runners', 'trigger'] as const).filter((name) => installed[name] !== undefined);
-  return features.map((name) => new Problem(['automation', name], expected, found));
+  return features.map((name) => new Problem(['automation', name], expected, found, sentence));
 }
 
 /** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */
@@ -56,7 +63,15 @@ function controlPlaneSpread(config: StackConfig): Problem[] {
     const before = controlPlanes.slice(0, index).filter(([, other]) => other.host === host);
     if (before.length < share) return [];
     const others = before.map(([other]) => other).join(', ');
-    return [new Problem(['nodes', name, 'host'], 'a host with fewer control planes', `${host}, which has ${others}`)];
+    return [
+      new Problem(
+        ['nodes', name, 'host'],
+        'a host with fewer control planes',
+        `${host}, which has ${others}`,
+        `${name} and ${others} would fail together, because they share the host ${host}. The policy ` +
+          `control-planes-on-different-hosts refuses that, so move ${name} to a host with fewer control planes.`,
+      ),
+    ];
   });
 }
 
@@ -66,6 +81,14 @@ function mixedGpus(config: StackConfig): Problem[] {
   return [...duplicates(nodes, ([, { variant }]) => variant)].flatMap(([variant, sharing]) => {
     if (!hasGpuDrivers(extensionsOf(config, variant).filter((name) => !hasNvidia([name])))) return [];
     const found = `drivers of several, so ${sharing.map(([name]) => name).join(', ')} all load NVIDIA's modules`;
-    return [new Problem(['talos', 'extensions', variant], 'a separate variant for each maker of GPUs', found)];
+    return [
+      new Problem(
+        ['talos', 'extensions', variant],
+        'a separate variant for each maker of GPUs',
+        found,
+        `Every node of the variant ${variant} (${named(sharing.map(([name]) => name))}) loads NVIDIA's ` +
+          'modules, even if its GPU is of another maker. Use a separate variant for each maker.',
+      ),
+    ];
   });
 }

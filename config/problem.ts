@@ -46,8 +46,6 @@ export class Problem implements Mismatch {
   }
 }
 
-export { Problem as Advice };
-
 /** All problems of a stack file. It is thrown before anything is changed. */
 export class ConfigError extends Error {
   constructor(readonly problems: Problem[]) {

@@ -110,7 +110,11 @@ describe('config/advice', () => {
     Object.assign(config.nodes['k8s-ctrl-2'] ?? {}, { host: 'baldar' });
     const [advice, ...rest] = adviceFor(config);
     assert.equal(advice?.path, 'nodes.k8s-ctrl-2.host');
-    assert.equal(advice.message, 'expected a host with fewer control planes, found baldar, which has k8s-ctrl-1');
+    assert.equal(
+      advice.message,
+      'k8s-ctrl-2 and k8s-ctrl-1 would fail together, because they share the host baldar. The policy ' +
+        'control-planes-on-different-hosts refuses that, so move k8s-ctrl-2 to a host with fewer control planes.',
+    );
     assert.deepEqual(rest, []);
   });
 

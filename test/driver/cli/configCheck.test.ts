@@ -103,7 +103,7 @@ describe('prox-ops config', () => {
     assert.equal(status, 0);
     assert.match(
       stdout,
-      /1 piece of advice:\n {2}line \d+, prox-ops:nodes\.k8s-ctrl-2\.host: expected a host with fewer control planes/,
+      /1 piece of advice:\n {2}line \d+, prox-ops:nodes\.k8s-ctrl-2\.host: k8s-ctrl-2 and k8s-ctrl-1 would fail together/,
     );
   });
 

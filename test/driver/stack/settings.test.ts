@@ -39,7 +39,7 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     for (const [given, expected] of [
       ['rollout.maxRemediation=1', /rollout.*maxRemediation/],
       ['rollout.rebootMode=soft', /rebootMode.*expected one of default, powercycle, force/],
-      ['linstor.placeCount=12', /placeCount: expected at least 13 nodes with a data disk/],
+      ['linstor.placeCount=12', /placeCount: LINSTOR needs 13 nodes with a data disk/],
     ] as const)
       assert.throws(() => applied(given), expected);
   });
@@ -54,7 +54,7 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
     delete config.linstor;
     assert.throws(
       () => withSettings(config, { linstor: { settleTimeout: 1 } }),
-      /linstor: expected this section, because it is set, found none/,
+      /linstor: The stack file has no section linstor/,
     );
   });
 });

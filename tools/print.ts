@@ -9,20 +9,20 @@ export interface Output {
 
 /** The programs whose commands our messages propose. */
 const PROGRAM =
-  /^\(?(npx|npm|kubectl|talosctl|pulumi|pve(um|sh|sm|sr)|qm|ha-manager|ceph|linstor|flux|helm|sops|(age|ssh)-key\w+|openssl|security|git|gh|sudo|export|eval|[A-Z][A-Z0-9_]+=\S*)$/;
+  /^\(?(\$|npx|npm|kubectl|talosctl|pulumi|pve(um|sh|sm|sr)|qm|ha-manager|ceph|linstor|flux|helm|sops|(age|ssh)-key\w+|openssl|security|git|gh|aws|sudo|export|eval|[A-Z][A-Z0-9_]+=\S*)$/;
 
 /** A sentence continues after a command with one of these words. */
 const PROSE =
-  /^(a|again|and|are|because|before|can|cannot|could|did|does|first|for|from|has|if|in|is|may|on|or|shows|that|the|then|to|was|which|will|with|would|\(\w+)[.,;:]?$/;
+  /^(again|and|are|because|before|can|cannot|could|did|does|first|for|from|has|if|in|is|may|on|or|shows|that|the|then|to|was|which|will|with|would|\(\w+)[.,;:]?$/;
 
 /** A word with the spaces before it. Code in backticks counts as one word. */
 const WORD = / *(?:`[^`]*`|[^ ])+/g;
 
 /** Further lines start below the text that follows this: a time, a mark or a number, and a label in its own column. */
-const MARGIN = /^(\d\d:\d\d:\d\d )? *(([-✓✗!?·]|->|\d+\.) )?((\S+ )?\S+ {2,})?/;
+const MARGIN = /^(\d\d:\d\d:\d\d )? *(([-✓✗!?·]|->|\d+\.|line \d+[,:]) )?(\S+( \S+)* {2,})?/;
 
-/** Rows of a table fit already, and the second half of a comment could not be pasted into a shell. */
-const NEVER_BROKEN = /^ *[#│┌├└]/;
+/** Rows of a table, which fit already, and lines of a script: a comment, or options that continue a command. */
+const NEVER_BROKEN = /^ *[#│┌├└]|^ +--?\w[\w-]* /;
 
 /** Columns of the terminal. In a pipe, each line stays whole, for grep. */
 export function terminalWidth(output: Output = process.stdout): number {
@@ -72,20 +72,23 @@ export function unbreakable(line: string): string[] {
   for (const spaced of line.match(WORD) ?? []) {
     const word = stripVTControlCharacters(spaced).trimStart();
     const command: string | undefined = inCommand ? pieces.at(-1) : undefined;
-    const continues: boolean =
-      command !== undefined && (isQuoteOpen(command) || !(PROSE.test(word) || endsClause(command)));
+    const continues: boolean = command !== undefined && belongsTo(command, word, spaced.startsWith('  '));
     pieces.push(continues ? `${pieces.pop()}${spaced}` : spaced);
     inCommand = continues || PROGRAM.test(word);
   }
   return pieces;
 }
 
-function endsClause(command: string): boolean {
-  return /[^\s.][.,;:]$/.test(command);
+/** Whether the next word is part of a command. @param isColumn the word begins another column. */
+function belongsTo(command: string, word: string, isColumn: boolean): boolean {
+  if (isOpen(command) || (command.endsWith(';') && PROGRAM.test(word))) return true;
+  const endsClause = /[^\s.][.,;:]$/.test(command);
+  return !(endsClause || isColumn || PROSE.test(word));
 }
 
-function isQuoteOpen(command: string): boolean {
-  return /[ =]['"]/.test(command.replaceAll(/(?<!\w)('[^']*'|"[^"]*")/g, 'quoted'));
+/** Whether the command ends within quotes or a comment. */
+function isOpen(command: string): boolean {
+  return /[ =]['"]| #/.test(command.replaceAll(/(?<!\w)('[^']*'|"[^"]*")/g, 'quoted'));
 }
 
 function widthOf(text: string): number {

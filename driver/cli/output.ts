@@ -1,3 +1,4 @@
+import { warn } from '../../tools/print';
 import { ExitCode } from '../run/exit';
 
 /** Errors of a closed pipe or terminal: `| head`, or a `tee` that Ctrl-C ended. */
@@ -15,7 +16,7 @@ export function ignoreClosedOutput(): void {
     });
   process.on('exit', (code) => {
     if (failure === undefined || code !== ExitCode.ok) return;
-    process.stderr.write(`prox-ops: A part of the output could not be written: ${failure}\n`);
+    warn(`prox-ops: A part of the output could not be written: ${failure}`);
     process.exitCode = ExitCode.error;
   });
 }

@@ -1,5 +1,6 @@
 import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
+import { say, warn } from '../../tools/print';
 import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
 import { EXIT_CODES, ExitCode } from '../run/exit';
 import { run } from './action';
@@ -22,6 +23,7 @@ import { seconds } from './typedOptions';
 export function buildProgram(version: string): Command {
   const exitCodes = Object.entries(EXIT_CODES).map(([code, meaning]) => `  ${code.padEnd(4)} ${meaning}`);
   const program = new Command('prox-ops')
+    .configureOutput({ writeOut: say, writeErr: warn })
     .description('Builds a Talos Kubernetes cluster on Proxmox VE and replaces its nodes one by one, safely.')
     .version(version, '-V, --version', 'show the version')
     .addHelpText('after', `\nExit codes:\n${exitCodes.join('\n')}`);

@@ -1,6 +1,7 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../plan/settings';
@@ -9,7 +10,7 @@ import { bytesText, duration, fromTo, groupedBy } from '../run/format';
 import { differenceLines, differencesMarkdown } from './differences';
 import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, resourcesText } from './resourceWords';
-import { textTable, wrapped } from './table';
+import { textTable } from './table';
 import { blockerLines, byCause, findingLines, warningLines } from './findings';
 
 /** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */

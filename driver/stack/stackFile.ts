@@ -13,6 +13,7 @@ import { withSettings, withSlots } from '../../config/overrides';
 import { ConfigError, counted } from '../../config/problem';
 import type { Release, Slot, StackConfig } from '../../config/schema';
 import type { SlotRelease } from '../../config/shapes/talos';
+import { warn } from '../../tools/print';
 import { CommandError } from '../run/exit';
 import { hideDecrypted } from './encryptedFiles';
 import { settingsOf, slotsOf, type StackPlace } from './settings';
@@ -36,8 +37,7 @@ export async function readStackFile(path: string, reading: Reading = {}): Promis
   const config = requireValid(checked, path);
   const [undecrypted] = checked.undecrypted;
   if (undecrypted) throw new CommandError(mismatchText(undecrypted));
-  if (!warnedOf.has(path))
-    for (const warning of checked.warnings) process.stderr.write(`Warning: ${path}, ${problemLine(warning)}\n`);
+  if (!warnedOf.has(path)) for (const warning of checked.warnings) warn(`Warning: ${path}, ${problemLine(warning)}`);
   warnedOf.add(path);
   // A copy, because callers may change it.
   return structuredClone(config);

@@ -74,16 +74,16 @@ describe('a proposed stack file that is planned with credentials', () => {
   it('must not change where tokens are sent', () => {
     const changes: [RegExp, (side: Side) => void][] = [
       [
-        /proxmox\.endpoint: expected "https.*", found "https:\/\/evil/,
+        /proxmox\.endpoint: must not change in a pull request \(from "https.*" to "https:\/\/evil/,
         ({ config }) => void (config.proxmox.endpoint = 'https://evil.example'),
       ],
       [/talos\.imageFactory/, ({ config }) => void (config.talos.imageFactory = 'https://evil.example')],
       [
-        /talos\.importSecrets: expected none, found "\/etc/,
+        /talos\.importSecrets: must not change in a pull request \(from none to "\/etc/,
         ({ config }) => void (config.talos.importSecrets = '/etc/x'),
       ],
       [
-        /linstor\.url: expected none/,
+        /linstor\.url: must not change in a pull request \(from none/,
         ({ config }) => Object.assign(config.linstor ?? {}, { url: 'http://evil.example' }),
       ],
       [/linstor\.namespace/, ({ config }) => Object.assign(config.linstor ?? {}, { namespace: 'evil' })],

@@ -23,6 +23,7 @@ describe('text for a person', () => {
   for (const piece of [
     'npx prox-ops roll --set rollout.acceptMissing=shop/debug --stack home',
     'pveum role add ProxOps --privs "VM.Audit, VM.Allocate and VM.Clone"',
+    'pveum role add ProxOps 2> /dev/null; pveum role modify ProxOps --append 1',
     'git add . && git commit -m "add the cluster"',
     'PROX_OPS_TEARDOWN=home pulumi destroy --exclude-protected',
     '`startup: { downDelay: 600 }`',
@@ -50,7 +51,13 @@ describe('text for a person', () => {
     assert.equal(wrapped('\u001B[31mone\u001B[39m two three', 9), '\u001B[31mone\u001B[39m two\nthree');
   });
 
-  it('leaves the rows of a table and the comments of a script alone', () => {
-    for (const line of ['│ one two │ three four │', '  # one two three four']) assert.equal(wrapped(line, 10), line);
+  it('leaves the rows of a table and the lines of a script alone', () => {
+    for (const line of [
+      '│ one two │ three four │',
+      '  # one two three four',
+      "  -F 'a=1' -F 'b=2'",
+      'gh secret set A # the key for sops',
+    ])
+      assert.equal(wrapped(line, 10), line);
   });
 });

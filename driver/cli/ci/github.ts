@@ -1,6 +1,7 @@
 import { Octokit } from '@octokit/rest';
 import type { Environment } from '@prox-ops/operations/runtime/runContext';
 import { ended, named } from '@prox-ops/operations/runtime/words';
+import { warn } from '../../../tools/print';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 
@@ -31,8 +32,8 @@ export function repositoryFrom(environment: Environment = process.env, timeout =
     throw new CommandError(`GITHUB_REPOSITORY: expected OWNER/NAME, found ${name}.`);
   secrets.addToken(auth);
   const silent = () => undefined;
-  const warn = (message: string) => process.stderr.write(`${secrets.clean(message)}\n`);
-  const log = { debug: silent, info: silent, warn, error: silent };
+
+  const log = { debug: silent, info: silent, warn: (message: string) => warn(secrets.clean(message)), error: silent };
   return {
     api: new Octokit({ auth, baseUrl, log, userAgent: 'prox-ops', request: { fetch: fetchWithin(timeout) } }),
     owner,

@@ -28,10 +28,10 @@ export function foreignDestinations(
   trusted: { config: StackConfig; top: Record<string, unknown> },
   proposed: { config: StackConfig; top: Record<string, unknown> },
 ): string[] {
-  const compare = (path: string, expected: unknown, found: unknown) =>
-    JSON.stringify(expected) === JSON.stringify(found)
+  const compare = (path: string, was: unknown, is: unknown) =>
+    JSON.stringify(was) === JSON.stringify(is)
       ? []
-      : [`${path}: expected ${shown(expected)}, found ${shown(found)}`];
+      : [`${path}: must not change in a pull request (from ${shown(was)} to ${shown(is)})`];
   return [
     ...DESTINATIONS.flatMap(([path, value]) =>
       compare(`prox-ops:${path}`, value(trusted.config), value(proposed.config)),

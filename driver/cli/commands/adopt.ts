@@ -5,7 +5,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { valueAt } from '../../../config/reading/values';
-import { warn } from '../../../tools/print';
+import { warn, sayResult } from '../../../tools/print';
 import { adopt } from '../../features/adopt/adopt';
 import { text } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
@@ -74,11 +74,9 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<ExitCo
   const prepare = (): string[] => [...scaffold(directory), ...withAccess(project, proxmoxToken, hasBackend)];
   const written = dryRun ? [] : await writeAdoption(project, adoption, { overwrite, prepare });
   const { nodes, templates, creates } = adoption;
-  process.stdout.write(
-    json
-      ? `${JSON.stringify({ nodes, templates, creates, differences: allDifferences(adoption) }, null, 2)}\n`
-      : adoptionText(project, adoption, written),
-  );
+  const result = { nodes, templates, creates, differences: allDifferences(adoption) };
+  sayResult({ json }, result, adoptionText(project, adoption, written));
+  if (dryRun && !json) process.stdout.write(`\n${adoption.stackFile}\n`);
   return ExitCode.ok;
 }
 

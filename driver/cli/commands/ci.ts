@@ -54,9 +54,7 @@ export async function ciInitCommand(options: CiInitOptions): Promise<ExitCode> {
     '\nNext:',
     ...next.map((step, index) => `${index + 1}. ${step.replaceAll(/\n(?=.)/g, '\n   ')}`),
   ];
-  process.stdout.write(
-    `${options.json === true ? JSON.stringify({ root: facts.root, files, next }, null, 2) : text.join('\n')}\n`,
-  );
+  sayResult(options, { root: facts.root, files, next }, text.join('\n'));
   return ExitCode.ok;
 }
 
@@ -128,8 +126,7 @@ export async function ciDecideCommand(before: string, options: CommonOptions): P
   setOutputs({ roll: `${roll}`, major: `${major}`, difference, why });
   const text = roll ? `A rollout starts: ${why}` : `No rollout starts: ${why}`;
   addSummary(`### ${markdownText(text)}\n\n${major ? 'This is another major release: a person must approve it.' : ''}`);
-  const json = JSON.stringify({ roll, major, difference, why }, null, 2);
-  process.stdout.write(`${options.json === true ? json : `${text}.${major ? ' It needs approval.' : ''}`}\n`);
+  sayResult(options, { roll, major, difference, why }, `${text}.${major ? ' It needs approval.' : ''}`);
   return ExitCode.ok;
 }
 
@@ -168,7 +165,8 @@ export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
   if (exitCode === undefined) {
     const text = 'No rollout is due: no node needs another release. To apply other changes, run this workflow by hand.';
     addSummary(text);
-    process.stdout.write(`${options.json === true ? JSON.stringify({ due: false }) : text}\n`);
+    if (options.json === true) process.stdout.write(`${JSON.stringify({ due: false })}\n`);
+    else say(text);
   }
   const handedOver = exitCode === ExitCode.handedOver && renamedVariable('ROLL_CAN_HAND_OVER') === 'true';
   setOutputs({ 'handed-over': `${handedOver}` });

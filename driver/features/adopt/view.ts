@@ -5,7 +5,7 @@ import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
 import type { Deviation } from './findings';
 
-type Shown = Pick<Adoption, 'findings' | 'nodes' | 'differences' | 'hasVms' | 'stackFile'>;
+type Shown = Pick<Adoption, 'findings' | 'nodes' | 'differences' | 'hasVms'>;
 
 function asFinding({
   node,
@@ -30,7 +30,7 @@ export function allDifferences({ findings, differences }: Shown): Deviation[] {
   return [...findings.differences, ...differences.map(asFinding)];
 }
 
-/** @param written empty after a dry run. */
+/** @param written empty after a dry run. The caller then prints the stack file, whose lines must stay whole. */
 export function adoptionText({ stackFile }: Pick<Project, 'stackFile'>, adoption: Shown, written: string[]): string {
   const { findings, nodes, differences, hasVms } = adoption;
   const changed = differenceLines(differences.filter(({ vanishes }) => !vanishes));
@@ -41,7 +41,7 @@ export function adoptionText({ stackFile }: Pick<Project, 'stackFile'>, adoption
   for (const { message } of lost) lines.push(`  ✗ ${message}`);
   for (const { message } of findings.differences) lines.push('', `  ! ${message}`);
   const effect = hasVms ? 'creates the VM templates' : 'completes the state';
-  if (written.length === 0) lines.push('', `Nothing was written. ${stackFile} would be:`, '', adoption.stackFile);
+  if (written.length === 0) lines.push('', `Nothing was written. ${stackFile} would be:`);
   else
     lines.push(
       '',

@@ -3,7 +3,7 @@ import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import { type Finding, adviceOf } from '@prox-ops/operations/runtime/finding';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { groupedBy, printable } from '../../run/format';
-import { wrapped } from '../../show/table';
+import { wrapped } from '../../../tools/print';
 import type { Inspection, Outlook } from './inspect';
 import { byCause, findingLines, type ShownFinding } from '../../show/findings';
 
@@ -38,7 +38,7 @@ export function inspectionText(context: string, found: Inspection): string {
     ...section('RESULT', result(found)),
   ];
   const width = process.stdout.isTTY ? Math.min(process.stdout.columns || 80, WIDEST) : Infinity;
-  return lines.map((line) => wrapped(printable(line), width, /^ *([✗!?-] )?/.exec(line)?.[0].length)).join('\n');
+  return lines.map((line) => wrapped(printable(line), width)).join('\n');
 }
 
 function heading(context: string, { nodes, target }: Inspection): string[] {

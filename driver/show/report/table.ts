@@ -1,9 +1,10 @@
+import { wrapped } from '../../../tools/print';
 import type { Phase } from '../../run/phases';
 import { fluxTable } from '../flux';
 import { bytesText, duration, fromTo } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
 import type { Recorded } from '../../run/events';
-import { textTable, wrapped } from '../table';
+import { textTable } from '../table';
 
 /** Related phases are added up. */
 const COLUMNS: { title: string; phases: Phase[] }[] = [

@@ -24,7 +24,7 @@ export function instructions(facts: RepositoryFacts, project: Project): string[]
 
 function publicSteps(facts: RepositoryFacts): string[] {
   return [
-    'Let no self-hosted runner serve this repository, not even one of its organisation. If it has secrets of the cluster,\n' +
+    'Let no self-hosted runner serve this repository, not even one of its organisation. If it has secrets of the cluster, ' +
       'delete them: no job needs one.',
     `Protect the branch ${facts.branch}: anyone who can push to it controls the cluster.`,
     'Let the cluster pull what is merged. An https address of a public repository needs no key. Choose one:\n' +
@@ -72,8 +72,7 @@ function secretsStep({ branch, hasEncryptedPatches }: CiFacts, { directory, stac
   done
 
 Optional, in production: ${NOTIFICATIONS.join(', ')}.
-On GitHub Free, a private repository has no environments. Set the secrets without --env, and accept that everyone
-who can push a branch can read them: gh variable set ${TRUST_BRANCHES} --body true`;
+On GitHub Free, a private repository has no environments. Set the secrets without --env, and accept that everyone who can push a branch can read them: gh variable set ${TRUST_BRANCHES} --body true`;
 }
 
 function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): string[] {
@@ -81,7 +80,7 @@ function bucketSteps({ bucket: { endpoint, region }, hasStateCa }: CiFacts): str
     region === undefined ? ['Set the repository variable STATE_REGION to the region of the bucket.'] : [];
   if (endpoint === undefined)
     return [
-      'To use an AWS role instead of the two keys, set the repository variable STATE_ROLE to its ARN. Let it trust only\n' +
+      'To use an AWS role instead of the two keys, set the repository variable STATE_ROLE to its ARN. Let it trust only ' +
         'the two environments, and allow a session as long as a rollout:\n' +
         `  aws iam update-role --role-name ROLE --max-session-duration ${sessionSeconds(ROLLOUT_MINUTES)}`,
       ...regionStep,

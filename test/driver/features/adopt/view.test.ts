@@ -13,7 +13,7 @@ describe('what adopt prints', () => {
   const textFor = (hasVms: boolean): string => {
     const change = { node: 'nuc', of: 'configuration', setting: 'machine.time.servers', next: '[a]' } as const;
     const differences = [{ ...change, live: undefined, vanishes: false, isIntended: true, toKeep: undefined }];
-    const adoption = { findings: new Findings(), nodes: ['nuc'], differences, hasVms, stackFile: '' };
+    const adoption = { findings: new Findings(), nodes: ['nuc'], differences, hasVms };
     return adoptionText({ stackFile: 'Pulumi.home.yaml' }, adoption, ['Pulumi.home.yaml']);
   };
 

@@ -78,7 +78,10 @@ describe('the state of an archive', () => {
     const withCopy = await survey([same, { ...same, vmid: 500 }]);
     assert.deepEqual((await survey([{ ...same, description: `${String(same.description)}\nnotes` }])).changed, []);
     assert.deepEqual([withCopy.changed, openPoints(withCopy)], [[], []]);
-    assert.match(openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }])).join(), /101 does not exist.*w2: added/);
+    assert.match(
+      openPoints(await survey([{ ...W1, vmid: 102, name: 'w2' }])).join(),
+      /101 does not exist.*does not know w2, added/,
+    );
     assert.match(openPoints(await survey([], false)).join(), /w1 could not be compared/);
   });
 

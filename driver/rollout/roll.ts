@@ -12,6 +12,7 @@ import type { ExpectedDuration } from '../plan/history';
 import { planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { planPorts } from '../plan/ports';
 import type { PreflightReport } from '../plan/preflightReport';
+import { removedNodes } from '../plan/renamedNodes';
 import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
@@ -246,8 +247,12 @@ async function refuseWithoutVm(stack: Stack, replace: string[]): Promise<void> {
 
 /** Without this check, a misspelt node name would end as "nothing to do". */
 export async function refuseUnknownNodes(stack: Stack, nodes: string[] = [], option = '--nodes'): Promise<void> {
-  const known = planCluster(await stackConfig(stack)).nodes.map((node) => node.name);
-  const unknown = nodes.filter((name) => !known.includes(name));
+  const config = await stackConfig(stack);
+  const known = planCluster(config).nodes.map((node) => node.name);
+  const others = nodes.filter((name) => !known.includes(name));
+  // The removal of a node is a change, too, and the stack file no longer has its name.
+  const removed = others.length > 0 && option === '--nodes' ? removedNodes(config, await readState(stack)) : [];
+  const unknown = others.filter((name) => !removed.some((node) => node.name === name));
   if (unknown.length > 0)
     throw new CommandError(
       `${option}: expected nodes of the stack (${known.join(', ')}), found ${unknown.join(', ')}.`,

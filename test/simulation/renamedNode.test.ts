@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
+import { SimulatedStack } from './engine/stack';
+import { Process } from './process';
+import { product } from './product';
 import { Scenario } from './scenario';
+
+const { refuseUnknownNodes } = product('build/driver/rollout/roll');
 
 describe('a node that gets another name in the stack file', () => {
   async function refusalFor(node: string): Promise<string> {
@@ -27,5 +32,16 @@ describe('a node that gets another name in the stack file', () => {
 
   it('gets its successor first if it is a control plane', async () => {
     assert.match(await refusalFor('c3'), /a free vmId and a free address[^]*roll --nodes media\n.*Remove the old one/);
+  });
+});
+
+describe('a node that was removed from the stack file', () => {
+  it('can be chosen with --nodes, so that only it leaves, but not with --replace', async () => {
+    const site = await Scenario.start({ nodes: ['w1'] });
+    site.file.edit(/^ +w4:.*\n/m, '');
+    const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'roll'), []).asStack();
+    await refuseUnknownNodes(stack, ['w4']);
+    await assert.rejects(refuseUnknownNodes(stack, ['w4', 'w9']), /--nodes: .* found w9\.$/);
+    await assert.rejects(refuseUnknownNodes(stack, ['w4'], '--replace'), /--replace: .* found w4\.$/);
   });
 });

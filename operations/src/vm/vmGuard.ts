@@ -2,7 +2,7 @@ import { ProxmoxClient } from '../clients/proxmox/client.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed } from '../clients/proxmox/ids.js';
 import { outwaitVmLock } from '../clients/proxmox/locks.js';
-import { uuidIn, sizeIn } from '../clients/proxmox/options.js';
+import { uuidIn, sizeIn, tagsIn } from '../clients/proxmox/options.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { ATTACHED, fileIn, isCsiVolume, otherUser, sharedDiskText } from '../dataDisk/holder.js';
@@ -154,8 +154,12 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
     holder?.name === vm.name
       ? `If a killed run has left that VM half made, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`
       : `Next: ${vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`}`;
+  const isNode = !vm.template && holder?.name !== vm.name && tagsIn(holder?.tags).includes('prox-ops');
+  const renamed = isNode
+    ? `\nIf it is this node under an earlier name, a node cannot be renamed. For the steps: ${proxOps('plan')}`
+    : '';
   return new Error(
-    `${vm.name} cannot get the VM id ${vm.vmId}, because ${who} has it. That machine was not touched.\n${next}`,
+    `${vm.name} cannot get the VM id ${vm.vmId}, because ${who} has it. That machine was not touched.\n${next}${renamed}`,
   );
 }
 

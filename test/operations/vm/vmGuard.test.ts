@@ -96,6 +96,11 @@ describe('checks before a VM is created or changed', () => {
     assert.ok(asked.every((request) => request.startsWith('GET ')));
   });
 
+  it('say that a node cannot be renamed if a node of prox-ops has the id', async () => {
+    rows = [{ vmid: 8004, name: 'media', node: 'thor', type: 'qemu', status: 'running', tags: 'home;prox-ops;worker' }];
+    await assert.rejects(assertIdIsFree(access, NODE), /a node cannot be renamed\. For the steps: npx prox-ops plan$/);
+  });
+
   it('name the datacenter option that forbids an id', async () => {
     config = { hidden: true, 'next-id': 'enforce=1,unique=1' };
     await assert.rejects(assertIdIsFree(access, NODE), /next-id enforces unique ids/);

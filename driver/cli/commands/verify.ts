@@ -18,6 +18,7 @@ import { wantedSchematics } from '../../plan/staleness';
 import { expectedCluster } from '../../features/verify/expected';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
+import { keptBackup } from '../../features/backup/lastBackup';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each answer. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
@@ -35,7 +36,7 @@ export async function runVerification(project: Project, stack: Stack, config: St
   const directory = resolve(project.directory, config.rollout.snapshotDirectory);
   return verifyCluster(
     { session, access, settings: stepSettings(config), clock: realClock },
-    expectedCluster(config, access, schematics, directory),
+    { ...expectedCluster(config, access, schematics, directory), lastBackup: await keptBackup(project) },
     {
       talos: new TalosCli(access.talosconfig),
       proxmox: new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken),

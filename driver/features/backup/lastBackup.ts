@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Project } from '../../engine/project';
@@ -11,6 +12,12 @@ const DAY = 86_400_000;
 
 export function lastBackup(project: Project): StackNote<LastBackup> {
   return new StackNote(project, 'last-backup', shape);
+}
+
+/** The last backup, unless its file is gone. A bucket is not asked. */
+export async function keptBackup(project: Project): Promise<LastBackup | undefined> {
+  const last = await lastBackup(project).read();
+  return last && (last.address.startsWith('s3://') || existsSync(last.address)) ? last : undefined;
 }
 
 export function ageText(created: string, now = Date.now()): string {

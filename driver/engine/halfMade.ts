@@ -1,7 +1,7 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { sizeIn } from '@prox-ops/operations/clients/proxmox/options';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import { provedInUse, type HalfMadeSuspect } from '@prox-ops/operations/vm/halfMadeProof';
 import { isBegun, isUnconfigured } from '@prox-ops/operations/vm/halfMadeVm';
@@ -50,23 +50,24 @@ export function refuseInUse(halfMade: HalfMade[]): void {
 
 /** Half-made VMs as findings of a plan. */
 export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
-  return halfMade.map(({ vm, inUse }) => ({
-    severity: inUse === undefined ? 'warning' : 'blocker',
-    topic: 'proxmox',
-    ...(vm.node && { node: vm.node.name }),
-    object: `VM ${vm.vmId} (${vm.name})`,
-    message:
-      inUse === undefined
-        ? `An earlier run has left VM ${vm.vmId} (${vm.name}) half made.`
-        : `The state has VM ${vm.vmId} (${vm.name}) as half made, but it is not removed, because it may be in use: ${ended(inUse)}`,
-    expected: inUse === undefined ? 'a complete VM' : 'a half-made VM, as in the state',
-    found: inUse ?? 'a half-made VM of an earlier run',
-    ...(inUse === undefined && { advice: 'A rollout removes it after you confirm.' }),
-    remedy:
-      inUse === undefined
-        ? 'none: a roll removes it after you confirm'
-        : `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`,
-  }));
+  const { blocker, warning } = findingsAbout('proxmox');
+  return halfMade.map(({ vm, inUse }) =>
+    (inUse === undefined ? warning : blocker)({
+      ...(vm.node && { node: vm.node.name }),
+      object: `VM ${vm.vmId} (${vm.name})`,
+      message:
+        inUse === undefined
+          ? `An earlier run has left VM ${vm.vmId} (${vm.name}) half made.`
+          : `The state has VM ${vm.vmId} (${vm.name}) as half made, but it is not removed, because it may be in use: ${ended(inUse)}`,
+      expected: inUse === undefined ? 'a complete VM' : 'a half-made VM, as in the state',
+      found: inUse ?? 'a half-made VM of an earlier run',
+      ...(inUse === undefined && { advice: 'A rollout removes it after you confirm.' }),
+      remedy:
+        inUse === undefined
+          ? 'none: a roll removes it after you confirm'
+          : `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`,
+    }),
+  );
 }
 
 /**

@@ -1,7 +1,6 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
-import { counted } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../engine/state';
@@ -15,7 +14,7 @@ import type { PlannedNode, RollPlan } from '../plan/plan';
 import { usedAddresses } from '../plan/usedAddresses';
 import { Blocked, type CommandError } from '../run/exit';
 import type { ReplacementOptions } from './update';
-import { findingLines } from '../show/plan';
+import { refusalText } from '../show/findings';
 import { clusterPorts } from '../engine/ports';
 import { proxmoxToken } from '../engine/access';
 import { hasProxmox } from '../../config/metal';
@@ -34,7 +33,7 @@ export async function findBlockers(
   log.emit({ type: 'preflight', blockers, warnings, replicas });
   const blocking = blockers.filter(({ topic }) => topic !== 'lock');
   if (blocking.length === 0) return { expected, replicas };
-  const blocked = `${blockersText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
+  const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
   return { blocked, expected, replicas };
 }
 
@@ -81,12 +80,7 @@ export async function refuseUncreatable(
 
 function refuse(findings: Finding[], more = ''): void {
   if (findings.length === 0) return;
-  throw new Blocked(blockersText(findings) + more);
-}
-
-function blockersText(blockers: Finding[]): string {
-  const heading = `Nothing was changed, because of ${counted(blockers.length, 'blocker')}:`;
-  return [heading, ...blockers.flatMap(findingLines)].join('\n');
+  throw new Blocked(refusalText(findings) + more);
 }
 
 /** Exported for its test. */

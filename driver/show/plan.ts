@@ -11,7 +11,7 @@ import { differenceLines, differencesMarkdown } from './differences';
 import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText, resourcesText } from './resourceWords';
 import { textTable } from './table';
-import { blockerLines, byCause, findingLines, warningLines } from './findings';
+import { blockerLines, byCause, warningLines } from './findings';
 
 /** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
@@ -167,7 +167,7 @@ const VERBS: Record<PlannedNode['action'], string> = {
 };
 
 /** How many nodes get each method, by its verb. A Kubernetes update has two entries for a control plane. */
-export function methodCounts(nodes: PlannedNode[]): Map<string, number> {
+function methodCounts(nodes: PlannedNode[]): Map<string, number> {
   const groups = groupedBy(nodes, ({ action }) => VERBS[action]);
   return new Map([...groups].map(([verb, same]) => [verb, new Set(same.map(({ name }) => name)).size]));
 }
@@ -215,8 +215,6 @@ function verdict({ blockers, warnings, window }: PreflightReport, nothing: boole
   else if (!nothing) lines.push('', 'Ready: nothing blocks the rollout.');
   return lines;
 }
-
-export { findingLines };
 
 /** Formats the plan for a pull request comment and a step summary. Blockers come first. */
 export function planMarkdown(stack: string, plan: RollPlan, report: PreflightReport): string {

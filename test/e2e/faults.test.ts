@@ -50,7 +50,7 @@ describe('a fault in the middle of a replacement', () => {
   it('pod-never-terminates: exits with 4 if the anti-affinity of the pod keeps its successor from starting', async () => {
     const { code, output } = await withStuckPod('api');
     assert.equal(code, 4, output);
-    assert.match(output, /could not be returned to service\. .*workloads: \w+ shop\/api has 2 of 3 pods Ready/);
+    assert.match(output, /could not be returned to service\. .*checks passed\. .*\w+ shop\/api has 2 of 3 pods Ready/);
   });
 
   it('start-fails: rolls the node back, and keeps it on its release', async () => {

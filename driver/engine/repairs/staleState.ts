@@ -1,6 +1,6 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -22,6 +22,8 @@ import { readState, type StackState, VM_TYPE } from '../state';
  * Only the VM counts, not what runs in it: a change in place reaches the machine before the state. And a VM that has what
  * the stack file wants is never a problem, because a run may have been killed before it wrote the state.
  */
+
+const { blocker, warning } = findingsAbout('proxmox');
 
 interface KnownVm {
   vmId?: number;
@@ -101,16 +103,14 @@ function sizes({ name, hardware }: NodePlan, { cpu, memory }: KnownVm, options: 
 }
 
 function difference(blocks: boolean, node: string, object: string, has: string, had: string): Finding {
-  return {
-    severity: blocks ? 'blocker' : 'warning',
-    topic: 'proxmox',
+  return (blocks ? blocker : warning)({
     node,
     object,
     message: `The state may be older than the cluster: ${node} has ${has}, but the state has ${had}.`,
     expected: 'a VM as the state describes it',
     found: `${node} has ${has}, but the state has ${had}`,
     remedy: catchUp(),
-  };
+  });
 }
 
 /** No run shrinks a data disk. But the stack file is wrong, and a lost disk would return too small. */
@@ -122,6 +122,6 @@ function grownDisks({ name: node, dataDisks }: NodePlan, options: VmOptions): Fi
     const remedy = `set its size to ${has} in nodes.${node}.hardware.dataDisk`;
     const expected = 'the size of the stack file';
     const message = `${sentence(found)} If the disk is ever lost, the new one would be too small.`;
-    return [{ severity: 'warning', topic: 'proxmox', node, object: `scsi${slot}`, message, expected, found, remedy }];
+    return [warning({ node, object: `scsi${slot}`, message, expected, found, remedy })];
   });
 }

@@ -148,7 +148,7 @@ function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Find
 function whyNoEtcd(trouble: string): string {
   if (/x509:|tls:/.test(trouble))
     return 'the control planes do not accept this talosconfig. It may have expired, or belong to another cluster: see --talos-context';
-  return trouble.replace(/^expected the etcd member list from a control plane; found /, 'no control plane answered. ');
+  return trouble.replace(/\.$/, '');
 }
 
 function outOfReach({ talos, kubernetes }: Target): Gap[] {

@@ -10,6 +10,7 @@ import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { readKeptPlaces } from '@prox-ops/operations/storage/dataDisk';
 import { counted } from '@prox-ops/operations/runtime/words';
+import { healthText } from '@prox-ops/operations/checks/runner';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Session } from '../../run/session';
@@ -39,7 +40,7 @@ export async function awaitWorkloads(access: ClusterAccess, config: StackConfig,
       talos: new TalosCli(access.talosconfig),
       expectsFlux: config.gitops?.tool === 'flux',
     });
-    log.emit({ type: health.ok ? 'progress' : 'notice', subject: 'health', message: health.summary });
+    log.emit({ type: health.ok ? 'progress' : 'notice', subject: 'health', message: healthText(health) });
     return health.ok;
   } finally {
     finished.abort();

@@ -1,6 +1,7 @@
 import type { ApiServers } from '../clients/apiServers.js';
-import type { Symptom } from './check.js';
+import { type Symptom, symptom } from './check.js';
 import type { EtcdView } from './etcdView.js';
+import { ended } from '../runtime/words.js';
 
 /**
  * The running etcd members whose API server is not ready. Only `/readyz` at a node's own address shows that: before Talos
@@ -11,13 +12,17 @@ export async function apiServerProblems(servers: ApiServers, view: EtcdView, exc
   const asked = view.members.map(async ({ id, hostname: node }): Promise<Symptom[]> => {
     const address = view.live.get(id)?.address;
     const why = address === undefined || address === except ? undefined : await servers.notReady(address);
-    return why === undefined ? [] : [{ key: `API server of ${node}`, text: `API server of ${node}: ${why}`, node }];
+    if (why === undefined) return [];
+    const key = `API server of ${node}`;
+    return [{ key, text: `${key}: ${why}`, message: `The ${key} is not ready: ${ended(why)}`, node }];
   });
   return (await Promise.all(asked)).flat();
 }
 
 /** Our own client falls back to the nodes' addresses. All other clients need the VIP. */
-export async function vipProblems(servers: ApiServers): Promise<string[]> {
+export async function vipProblems(servers: ApiServers): Promise<Symptom[]> {
   const why = await servers.notReady();
-  return why === undefined ? [] : [`API server at the VIP: ${why}`];
+  return why === undefined
+    ? []
+    : [symptom(`API server at the VIP: ${why}`, `The Kubernetes API is not ready at the VIP: ${ended(why)}`)];
 }

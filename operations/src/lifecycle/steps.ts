@@ -1,7 +1,7 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
-import { CHECKS, type HealthReport, ownFaults } from '../checks/runner.js';
+import { CHECKS, type HealthReport, ownFaults, healthText } from '../checks/runner.js';
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
@@ -62,7 +62,7 @@ import { isTornDown } from '../runtime/teardown.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import { FIX, type NextAction, proxOps } from '../runtime/remedy.js';
 import type { Look } from '../runtime/waiting.js';
-import { ended, sentence } from '../runtime/words.js';
+import { sentence } from '../runtime/words.js';
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -388,7 +388,7 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
   const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ subject }) => subject ?? []));
-  const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout): ${ended(health.summary)}`;
+  const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`;
   const remedy: NextAction = {
     fix: FIX,
     ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),

@@ -38,7 +38,8 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
       view.members.length === 1
         ? 'it is the only control plane: add another one first'
         : 'restore the other members first';
-    const { expected, found, message, next: remedy = usual } = error;
+    const { expected, found, reason, next: remedy = usual } = error;
+    const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
     return blocker({ node: name, object: 'etcd', expected, found, message, remedy });
   }
 }

@@ -11,6 +11,7 @@ import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutL
 import { holdSettings } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
 import { counted, ended } from '../runtime/words.js';
+import { adviceOf, firstMessages } from '../runtime/finding.js';
 
 /*
  * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
@@ -130,7 +131,7 @@ async function waitUntilItMayLeave(step: Step): Promise<StorageSystem[]> {
   const circumstances = { settings: step.settings, others, evacuates: alwaysEvacuates(step) };
   const systems = await waitForObstacles(step, (all) => obstaclesToLeaving(all, node.name, departure, circumstances));
   for (const notice of systems.flatMap((system) => system.notices?.(node.name, departure) ?? []))
-    step.report(`${describeObstacle(notice)}: ${notice.remedy}`);
+    step.report(`${notice.message} ${adviceOf(notice)}`);
   return systems;
 }
 
@@ -143,8 +144,8 @@ async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => 
     const lasting = obstacles.filter(({ temporary }) => !temporary);
     if (lasting.length === 0) return [obstacles.map(describeObstacle), systems];
     throw new PreconditionFailed({
-      message: `Not every volume would stay available while ${step.node.name} is away: ${ended(listed(lasting.map(describeObstacle)))}`,
-      remedy: { fix: listed([...new Set(lasting.map(({ remedy }) => remedy))]) },
+      message: firstMessages(lasting.map(({ message }) => message)).join(' '),
+      remedy: { fix: [...new Set(lasting.map(adviceOf))].join('\n') },
     });
   });
   return systems;

@@ -49,7 +49,7 @@ describe('Flux during a rollout', () => {
     await begin();
     assert.ok(world.clock.elapsed() >= 40_000);
     release('photos', FAILED);
-    await expectStepError(finish(), /HelmRelease flux\/photos: UpgradeFailed/, /acceptMissing=flux\/photos/);
+    await expectStepError(finish(), /HelmRelease flux\/photos has failed: UpgradeFailed/, /acceptMissing=flux\/photos/);
     world.set({ acceptMissing: ['flux/photos'] });
     await finish();
     assert.equal(out(), undefined);

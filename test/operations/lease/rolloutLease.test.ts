@@ -195,14 +195,17 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         await leaveTurn('w1');
         world.pod('web-2', 'w2', owned('web'));
         world.pod('db-0', 'w2', owned('db'));
-        await expectStepError(joinTurn(), /pods: default\/web-2: CrashLoopBackOff; default\/db-0: CrashLoopBackOff/);
+        await expectStepError(
+          joinTurn(),
+          /passed\. The pod default\/web-2 does not start \(CrashLoopBackOff\)\. The pod default\/db-0 does not start \(CrashLoopBackOff\)/,
+        );
       });
 
       it('are recorded only before the drain, because a node that is out of service may cause new ones', async () => {
         await leaveTurn('w1');
         world.pod('web-1', 'w2', owned('web'));
         await leaveTurn('w1');
-        await expectStepError(joinTurn(), /pods: default\/web-1: CrashLoopBackOff/);
+        await expectStepError(joinTurn(), /The pod default\/web-1 does not start \(CrashLoopBackOff\)/);
       });
 
       it('prevent the replacement if they concern Ceph', async () => {
@@ -359,7 +362,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
         await expectStepError(
           joining,
-          /network: probe on w1: service network \(the API's address\): TIMEOUT/,
+          /A test pod on w1 cannot connect through service network \(the API's address\): TIMEOUT/,
           /prox-ops rollback/,
         );
         assert.ok(jobs.made.length > 0);
@@ -374,7 +377,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       await leaveTurn('w1');
       world.ready('w3', false);
       const joining = world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
-      await expectStepError(joining, /nodes: w3 is not Ready/, /w1 itself is healthy, so do not roll it back/);
+      await expectStepError(joining, /passed\. w3 is not Ready\./, /w1 itself is healthy, so do not roll it back/);
       await expectStepError(leaveTurn('w2'), /node w1 is out/);
     });
 

@@ -30,7 +30,11 @@ describe('the API server of a control plane', () => {
     for (const node of ['c1', 'w1'])
       it(`must be ready on all other control planes (${node})`, async () => {
         world.machine('c3').apiTrouble = REFUSED;
-        await expectStepError(take('turn', node), /API server of c3: connection refused/, /rollout lease was released/);
+        await expectStepError(
+          take('turn', node),
+          /API server of c3 is not ready: connection refused/,
+          /rollout lease was released/,
+        );
       });
 
     it('is checked again before the member leaves etcd', async () => {
@@ -108,7 +112,7 @@ describe('the API server of a control plane', () => {
 
     it('fails the health gate if it crashes later', async () => {
       world.machine('c1').apiTrouble = REFUSED;
-      await expectStepError(rejoin('turn'), /API server of c1/, /API server at the VIP/);
+      await expectStepError(rejoin('turn'), /API server of c1/, /API is not ready at the VIP/);
       assert.equal(fault(), 'API server of c1: connection refused');
     });
   });

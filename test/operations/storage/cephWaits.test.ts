@@ -109,7 +109,7 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
 
   it('delete the disk of an OSD only if its name is accepted, because the user must purge it', async () => {
     home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2'] });
-    const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/;
+    const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/s;
     assert.match(await home.plan(), /^blocker w1 [^\n]*$/);
     assert.match(await home.plan(), wayOut);
     await assert.rejects(home.firstStep(), wayOut);

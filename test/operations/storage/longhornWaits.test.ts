@@ -75,12 +75,12 @@ describe('Longhorn: the plan and the first step agree', () => {
   });
 
   const endless: [string, () => void, RegExp][] = [
-    ['a volume that was attached by hand', () => ticket('longhorn-api'), /volume v: it was attached to w1 by hand/],
-    ['an attached volume without a pod', manager, /volume v: it was attached to w1 by hand/],
+    ['a volume that was attached by hand', () => ticket('longhorn-api'), /w1 .* volume v was attached there by hand/],
+    ['an attached volume without a pod', manager, /w1 .* volume v was attached there by hand/],
     [
       'the volume of a DaemonSet',
       () => home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('notes') }),
-      /DaemonSet default\/d uses it/,
+      /DaemonSet default\/d keeps the Longhorn volume v attached/,
     ],
     ['a disk without scheduling', () => disk('w1', false), /scheduling is disabled/],
     [
@@ -94,7 +94,8 @@ describe('Longhorn: the plan and the first step agree', () => {
       it(`refuse ${title}: ${JSON.stringify(how)}`, async () => {
         volume(['w1', 'w2', 'w3']);
         prepare();
-        assert.match(await home.plan(['w1'], how), new RegExp(`^blocker .*${message.source}`));
+        const [first] = await home.findings(['w1'], how);
+        assert.match(`${first?.severity} ${first?.message}`, new RegExp(`^blocker .*${message.source}`));
         await assert.rejects(home.firstStep(how), message);
       });
 

@@ -241,7 +241,7 @@ describe('a node whose data disk outlives its VM', () => {
       world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS'], state: { in_use: true } });
       await expectStepError(
         leaveBy('turn'),
-        /its only replica is on w1, and a pod on w3 uses it/,
+        /A pod on w3 would lose access .* its only replica is on w1/,
         /rollout lease was released/,
       );
       assert.deepEqual(held(), [undefined, undefined]);
@@ -251,7 +251,7 @@ describe('a node whose data disk outlives its VM', () => {
       const definitions = world.linstor.definitions.bind(world.linstor);
       world.linstor.definitions = async () =>
         (await definitions()).map((one) => ({ ...one, props: { 'DrbdOptions/Resource/quorum': 'majority' } }));
-      await expectStepError(leaveBy('turn'), /1 of its 2 replicas stay connected: that is no quorum/);
+      await expectStepError(leaveBy('turn'), /1 of its 2 replicas would stay connected, which is no quorum/);
       world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS', 'TIE_BREAKER'] });
       const breaker = world.linstor.list.at(-1)?.volumes?.[0];
       Object.assign(breaker ?? {}, { state: { disk_state: 'Diskless' } });
@@ -384,7 +384,7 @@ describe('a node whose data disk outlives its VM', () => {
         status: { state: 'detached', robustness: 'unknown' },
       });
       replica('w2', { failedAt: NOW });
-      await expectStepError(leaveBy('turn'), /are outdated, and Longhorn would use them while w1 is away/);
+      await expectStepError(leaveBy('turn'), /while w1 is away, because Longhorn would use its outdated replicas/);
       world.kubernetes.remove(`${LONGHORN}/replicas/pvc-1-r-w2`);
       await leaveBy('turn');
     });
@@ -406,8 +406,8 @@ describe('a node whose data disk outlives its VM', () => {
       };
       await expectStepError(
         leaveBy('drain'),
-        /pvc-1.*its only replica is on w1, and a pod on w2 uses it/,
-        /stop its workload/,
+        /A pod on w2 would lose access .*pvc-1, because its only replica is on w1/,
+        /Stop its workload/,
       );
       assert.doesNotMatch(world.log, /attempt 2 of/);
     });

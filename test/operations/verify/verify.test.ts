@@ -347,7 +347,7 @@ describe('verification', () => {
     writeFileSync(join(world.snapshots, 'etcd-other-c1-9.db'), 'of another cluster');
     assert.equal(await look('etcd snapshots'), `pass: ${latest}, 5 min old, with a valid checksum`);
     truncateSync(latest, 4096);
-    assert.match(await look('etcd snapshots'), /^fail: .*c1-2\.db: expected a complete etcd snapshot/);
+    assert.match(await look('etcd snapshots'), /^fail: .*c1-2\.db: The file is not a complete etcd snapshot/);
   });
 
   it('etcd snapshots: passes if only a backup has one', async () => {

@@ -72,7 +72,7 @@ describe('a host reboot and a power cut on real Talos', function () {
   it('drains and resumes a host with a control plane and a worker, and loses no request', async () => {
     const { replaced, requests } = await lab.watching(async () => {
       const drained = await lab.proxOps('host', 'drain', host, '--yes');
-      assert.match(drained, /default\/photos.*\n.*\n.*waits until the host is back/);
+      assert.match(drained, /Deployment default\/photos will be down until \S+ is back/);
       assert.doesNotMatch(drained, /cut its power/);
       const others = NODES.filter((node) => !onHost.includes(node));
       assert.deepEqual(await running(), others);

@@ -1,4 +1,4 @@
-import { awaitHealthy } from '../../checks/runner.js';
+import { awaitHealthy, healthText } from '../../checks/runner.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import type { Clock, NodeTarget } from '../../runtime/contract.js';
@@ -134,7 +134,7 @@ export class ClusterPower implements Method {
     const health = await awaitHealthy(context, { signal: ctx.signal, report });
     if (health.ok) return report(health.summary);
     throw new PreconditionFailed({
-      message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout): ${ended(health.summary)}`,
+      message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`,
       remedy: `fix the problem, then check with ${proxOps('health')}`,
     });
   }

@@ -4,7 +4,7 @@ import { probeDuringJoin } from '../../checks/networkProbes.js';
 import { ownChecks } from '../../checks/own/ownChecks.js';
 import { ownChecksAfter } from '../../checks/own/steps.js';
 import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
-import { CHECKS, runChecks } from '../../checks/runner.js';
+import { CHECKS, runChecks, healthText } from '../../checks/runner.js';
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
 import type { Pod } from '../../clients/kubernetesObjects.js';
@@ -12,7 +12,6 @@ import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract.js';
 import type { Step } from '../../step/step.js';
-import { ended } from '../../runtime/words.js';
 
 /**
  * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
@@ -44,7 +43,7 @@ export class ClusterChecks {
       return [{ check: { ...check, excusable: true as const }, result }];
     });
     if (!health.ok)
-      step.report(`these checks failed before the change already, so they are ignored: ${health.summary}`);
+      step.report(`The health checks will ignore what already fails before this change. ${healthText(health)}`);
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
     return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage);
@@ -55,7 +54,7 @@ export class ClusterChecks {
     const { checks, baseline } = this;
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
     const health = await awaitLastingHealth(contextOf(step, this.pullsImage), options);
-    if (!health.ok) throw new Error(`The cluster is not healthy: ${ended(health.summary)}`);
+    if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}`);
     step.report(health.summary);
     if (this.hasOwnChecks) await ownChecksAfter(step);
   }

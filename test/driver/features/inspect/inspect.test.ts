@@ -125,7 +125,10 @@ describe('prox-ops inspect', () => {
   it('is not ready if etcd could not be checked', async () => {
     for (const name of NODES) world.machine(name).reachable = false;
     assert.deepEqual(await verdicts(), [false, false]);
-    assert.match(await text(), /\? etcd and the API servers: no control plane answered.*In place: not known/);
+    assert.match(
+      await text(),
+      /\? etcd and the API servers: No control plane lists the members of etcd.*In place: not known/,
+    );
   });
 
   it('does not blame an API server for a kubeconfig that was made for a proxy', async () => {

@@ -119,7 +119,7 @@ describe('new settings in an update of all nodes', () => {
   it('are not blocked by what failed before', async () => {
     world.ready('w3', false);
     assert.deepEqual(await update(['w1', 'w2'], KUBELET), []);
-    assert.match(world.log, /failed before the change already, so they are ignored: .*w3 is not Ready/);
+    assert.match(world.log, /will ignore what already fails before this change\. .*w3 is not Ready/);
   });
 
   it('reach no API server while it has the VIP, and only one if that does not return', async () => {

@@ -5,7 +5,7 @@ import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { NoDisk } from '../../config/images';
 import { describeMachine, describesSecureBoot, readDescription, replacementOrder } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
@@ -13,6 +13,7 @@ import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type Change } f
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
 import { preview } from '../engine/engine';
 import { Blocked, type CommandError } from '../run/exit';
+import { groupedBy } from '../run/format';
 import { isKnown } from './planDigest';
 import { refuseRenamedNodes } from './renamedNodes';
 import { propertyOf, vmChangeOf } from './vmChange';
@@ -141,9 +142,13 @@ export async function planRoll(
 }
 
 export function policyRefusal(stack: string, findings: PolicyMessage[]): CommandError {
-  const lines = findings
-    .filter(({ level }) => level === 'mandatory')
-    .map(({ policy, message }) => `  ${policy}: ${message}`);
+  const violations = findings.filter(({ level }) => level === 'mandatory');
+  // One setting can violate a policy on every node.
+  const causeOf = ({ node, message }: PolicyMessage): string => message.replace(`${node}: `, '');
+  const lines = [...groupedBy(violations, (one) => `${one.policy} ${causeOf(one)}`).values()].flatMap((same) => {
+    const nodes = named([...new Set(same.flatMap(({ node }) => node ?? []))]);
+    return same.slice(0, 1).map((one) => `  ${one.policy}: ${one.message.replace(`${one.node}: `, `${nodes}: `)}`);
+  });
   const text = `Nothing was changed, because of ${counted(lines.length, 'policy violation')}:\n${lines.join('\n')}`;
   return new Blocked(`${text}\nTo see all results of the policies: npx prox-ops check --stack ${stack}`);
 }

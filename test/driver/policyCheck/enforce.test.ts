@@ -9,6 +9,7 @@ import { NODE_READY_TYPE } from '../../../driver/engine/state';
 import type { PlannedNode } from '../../../driver/plan/plan';
 import { enforceChangePolicies } from '../../../driver/policyCheck/enforce';
 import type { RunEvent } from '../../../driver/run/events';
+import { policyRefusal } from '../../../driver/plan/plan';
 
 const W1 = { name: 'w1', action: 'replace' } as PlannedNode;
 const [before, after] = [{ release: { kubernetes: 'v1.34.2' } }, { release: { kubernetes: 'v1.34.1' } }];
@@ -71,5 +72,25 @@ describe('the change policies in a command that changes the cluster', () => {
     configure({ 'no-downgrade': 'mandatory' });
     assert.deepEqual(await enforce(DOWNGRADE, [{ ...W1, action: 'roll back' }]), []);
     assert.deepEqual(await enforce(DOWNGRADE, []), []);
+  });
+});
+
+describe('the refusal by policies', () => {
+  it('names a cause once, with all nodes that have it', () => {
+    const violation = (node: string, cause: string) =>
+      ({
+        policy: 'p',
+        description: '',
+        level: 'mandatory',
+        message: `${node}: ${cause}`,
+        urn: undefined,
+        node,
+      }) as const;
+    const { message } = policyRefusal('home', [
+      violation('w1', 'Off.'),
+      violation('w2', 'Off.'),
+      violation('w2', 'Big.'),
+    ]);
+    assert.match(message, /2 policy violations:\n {2}p: w1 and w2: Off\.\n {2}p: w2: Big\.\n/);
   });
 });

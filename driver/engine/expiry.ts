@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { warn } from '../../tools/print';
 import { kubeconfigClient, talosClient } from './stateEntries';
 
 /** In milliseconds. Longer than the month before the expiry in which the Talos provider plans a renewal. */
@@ -31,5 +32,5 @@ export function warnOfExpiry(outputs: Record<string, unknown>): void {
   if (!end) return;
   warned = true;
   const when = `${end < new Date() ? 'expired' : 'expire'} on ${end.toISOString().slice(0, 10)}`;
-  process.stderr.write(`The client certificates of this stack ${when}. To renew them: ${proxOps('secrets rotate')}\n`);
+  warn(`The client certificates of this stack ${when}. To renew them: ${proxOps('secrets rotate')}`);
 }

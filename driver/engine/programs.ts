@@ -14,6 +14,7 @@ import { PulumiCommand, type PulumiCommandOptions } from '@pulumi/pulumi/automat
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
 import { pinnedTool } from '../../tools/pins';
+import { warn } from '../../tools/print';
 import { CommandError, messageOf } from '../run/exit';
 import { runPulumi } from './pulumiCli';
 import { provideTalosctl } from './talosctl';
@@ -33,7 +34,7 @@ export async function enginePrograms(pulumi?: PulumiInstaller): Promise<PulumiCo
  * The Pulumi CLI: from PATH unless it is older than the SDK, else the pinned one from ~/.pulumi/versions, where
  * Pulumi's installer puts it. @throws CommandError with what to install by hand.
  */
-export async function pulumiCli(pulumi: PulumiInstaller = PulumiCommand, report = toStderr): Promise<PulumiCommand> {
+export async function pulumiCli(pulumi: PulumiInstaller = PulumiCommand, report = warn): Promise<PulumiCommand> {
   const onPath = await pulumi.get({ version: new SemVer(sdkVersion) }).catch(() => undefined);
   if (onPath) return onPath;
   const options = { version: new SemVer(pinnedTool('pulumi')) };
@@ -63,7 +64,7 @@ async function installed(
 }
 
 /** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */
-export async function installPlugins(project: string, install = runPulumi, report = toStderr): Promise<void> {
+export async function installPlugins(project: string, install = runPulumi, report = warn): Promise<void> {
   for (const sdk of [...PROVIDERS, KUBERNETES_PROVIDER]) {
     const plugin = neededPlugin(project, sdk);
     if (findPlugin(plugin, process.env) !== undefined) continue;
@@ -84,10 +85,6 @@ function neededPlugin(project: string, sdk: string): Plugin {
   } catch (error) {
     throw error instanceof ToolsError ? new CommandError(error.message) : error;
   }
-}
-
-function toStderr(message: string): void {
-  process.stderr.write(`${message}\n`);
 }
 
 /** For a failed script, the SDK's message starts with an exit code, and has the script's output further down. */

@@ -53,8 +53,10 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   const close = () => {
     if (timer === undefined) return;
     stop();
-    draw();
-    screen.leave();
+    // Redrawing would cut a command that is wider than the terminal.
+    screen.clear();
+    const last = picture.text({ columns: out.columns, rows: out.rows, isLast: true });
+    if (last !== '') out.write(`${last}\n`);
   };
   const aside: View['aside'] = async (act) => {
     stop();

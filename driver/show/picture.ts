@@ -5,7 +5,7 @@ import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
 import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
 import { endText } from './text';
-import { wrapped } from './table';
+import { wrapped } from '../../tools/print';
 import { preflightLine } from './findings';
 
 /** Milliseconds between two updates. */
@@ -23,6 +23,8 @@ const STEP = /^(turn|drain|evacuation|etcd|gate): /;
 export interface Screen {
   columns: number;
   rows: number;
+  /** The picture is not redrawn, so its notes may be wider than the screen. */
+  isLast?: boolean;
 }
 
 /** The text of the live view, separate from the terminal so that it can be tested. */
@@ -106,8 +108,10 @@ export class Picture {
     const shown = Math.max(0, Math.min(notes.length, height - above.length - 3));
     const flux = this.fluxLines(height - above.length - shown - NODE_LINES);
     const body = bodyLines(rows, screen.columns, height - above.length - shown - flux.length, now);
-    const lines = [...above, ...body, ...flux, ...(shown === 0 ? [] : notes.slice(-shown))];
-    return lines.map((line) => cut(line, screen.columns)).join('\n');
+    const fitted = (line: string): string => cut(line, screen.columns);
+    const below = shown === 0 ? [] : notes.slice(-shown);
+    const staysWhole = this.ended && screen.isLast === true;
+    return [...[...above, ...body, ...flux].map(fitted), ...(staysWhole ? below : below.map(fitted))].join('\n');
   }
 
   private head(rows: Row[], now: number): string[] {

@@ -42,5 +42,3 @@ function paragraph(head: string[], row: string[], width: number): string {
     )
     .join('\n');
 }
-
-export { wrapped };

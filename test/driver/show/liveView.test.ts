@@ -10,7 +10,7 @@ import { liveView } from '../../../driver/show/live';
 import { nodesOf, OPENED, started } from '../../support/events';
 
 /** Runs a view on a terminal of this size. @returns its output. */
-function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = []): string {
+function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = [], message?: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'prox-ops-live-'));
   try {
     const log = new RunLog(directory, 'run');
@@ -19,6 +19,7 @@ function outputFor(size: { columns: number; rows: number }, warnings: Finding[] 
     log.emit(OPENED);
     for (let plans = 0; plans < 2; plans++) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
     log.emit(started(nodesOf(3)));
+    if (message !== undefined) log.emit({ type: 'run.finished', outcome: 'stopped', ms: 1, exitCode: 2, message });
     view.close();
     return stripVTControlCharacters(String(screen.read()));
   } finally {
@@ -27,6 +28,11 @@ function outputFor(size: { columns: number; rows: number }, warnings: Finding[] 
 }
 
 describe('driver/show/live', () => {
+  it('leaves a command that is wider than the terminal in one piece at the end', () => {
+    const command = 'npx prox-ops roll --set rollout.acceptMissing=shop/database --stack home';
+    assert.ok(outputFor({ columns: 40, rows: 30 }, [], `To continue: ${command}`).includes(`\n  ${command}\n`));
+  });
+
   it('cuts lines to the width of the terminal', () => {
     assert.match(outputFor({ columns: 100, rows: 30 }), /· k8s-ctrl-1 {2}v1\.11\.3 -> v1\.12\.4/);
     assert.match(outputFor({ columns: 12, rows: 30 }), /· k8s-ctrl…/);

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
-import { counted } from './problem';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { form, version } from './shapes/scalars';
 import { valueAt } from './reading/values';
 

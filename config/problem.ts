@@ -2,8 +2,6 @@ import { type Mismatch, mismatchText } from '@prox-ops/operations/runtime/errors
 import { counted } from '@prox-ops/operations/runtime/words';
 import { withoutSecret } from './secretShapes';
 
-export { counted };
-
 /** One problem in a stack file, or a warning about a valid one. */
 export class Problem implements Mismatch {
   readonly expected: string;

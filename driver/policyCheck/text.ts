@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
-import { counted } from '../../config/problem';
+import { counted } from '@prox-ops/operations/runtime/words';
 import type { PolicyMessage } from '../engine/policyFindings';
 import { groupedBy } from '../run/format';
 import type { PolicyReport } from './check';

@@ -1,5 +1,4 @@
-import { named } from '@prox-ops/operations/runtime/words';
-import { counted } from '../../config/problem';
+import { named, counted } from '@prox-ops/operations/runtime/words';
 import {
   BOOTSTRAP_TYPE,
   CONFIGURATION_TYPE,

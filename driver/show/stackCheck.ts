@@ -1,5 +1,5 @@
+import { counted } from '@prox-ops/operations/runtime/words';
 import { planCluster, type ClusterPlan } from '../../config/plan';
-import { counted } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
 import { nextWindow } from '../../config/windows';
 import { textTable } from './table';

@@ -1,10 +1,11 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { adviceFor } from '../../../config/advice';
 import { stackFileSchema } from '../../../config/jsonSchema';
 import { patchPaths } from '../../../config/patches/expand';
 import { pinsSchema } from '../../../config/pins';
 import { planCluster } from '../../../config/plan';
-import { counted, Problem } from '../../../config/problem';
+import { Problem } from '../../../config/problem';
 import { nextWindow } from '../../../config/windows';
 import { sayResult } from '../../../tools/print';
 import { proxmoxToken } from '../../engine/access';

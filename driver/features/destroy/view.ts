@@ -1,5 +1,4 @@
-import { named } from '@prox-ops/operations/runtime/words';
-import { counted } from '../../../config/problem';
+import { named, counted } from '@prox-ops/operations/runtime/words';
 import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { Machine } from './machines';
 import type { SourceReport } from './survey';

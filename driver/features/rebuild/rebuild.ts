@@ -7,6 +7,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { LOST_STATE } from '@prox-ops/operations/runtime/runbooks';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { type ClusterPlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, proxmoxToken, talosAccess } from '../../engine/access';
@@ -75,7 +76,7 @@ export async function refuseOldMembers(state: StackState, plan: ClusterPlan, old
   if (running.length === 0) return;
   throw new Blocked(
     `etcd of this cluster still runs on ${running.join(', ')}. Nothing was changed. If the cluster is in use and only its ` +
-      `state was lost: ${LOST_STATE}. If a destroy was interrupted: npx prox-ops destroy`,
+      `state was lost: ${LOST_STATE}. If a destroy was interrupted: ${proxOps('destroy')}`,
   );
 }
 
@@ -98,7 +99,7 @@ export async function rebuild(options: RebuildOptions, session: Session): Promis
     return ok ? ExitCode.ok : ExitCode.outOfService;
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new CommandError('Stopped. To continue, run this again: npx prox-ops rebuild', ExitCode.interrupted);
+    throw new CommandError(`Stopped. To continue, run this again: ${proxOps('rebuild')}`, ExitCode.interrupted);
   }
 }
 
@@ -199,7 +200,7 @@ async function checkIdentity(
   for (const { what, ok, found: text } of [...found, ...restored])
     log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${text}` });
   for (const missing of ['kubeconfig', 'talosconfig'] as const)
-    if (old[missing] === undefined) log.progress(`old ${missing}: not available, not tested`);
+    if (old[missing] === undefined) log.progress(`the old ${missing} is not available, so it was not tested`);
   return [...found, ...restored].every(({ ok }) => ok);
 }
 

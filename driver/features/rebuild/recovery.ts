@@ -7,6 +7,8 @@ import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { type Look, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { talosAccess } from '../../engine/access';
@@ -27,7 +29,7 @@ export interface RecoveryOptions {
   onEvent: (event: EngineEvent) => void;
 }
 
-const RETRY = 'To continue, run the same command again: npx prox-ops rebuild';
+const retry = (): string => `To continue, run the same command again: ${proxOps('rebuild')}`;
 
 /**
  * Builds the machines, restores etcd from a snapshot on the first control plane, adds the bootstrap to the state, and
@@ -55,7 +57,7 @@ async function buildMachines(options: RecoveryOptions, session: Session): Promis
   // This update would delete existing nodes, because it leaves them out.
   if (state.resources().some(({ type }) => type === NODE_READY_TYPE))
     throw new Blocked(
-      'The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: npx prox-ops destroy',
+      `The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: ${proxOps('destroy')}`,
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
   await preview(stack, { run: { ...contextOf(session), planOnly: true }, policyPacks, signal });
@@ -79,7 +81,7 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     throw new CommandError(
-      `${error.message} No empty etcd was bootstrapped. ${error.next === undefined ? RETRY : `Next: ${error.next}`}`,
+      `${error.message} No empty etcd was bootstrapped. ${error.next === undefined ? retry() : `Next: ${error.next}`}`,
       ExitCode.outOfService,
     );
   }
@@ -120,7 +122,7 @@ async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal
 function failWithRetry(error: unknown): never {
   if (!(error instanceof WaitTimeout)) throw error;
   throw new CommandError(
-    `Kubernetes does not start on the restored etcd: ${error.message}. ${RETRY}`,
+    `Kubernetes does not start on the restored etcd: ${ended(error.message)} ${retry()}`,
     ExitCode.outOfService,
   );
 }

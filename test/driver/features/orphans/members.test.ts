@@ -157,7 +157,10 @@ describe('orphans: an etcd member that is not in the stack file', () => {
     ]);
     const [found] = judge({ etcd: etcd(three, ['a']) });
     assert.equal(found?.verdict, 'stale');
-    assert.match(found?.evidence ?? '', /expected at least 2 healthy etcd voters without this node; found 1 of 2/);
+    assert.match(
+      found?.evidence ?? '',
+      /without this node\. It needs 2 healthy voters among the others, and has 1 of 2/,
+    );
     assert.match(found?.remedy ?? '', /talosctl --nodes a etcd remove-member c$/);
   });
 });

@@ -65,7 +65,7 @@ describe('a snapshot for a rebuild', () => {
   it('is refused if its Kubernetes version is newer, too old or unknown', async () => {
     for (const minors of [1, -2]) {
       writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(minors) } }));
-      await refused(new RegExp(`found ${kubelet(minors).replaceAll('.', '\\.')}`), /prox-ops release/);
+      await refused(new RegExp(`this one has ${kubelet(minors).replaceAll('.', '\\.')}`), /prox-ops release/);
     }
     writeFileSync(file, snapshotOf({ authority, kubelets: {} }));
     await refused(/this one has no node with a version/);
@@ -103,6 +103,6 @@ describe('a snapshot for a rebuild', () => {
   it('is refused if it is incomplete or missing', async () => {
     await refused(/no such file/);
     writeFileSync(file, snapshotOf({ authority, kubelets: { c1: kubelet(0) } }).subarray(0, 9000));
-    await refused(/expected a complete etcd snapshot/);
+    await refused(/is not a complete etcd snapshot/);
   });
 });

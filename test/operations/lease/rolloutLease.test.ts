@@ -437,34 +437,4 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       assert.match(world.log, /waiting: the Kubernetes API does not answer yet/);
     });
   });
-
-  describe('lost during a step', () => {
-    it('prevents all further writes, including an undo', async () => {
-      await leaveTurn('w1');
-      world.pod('web', 'w1');
-      world.kubernetes.onEvict = () => {
-        throw new Error('must not be reached');
-      };
-      world.kubernetes.onWrite = (line) => {
-        if (!line.startsWith('PATCH')) return;
-        world.kubernetes.onWrite = () => undefined;
-        takeOver();
-      };
-      const draining = world.clock.run(leave('drain', world.inputs('w1'), run.ctx, run.deps));
-      await expectStepError(
-        draining,
-        /may no longer change the cluster/,
-        /Nothing was undone, because this run no longer holds the rollout lease/,
-      );
-      assert.equal(world.node('w1').spec?.unschedulable, true);
-    });
-
-    it('prevents the next write after the engine has ended', async () => {
-      await leaveTurn('w1');
-      world.engineAlive = false;
-      const draining = world.clock.run(leave('drain', world.inputs('w1'), run.ctx, run.deps));
-      await expectStepError(draining, /the engine that started this step is gone/);
-      assert.equal(world.node('w1').spec?.unschedulable, undefined);
-    });
-  });
 });

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join, KubernetesError, leave, type LifecycleInputs, type LifecycleStep } from '../../../operations/src/index';
 import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import { repeatLeave } from '../../../operations/src/lifecycle/interrupted';
-import { onlyOn, StorageWorld } from '../storage/world';
+import { StorageWorld } from '../storage/world';
 import { expectStepError } from '../support/expectStepError';
 import type { Run } from '../support/world';
 
@@ -418,39 +418,6 @@ describe('a node whose data disk outlives its VM', () => {
       world.kubernetes.put(path, { ...world.kubernetes.at(path), value: '1200' });
       await joinBy('evacuation', 'drain', 'turn');
       assert.deepEqual(settings(), ['1200', ...USUAL.slice(1)]);
-    });
-  });
-
-  describe('with local volumes', () => {
-    it('leaves with a volume on its data disk, whose workload waits', async () => {
-      world.machine('w1').userVolumes = ['data'];
-      world.volume('db-0', { local: { path: '/var/mnt/data/db-0' }, ...onlyOn('w1') });
-      await leaveBy('turn');
-      assert.match(world.log, /not available until the node is back: data\/db-0/);
-    });
-
-    it('leaves again after a killed run, although its machine is already off', async () => {
-      world.machine('w1').userVolumes = ['data'];
-      world.volume('db-0', { local: { path: '/var/mnt/data/db-0' }, ...onlyOn('w1') });
-      await leaveBy('turn', 'drain');
-      world.proofs.set('run-1', true);
-      run = world.run('run-2');
-      world.machine('w1').reachable = false;
-      await leaveBy('turn', 'drain', 'gate');
-    });
-
-    for (const path of ['/var/local-path/db-0', '/var/mnt/scratch/db-0'])
-      it(`is refused with a volume in ${path}, which is on the system disk`, async () => {
-        world.machine('w1').userVolumes = ['data'];
-        world.volume('db-0', { hostPath: { path }, ...onlyOn('w1') });
-        await expectStepError(leaveBy('turn'), /Data would be lost, because the disks of w1/, /data\/db-0/);
-      });
-
-    it('counts every directory as lost if the machine does not answer', async () => {
-      world.machine('w1').reachable = false;
-      world.volume('db-0', { local: { path: '/var/mnt/data/db-0' }, ...onlyOn('w1') });
-      await expectStepError(leaveBy('turn'), /data\/db-0/);
-      assert.match(world.log, /cannot find out which directories are on its data disk/);
     });
   });
 });

@@ -147,7 +147,7 @@ function lossLines({ lost }: Outlook): string[] {
         reason,
       ),
     );
-    return [...lines, `  ${adviceOf({ remedy })}`];
+    return [...lines, adviceOf({ remedy })];
   });
 }
 

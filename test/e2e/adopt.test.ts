@@ -248,7 +248,7 @@ describe('adopting and rolling a cluster that was made without prox-ops', functi
       lab.engine.lab.parts.proxmox.hardware(202)?.disks.filter(({ slot }) => slot !== 'scsi0') ?? [];
 
     it('names what the stack file cannot describe, and does not roll', async () => {
-      assert.match(await adoptAndUpdate(), /✗ storage rng0/);
+      assert.match(await adoptAndUpdate(), /✗ storage would lose rng0 /);
       assert.equal(stack().cluster.ipv6?.subnet, 'fd00:1::/64');
       await lab.proxOps(0, 'release', 'v1.13.0');
       assert.match(await lab.proxOps(2, 'roll', '--yes'), /1 blocker[^]*acceptMissing=storage:rng0/);

@@ -62,7 +62,7 @@ describe('a rollout on the real engine', () => {
       const before = generations(engine);
       const driver = engine.beginInGroup('roll', '--yes', '--nodes', 'k8s-work-1');
       const finished = engine.finished(driver);
-      await waitForOutput(driver, /k8s-work-1.*drain/);
+      await waitForOutput(driver, /k8s-work-1: drain/);
       driver.stdout?.destroy();
       driver.stderr?.destroy();
       signalGroup(driver, 'SIGHUP');
@@ -98,7 +98,7 @@ describe('a rollout on the real engine', () => {
       powerCut(job);
       await ended;
       // The summary of a killed job shows its progress.
-      assert.match(readFileSync(summary('roll.md'), 'utf8'), /^### roll: lab\n\n.*0 of 1 nodes/);
+      assert.match(readFileSync(summary('roll.md'), 'utf8'), /^### roll: lab\n\n.*0 of 1 node,/);
 
       const last = { GITHUB_STEP_SUMMARY: summary('stopped.md') };
       const stopped = await engine.proxOpsWith(last, 'ci', 'stopped');
@@ -119,7 +119,7 @@ describe('a rollout on the real engine', () => {
       const again = await engine.proxOpsWith(asked, 'ci', 'roll');
       assert.equal(again.code, 0, again.output);
       assert.equal(talosVersions(engine)['k8s-work-2'], 'v1.12.5');
-      assert.match(readFileSync(summary('again.md'), 'utf8'), /\*\*done, exit code 0\*\*, 1 of 1 nodes/);
+      assert.match(readFileSync(summary('again.md'), 'utf8'), /\*\*done, exit code 0\*\*, 1 of 1 node,/);
       await assertInvariants(engine);
     });
 

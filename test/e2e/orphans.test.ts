@@ -269,7 +269,7 @@ describe('orphans are found, and deleted only after confirmation', () => {
     assert.equal(code, 4, output);
     assert.match(
       output,
-      /snippet local:snippets\/prox-ops-k8s-work-1\.yaml: not deleted: it no longer exists, or has an owner now/,
+      /The snippet local:snippets\/prox-ops-k8s-work-1\.yaml was not deleted: it no longer exists, or has an owner now/,
     );
     assert.ok((await everything()).includes(`odin ${snippet}`));
     assert.deepEqual(named(await listed(), 'orphan'), []);

@@ -44,7 +44,8 @@ describe('roll --parallel', () => {
   async function namesBoth(pair: string[]): Promise<void> {
     for (const command of ['status', 'unlock']) {
       const { stdout } = await cluster.engine.proxOps(command);
-      for (const name of pair) assert.match(stdout, new RegExp(`node ${name} is out of service`), command);
+      const [, ...names] = /has not finished (\S+) and (\S+), which may be out of service/.exec(stdout) ?? [];
+      assert.deepEqual(names.sort(), pair.toSorted(), `${command}: ${stdout}`);
     }
   }
 

@@ -122,7 +122,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const unconfirmed = await engine.proxOps('up');
     assert.notEqual(unconfirmed.code, 0);
     // Other VMs may have been cloned at the same time.
-    assert.match(unconfirmed.output, /Remove .*VM 8004 \(k8s-work-1\).*Pass --yes/);
+    assert.match(unconfirmed.output, /Delete .*VM 8004 \(k8s-work-1\).*Pass --yes/);
     assert.ok(site.vms.find(8004));
     engine.lab.faults.set('config-fails', 'k8s-work-1');
     const up = await engine.proxOps('up', '--yes');

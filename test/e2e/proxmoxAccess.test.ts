@@ -92,7 +92,7 @@ describe('Proxmox privileges and memberships', () => {
     assert.match(bare.output, /deleting the VM of \S+ could destroy other disks/);
     const refused = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-2');
     assert.equal(refused.code, 2, refused.output);
-    assert.match(refused.output, /expected Sys\.Console;[^]*expected Pool\.Allocate;/);
+    assert.match(refused.output, /lacks Sys\.Console on the path [^]*lacks Pool\.Allocate on the path /);
 
     const role = site.access.roles.get('ProxOps') ?? [];
     site.access.roles.set('ProxOps', [...role, 'Sys.Console', 'Pool.Allocate']);

@@ -144,7 +144,7 @@ describe('a cluster of six nodes', () => {
       const left = /orphan +│ (\S+:\S*vm-8006-disk-0)/;
       // Another Proxmox cluster may use a shared storage.
       const orphans = (...more: string[]) => engine.proxOps('orphans', '--exclusive', 'vms-ceph', ...more);
-      assert.match((await engine.proxOps('orphans')).output, /vm-8006-disk-0: not deleted.*--exclusive vms-ceph/);
+      assert.match((await engine.proxOps('orphans')).output, /vm-8006-disk-0 is not deleted\..*--exclusive vms-ceph/);
       const listed = await orphans();
       assert.equal(listed.code, 0, listed.output);
       assert.match(listed.output, left);

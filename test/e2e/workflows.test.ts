@@ -126,7 +126,7 @@ describe('the workflows of `ci init`, in a project that `init` made', function (
   it('are written only after the state has moved into a bucket, as the refusal says', async () => {
     await assert.rejects(shell('npx prox-ops ci init'), {
       code: 2,
-      stderr: /found file:.*docs\/state\.md#move-the-state-into-a-bucket/,
+      stderr: /its backend is file:.*docs\/state\.md#move-the-state-into-a-bucket/,
     });
     const keys = { AWS_ACCESS_KEY_ID: KEYS.accessKeyId, AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey };
     const trust = { AWS_CA_BUNDLE: authority, NODE_EXTRA_CA_CERTS: authority };

@@ -54,7 +54,7 @@ describe('what users of format 1 have', () => {
   it('is listed also if another event log is damaged', () => {
     const { stdout, stderr } = report('', '--list', '--json');
     assert.equal(JSON.parse(stdout).length, 1);
-    assert.match(stderr, /skipped run a: line 1/);
+    assert.match(stderr, /One run is left out of the list: run a: line 1/);
   });
 
   it('includes scripts that read lease.open and lease.mates', () => {

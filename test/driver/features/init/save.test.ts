@@ -59,7 +59,10 @@ describe('what prox-ops init saves', () => {
     writeFileSync(project.stackFile, 'mine\n');
     assert.throws(() => saveStack(project, 'config: {}\n', TOKEN), /EEXIST/);
     const again = initCommand({ cwd: directory, stack: 'home', cni: 'flannel', gitops: 'flux' });
-    await assert.rejects(again, /Pulumi\.home\.yaml already exists\. Nothing was changed\. .*prox-ops up --stack home/);
+    await assert.rejects(
+      again,
+      /Pulumi\.home\.yaml already exists\. Nothing was changed\.\n.*prox-ops up --stack home/,
+    );
     assert.equal(readFileSync(project.stackFile, 'utf8'), 'mine\n');
   });
 

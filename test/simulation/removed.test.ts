@@ -19,6 +19,18 @@ describe('a drained node that the stack file no longer has', () => {
     site.assertHealthy();
   });
 
+  it('stays drained if it is a control plane whose removal has taken it out of etcd', async () => {
+    const fault = { kind: 'kill', who: 'both' } as const;
+    const site = await Scenario.start({ nodes: ['c2'] }, { step: 'evacuate c2', request: 1, fault });
+    await site.expect('killed', site.reboot('laptop', 'c2'));
+    site.file.edit(/^( +)c2:/m, '$1c4:');
+    const isMember = ({ urn, type }: Record<'urn' | 'type', string>) =>
+      urn.includes('::c2-') && type.endsWith(':EtcdMembership');
+    site.backend.entries = site.backend.entries.filter((entry) => !isMember(entry));
+    await site.expect(/c2 cannot be restored/, site.abort());
+    assert.equal(site.world.api.at('/api/v1/nodes/c2').spec.unschedulable, true, site.story);
+  });
+
   it('stays drained if the state no longer has the last check before its VM is deleted', async () => {
     const { site, isCordoned } = await drainedAndRemoved((one) => one.roll(), 'delete VM w2');
     await site.expect(/w2 cannot be restored/, site.abort());

@@ -7,6 +7,7 @@ import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/con
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 import { hasImageOf } from '../../../config/images';
 import { readDescription } from '../../../config/plan';
 import type { Slot, StackConfig } from '../../../config/schema';
@@ -118,7 +119,8 @@ export class Leftover implements Method {
 /**
  * The inputs of a node that the stack file no longer has, from the state. An update would delete such a node, so only the
  * driver can restore it. A later removal runs all steps again, see `repeatAllSteps`.
- * @returns undefined for a node of the stack file. @throws CommandError if its VM may be deleted without a further check.
+ * @returns undefined for a node of the stack file.
+ * @throws CommandError if it has left etcd, or if its VM may be deleted without a further check.
  */
 export async function removedNode(stack: Stack, name: string): Promise<StepInputs | undefined> {
   const { nodes } = await stackConfig(stack);
@@ -126,7 +128,11 @@ export async function removedNode(stack: Stack, name: string): Promise<StepInput
   const { state, resources, ready, hasVm, isHalfReplaced } = await readProgress(stack, name);
   if (resources.length === 0)
     throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${name}.`);
-  if (ready && hasVm && !isHalfReplaced) return inputsFromState(stack, state, ready.inputs.node as NodeTarget);
+  const node = ready?.inputs.node as NodeTarget | undefined;
+  // The driver undoes only the drain, and does not return a control plane to etcd.
+  const hasLeftEtcd =
+    node?.role === 'controlplane' && !resources.some(({ type }) => type === lifecycleType(STEP.EtcdMembership));
+  if (node && hasVm && !isHalfReplaced && !hasLeftEtcd) return inputsFromState(stack, state, node);
   throw new CommandError(
     `${name} cannot be restored, because it was removed from the stack file.\n` +
       `To keep the node, add it there again, then run ${proxOps(`abort ${name}`)}\n` +

@@ -13,6 +13,8 @@ interface Row extends Partial<Record<SituationKind, Reaction>> {
   inRun?: true;
   /** It must not wait for the cluster, or does not need it. So only the state is read. */
   fromState?: true;
+  /** Without a cluster, it ends with exit code 2 instead of 1, as in earlier releases. */
+  isAlwaysBlocked?: true;
   /** With other options, it does not depend on the cluster. */
   when?: (options: Record<string, unknown>) => boolean;
 }
@@ -67,16 +69,16 @@ export const REACTIONS: Record<string, Row> = {
   'secrets export': ALWAYS,
   'secrets check': ALWAYS,
   'secrets set': ALWAYS,
-  'secrets rotate': { ...NEEDS_API, ...NODES_OUT },
+  'secrets rotate': { ...NEEDS_API, ...NODES_OUT, isAlwaysBlocked: true },
   'secrets import': ALWAYS,
 
   // An archive needs a snapshot of etcd. Talos takes one without Kubernetes, but not from a machine that is off.
-  backup: NEEDS_API,
+  backup: { ...NEEDS_API, isAlwaysBlocked: true },
   restore: ALWAYS,
   'catch-up': ALWAYS,
   'restore-disk': ALWAYS,
 
-  'host drain': REPORTS,
+  'host drain': { ...REPORTS, isAlwaysBlocked: true },
   'host resume': NEEDS_API,
   // Machines may run although the state has none: it may be lost, or a teardown may have been interrupted.
   shutdown: { inRun: true, fromState: true, 'not built': 'notes', destroyed: 'notes' },

@@ -195,6 +195,14 @@ describe('every command in every situation of the cluster', () => {
     assert.deepEqual(await found.reaction('versions', { offline: true }), ['.']);
   });
 
+  it('keeps the exit codes that scripts know for a stack without a cluster', async () => {
+    const { stack, site } = await ARRANGE['not built']();
+    for (const [command, exitCode] of Object.entries({ health: 1, backup: 2, 'host drain': 2, 'secrets rotate': 2 })) {
+      const checked = checkSituation(stack.asStack(), command, {}, () => undefined);
+      await assert.rejects(site.world.clock.run(checked, HOUR), { exitCode }, command);
+    }
+  });
+
   it('takes no release back while a node is half rolled', async () => {
     assert.equal((await (await ARRANGE['half rolled']()).reaction('release', { undo: true }))[0], 'R');
   });

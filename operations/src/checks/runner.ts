@@ -10,7 +10,7 @@ import { networkCheck } from './network.js';
 import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';
 import { storageCheck } from './storage.js';
-import { counted, ended } from '../runtime/words.js';
+import { counted, ended, named } from '../runtime/words.js';
 
 /** The health checks of a cluster, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -82,8 +82,7 @@ async function runOne(check: Check, ctx: CheckContext, late: Promise<string>): P
     fail(check.describe, found, `The check '${check.id}' could not finish: ${ended(found)}`);
   try {
     const result = await Promise.race([check.run(ctx), late]);
-    if (typeof result === 'string') return failed(result);
-    return result;
+    return typeof result === 'string' ? failed(result) : result;
   } catch (error) {
     if (error instanceof LeaseLost) throw error;
     return failed(messageOf(error));
@@ -103,6 +102,18 @@ function summarise(checks: CheckReport[]): HealthReport {
   const summary = `${passed}/${total} checks passed${wrong.length > 0 ? `; ${wrong.join('; ')}` : skipped}${known}`;
   const message = `${passed} of ${counted(total, 'check')} passed.`;
   return { ok: wrong.length === 0, passed, total, summary, message, checks };
+}
+
+/** A report without failures, as sentences: also what was not checked, and what was ignored. */
+export function passedText({ checks, summary, message = summary }: HealthReport): string {
+  const skipped = checks.flatMap(({ id, result }) => (result.outcome === 'skipped' ? [id] : []));
+  const ignored = checks.flatMap(({ id, result }) =>
+    result.outcome === 'pass' && result.before !== undefined
+      ? [`The check '${id}' ignores what already failed before: ${ended(result.before)}`]
+      : [],
+  );
+  const left = `${counted(skipped.length, 'check was', 'checks were')} skipped: ${named(skipped, Infinity)}.`;
+  return [message, ...(skipped.length > 0 ? [left] : []), ...ignored].join(' ');
 }
 
 /** The result with every failure, as sentences. */

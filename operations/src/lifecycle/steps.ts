@@ -1,7 +1,7 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
-import { CHECKS, type HealthReport, ownFaults, healthText } from '../checks/runner.js';
+import { CHECKS, type HealthReport, ownFaults, healthText, passedText } from '../checks/runner.js';
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
@@ -369,7 +369,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const waiting = { left: () => downloads.left(), onRecovering: afterCtrlC(step) };
   const health = await awaitLastingHealth(context, { ...options, ...waiting });
   if (!health.ok) await unhealthy(step, health);
-  step.report(health.summary);
+  step.report(passedText(health));
   await ownChecksAfter(step);
   await fileSnapshot(step.inputs, step.ctx.clock);
   await releaseWithRecord(step, 'healthy');

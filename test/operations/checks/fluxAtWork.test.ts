@@ -89,7 +89,7 @@ describe('Flux during a rollout', () => {
       await begin();
       assert.equal(world.clock.elapsed(), 0);
       await finish();
-      assert.match(world.log, /already failing before, ignored: .*flux\/photos/);
+      assert.match(world.log, /'flux' ignores what already failed before: .*flux\/photos/);
     });
 
   it('has old failures in objects that fail in turn and are retried at once', async () => {
@@ -100,7 +100,7 @@ describe('Flux during a rollout', () => {
     }
     await begin();
     await finish();
-    assert.match(world.log, /already failing before, ignored: .*flux\/a.*flux\/b/);
+    assert.match(world.log, /'flux' ignores what already failed before: .*flux\/a.*flux\/b/);
   });
 
   it('does not delay the repair of a broken node, and its work is no old failure then', async () => {

@@ -80,7 +80,7 @@ describe('rollout.checks', () => {
     await assert.rejects(home.firstStep(), /did not pass within 3600 s.*Nothing was changed/);
     world.clock.after(1_800_000, () => put(VELERO, { phase: 'Completed' }));
     await home.firstStep();
-    assert.match(world.log, /rollout.checks: 1\/1/);
+    assert.match(world.log, /rollout.checks: 1 of 1 check passed\./);
   });
 
   it('lets a dead node leave, and keeps the lease until they pass afterwards', async () => {

@@ -184,7 +184,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         await joinTurn();
         assert.match(
           world.log,
-          /already failing before, ignored: pods: default\/web-2: .*; flux: Kustomization flux\/apps/,
+          /'pods' ignores what already failed before: default\/web-2: .*'flux' ignores .*: Kustomization flux\/apps/,
         );
         assert.equal(world.lease()?.spec['holderIdentity'], '');
         assert.equal(world.lease()?.metadata.annotations['prox-ops.io/before'], undefined);
@@ -312,10 +312,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       await leaveTurn('w1');
       const found = await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
       assert.deepEqual(found, { checks: '4/4' });
-      assert.match(
-        world.log,
-        /4\/4 checks passed \(skipped longhorn: no Longhorn; flux: no Flux objects; network: disabled \(rollout\.networkProbe\); gpu: no node with a GPU\)/,
-      );
+      assert.match(world.log, /4 of 4 checks passed\. 4 checks were skipped: longhorn, flux, network and gpu\./);
       await leaveTurn('w2');
     });
 

@@ -32,7 +32,7 @@ describe('health checks after a join', () => {
     await leaveTurn();
     await world.clock.pass(10 * MINUTE);
     await joinTurn();
-    assert.match(world.log, /already failing before, ignored: pods: default\/pending: Pending for 1\d min/);
+    assert.match(world.log, /'pods' ignores what already failed before: default\/pending: Pending for 1\d min/);
   });
 
   it('blame the node for a crashing DaemonSet pod on it', async () => {

@@ -1,7 +1,7 @@
 import { isBroken } from '../../cluster/nodes.js';
 import { timeoutOf } from '../../runtime/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
-import { runChecks } from '../runner.js';
+import { runChecks, passedText } from '../runner.js';
 import { listed, PreconditionFailed, mismatchText } from '../../runtime/errors.js';
 import type { Look } from '../../runtime/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
@@ -55,7 +55,7 @@ async function waitForOwnChecks(step: Step): Promise<void> {
       const message = `Your check rollout.${id} (${describe}) did not pass within ${timeouts[index]} s. ${mismatchText(result)}`;
       throw new PreconditionFailed({ message, expected, found: result.found, remedy: { fix: FIX_OWN_CHECK } });
     });
-    return left.length === 0 ? { done: report.summary } : { waiting: listed(left) };
+    return left.length === 0 ? { done: passedText(report) } : { waiting: listed(left) };
   };
   step.report(`rollout.checks: ${await waitFor(step, { timeout: Infinity, every: POLL, look })}`);
 }

@@ -1,4 +1,4 @@
-import { awaitHealthy, healthText } from '../../checks/runner.js';
+import { awaitHealthy, healthText, passedText } from '../../checks/runner.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import type { Clock, NodeTarget } from '../../runtime/contract.js';
@@ -132,7 +132,7 @@ export class ClusterPower implements Method {
     const { report } = this.options;
     const context = { session, settings, access: inputs.access, clock: ctx.clock };
     const health = await awaitHealthy(context, { signal: ctx.signal, report });
-    if (health.ok) return report(health.summary);
+    if (health.ok) return report(passedText(health));
     throw new PreconditionFailed({
       message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`,
       remedy: `fix the problem, then check with ${proxOps('health')}`,

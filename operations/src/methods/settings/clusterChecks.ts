@@ -4,7 +4,7 @@ import { probeDuringJoin } from '../../checks/networkProbes.js';
 import { ownChecks } from '../../checks/own/ownChecks.js';
 import { ownChecksAfter } from '../../checks/own/steps.js';
 import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
-import { CHECKS, runChecks, healthText } from '../../checks/runner.js';
+import { CHECKS, runChecks, healthText, passedText } from '../../checks/runner.js';
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
 import type { Pod } from '../../clients/kubernetesObjects.js';
@@ -55,7 +55,7 @@ export class ClusterChecks {
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
     const health = await awaitLastingHealth(contextOf(step, this.pullsImage), options);
     if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}`);
-    step.report(health.summary);
+    step.report(passedText(health));
     if (this.hasOwnChecks) await ownChecksAfter(step);
   }
 }

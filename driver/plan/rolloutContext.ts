@@ -98,7 +98,6 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
     return (ends ? warning : blocker)({
       object: "the stack's lock",
       expected: 'no other run',
-
       found: `held by ${describeLock(lock)}${ends ? `, ${state}` : ''}`,
       message: `${ends ? 'A run that was killed has left its lock on the state' : 'Another run has locked the state'}: ${describeLock(lock)}.`,
       remedy: ends

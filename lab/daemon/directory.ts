@@ -81,7 +81,7 @@ export class LabDirectory {
     const foreign = existsSync(this.path) && readdirSync(this.path).length > 0 && !existsSync(this.marker);
     if (foreign)
       throw new LabError(
-        `The lab cannot use ${this.path}, because it has files that no lab wrote. ` + 'Choose another name with --name',
+        `The lab cannot use ${this.path}, because it has files that no lab wrote. Choose another name with --name`,
       );
     mkdirSync(this.path, { recursive: true, mode: OWNER_ONLY_FOLDER });
     chmodSync(this.path, OWNER_ONLY_FOLDER);

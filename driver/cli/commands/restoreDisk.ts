@@ -89,7 +89,7 @@ async function disksOf(
 
 function refuse(error: unknown): never {
   if (error instanceof PreconditionFailed)
-    throw new Blocked([ended(error.message), error.next && `Next: ${error.next}`].filter(Boolean).join(' '));
+    throw new Blocked([ended(error.reason), error.next && `Next: ${error.next}`].filter(Boolean).join(' '));
   if (!(error instanceof Error) || error instanceof TypeError) throw error;
   throw new CommandError(`${ended(error.message)} No data was deleted. Fix this, and run the same command again.`);
 }

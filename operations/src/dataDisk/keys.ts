@@ -28,7 +28,6 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
 
 function troubleWith(
   { keys, lockedToState, unwritten }: NonNullable<TalosVolume['encryption']>,
-
   hasNewUuid: boolean,
 ): { why: string; fix: string; afterwards?: string } | undefined {
   if (lockedToState)

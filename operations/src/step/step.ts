@@ -173,7 +173,6 @@ export interface Deadline<T> extends WaitOptions<T> {
   failure: string;
   /** The setting that has the timeout. */
   setting?: string;
-
   remedy?: () => Remedy;
 }
 

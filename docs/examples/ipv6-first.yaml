@@ -86,7 +86,6 @@ config:
       address: 192.0.2.11
       ipv6: '2001:db8:101::11'
       bios: ovmf
-      startup: { downDelay: 600 }
       patches:
         - machine:
             network:
@@ -103,7 +102,6 @@ config:
       address: 192.0.2.12
       ipv6: '2001:db8:101::12'
       bios: ovmf
-      startup: { downDelay: 600 }
       patches:
         - machine:
             network:
@@ -120,7 +118,6 @@ config:
       address: 192.0.2.13
       ipv6: '2001:db8:101::13'
       bios: ovmf
-      startup: { downDelay: 600 }
       patches:
         - machine:
             network:
@@ -137,7 +134,6 @@ config:
       address: 192.0.2.21
       ipv6: '2001:db8:101::21'
       bios: ovmf
-      startup: { downDelay: 600 }
       variant: gpu
       pci: [igpu]
       trunk: { vlans: [30, 31], mtu: 1500 }
@@ -156,7 +152,6 @@ config:
       address: 192.0.2.22
       ipv6: '2001:db8:101::22'
       bios: ovmf
-      startup: { downDelay: 600 }
       variant: gpu
       pci: [igpu]
       trunk: { vlans: [30, 31], mtu: 1500 }
@@ -175,7 +170,6 @@ config:
       address: 192.0.2.23
       ipv6: '2001:db8:101::23'
       bios: ovmf
-      startup: { downDelay: 600 }
       variant: gpu
       pci: [igpu]
       trunk: { vlans: [30, 31], mtu: 1500 }

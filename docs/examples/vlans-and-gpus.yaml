@@ -75,16 +75,15 @@ config:
     iot: { vlan: 62, subnet: 198.51.100.0/24 }
     dmz: { vlan: 81, subnet: 203.0.113.0/24 }
   prox-ops:nodes:
-    ctrl-1: { role: controlplane, vmId: 8001, host: pve1, address: 192.0.2.1, bios: ovmf, startup: { downDelay: 600 } }
-    ctrl-2: { role: controlplane, vmId: 8002, host: pve2, address: 192.0.2.2, bios: ovmf, startup: { downDelay: 600 } }
-    ctrl-3: { role: controlplane, vmId: 8003, host: pve3, address: 192.0.2.3, bios: ovmf, startup: { downDelay: 600 } }
+    ctrl-1: { role: controlplane, vmId: 8001, host: pve1, address: 192.0.2.1, bios: ovmf }
+    ctrl-2: { role: controlplane, vmId: 8002, host: pve2, address: 192.0.2.2, bios: ovmf }
+    ctrl-3: { role: controlplane, vmId: 8003, host: pve3, address: 192.0.2.3, bios: ovmf }
     work-1:
       role: worker
       vmId: 8004
       host: pve4
       address: 192.0.2.4
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.4/24, dmz: 203.0.113.4/24 }
     work-2:
       role: worker
@@ -92,7 +91,6 @@ config:
       host: pve1
       address: 192.0.2.5
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.5/24, dmz: 203.0.113.5/24 }
     work-3:
       role: worker
@@ -100,7 +98,6 @@ config:
       host: pve3
       address: 192.0.2.6
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.6/24, dmz: 203.0.113.6/24 }
     work-4:
       role: worker
@@ -108,7 +105,6 @@ config:
       host: pve4
       address: 192.0.2.7
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.7/24, dmz: 203.0.113.7/24 }
       variant: gpu
       pci: [pve4-gpu]
@@ -119,7 +115,6 @@ config:
       host: pve2
       address: 192.0.2.8
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.8/24, dmz: 203.0.113.8/24 }
     work-6:
       role: worker
@@ -127,7 +122,6 @@ config:
       host: pve1
       address: 192.0.2.9
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.9/24, dmz: 203.0.113.9/24 }
     work-7:
       role: worker
@@ -135,7 +129,6 @@ config:
       host: pve3
       address: 192.0.2.10
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.10/24, dmz: 203.0.113.10/24 }
     work-8:
       role: worker
@@ -143,7 +136,6 @@ config:
       host: pve4
       address: 192.0.2.11
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.11/24, dmz: 203.0.113.11/24 }
     work-9:
       role: worker
@@ -151,7 +143,6 @@ config:
       host: pve1
       address: 192.0.2.12
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.12/24, dmz: 203.0.113.12/24 }
     work-10:
       role: worker
@@ -159,7 +150,6 @@ config:
       host: pve2
       address: 192.0.2.13
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.13/24, dmz: 203.0.113.13/24 }
       variant: gpu
       pci: [pve2-gpu]
@@ -170,7 +160,6 @@ config:
       host: pve3
       address: 192.0.2.14
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.14/24, dmz: 203.0.113.14/24 }
     work-12:
       role: worker
@@ -178,5 +167,4 @@ config:
       host: pve2
       address: 192.0.2.15
       bios: ovmf
-      startup: { downDelay: 600 }
       networks: { iot: 198.51.100.15/24, dmz: 203.0.113.15/24 }

@@ -119,7 +119,7 @@ describe('LINSTOR through the API server', () => {
     pods = [pod('linstor-1', false)];
     await assert.rejects(
       client().nodes(),
-      (error) => error instanceof LinstorUnreachable && /found: linstor-1/.test(error.message),
+      (error) => error instanceof LinstorUnreachable && /not Ready: linstor-1/.test(error.message),
     );
   });
 

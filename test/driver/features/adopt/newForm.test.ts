@@ -25,6 +25,6 @@ describe('the form of the machine configuration that Talos 1.14 introduces', () 
       problems.map(({ path }) => path),
       ['nodes.work-1.patches.1'],
     );
-    assert.match(problems[0]?.message ?? '', /SysctlConfig, which is new in 1\.14.*manual of Talos 1\.13/);
+    assert.match(problems[0]?.message ?? '', /SysctlConfig yet, which is new in Talos 1\.14.*manual of Talos 1\.13/);
   });
 });

@@ -33,7 +33,10 @@ describe('adopt: writing the result', () => {
       saveAccess(project, 'token');
       return scaffold(directory);
     };
-    await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /State backend/);
+    await assert.rejects(
+      writeAdoption(project, adoption, { overwrite: true, prepare }),
+      /No folder or S3 bucket is set for the state/,
+    );
     const found = readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]);
     assert.deepEqual(Object.fromEntries(found), files);
   });

@@ -52,8 +52,8 @@ describe('the bootstrap resource that is added to the state after a restore of e
   it('is refused for a state without machines', () => {
     assert.throws(
       () => withBootstrap({ version: 3, deployment: { resources: [] } }, first),
-      /ControlPlane in the state/,
+      /the state has no \S+:ControlPlane/,
     );
-    assert.throws(() => withBootstrap(state, { ...first, name: 'c9' }), /c9-config in the state/);
+    assert.throws(() => withBootstrap(state, { ...first, name: 'c9' }), /the state has no \S+::c9-config/);
   });
 });

@@ -28,7 +28,7 @@ describe('the state backend', () => {
   it('is refused with the reason, and without its password, unless it is a folder or S3', () => {
     for (const url of ['file://~', 's3://states']) assert.doesNotThrow(check(url));
     for (const url of ['gs://states', 'azblob://states'])
-      assert.throws(check(url), /cannot take that lock.*move-state/);
+      assert.throws(check(url), /cannot take that lock.*docs\/state\.md#move-the-state-into-a-bucket/);
     assert.throws(check('https://pulumi.example'), /found Pulumi Cloud at/);
     assert.throws(check('postgres://me:p@ss@db/states?password=word'), /found postgres:\/\/db\/states\. /);
   });

@@ -44,7 +44,7 @@ describe('npm run test:slow', () => {
 
   for (const [what, NTFY, end] of [
     ['has failing tests', "echo '  1 passing'; echo '  3 failing'; exit 3", /3 failing\n[^]*\n3 passed, 3 failed\n$/],
-    ['reaches its time limit', 'exit 124', /stopped after 45 minutes[^]*\n2 passed, 1 failed\n$/],
+    ['reaches its time limit', 'exit 124', /stopped after 60 minutes[^]*\n2 passed, 1 failed\n$/],
     ['runs no test', 'exit 0', /\n2 passed, 1 failed\n$/],
   ] as const)
     it(`fails if a suite ${what}, and still runs the others`, () => {

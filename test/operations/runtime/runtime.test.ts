@@ -236,7 +236,7 @@ describe('runtime', () => {
     assert.notEqual(first, other);
     await assert.rejects(
       connect({ ...access, kubeconfig: '', controlPlanes: [] }, clock),
-      /found: the stack has no control planes/,
+      /No control plane gave a kubeconfig: the stack has no control planes/,
     );
   });
 });

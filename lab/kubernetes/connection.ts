@@ -28,6 +28,9 @@ const CONTENT_TYPES: Record<PatchKind, string> = {
 
 const HEADERS = { accept: 'application/json', 'user-agent': 'prox-ops-lab' };
 
+/** Milliseconds that an unused connection stays open. After 90 s the API server closes it, and a request sent then is lost. */
+const IDLE = 30_000;
+
 /** Milliseconds before a broken watch is reopened. */
 const WATCH_PAUSE = 250;
 
@@ -130,7 +133,7 @@ export class Connection {
     const tls: RequestOptions = {};
     await this.kubeConfig.applyToHTTPSOptions(tls);
     const { ca, cert, key } = tls;
-    return { agent: new Agent({ keepAlive: true, ca, cert, key }), server: new URL(cluster.server) };
+    return { agent: new Agent({ keepAlive: true, timeout: IDLE, ca, cert, key }), server: new URL(cluster.server) };
   }
 }
 

@@ -89,7 +89,8 @@ export async function machineReport(
     }
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
-    if (compared.unread !== undefined) report.findings.push(unread(node, compared.unread));
+    // The machine of a node that an earlier run has left out of service may be gone already.
+    if (compared.unread !== undefined && (isReady || !isOut)) report.findings.push(unread(node, compared.unread));
   }
   return secrets.clean(report);
 }

@@ -1,6 +1,7 @@
 import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import type { ClusterAccess } from '../runtime/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
@@ -73,7 +74,7 @@ export function findProblems(
   // Other findings would be about its nodes, with remedies that do not apply.
   if (lease?.host !== undefined) return { findings: leaseFindings(lease, at, gone), replicas: {}, storage: {} };
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
-  const clusterProblems = clusterFindings(snapshot, request, controlPlanes);
+  const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNews(inProgress));
   const interrupted =
     isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
   const findings = [
@@ -91,7 +92,7 @@ export function findProblems(
           prepare,
         ),
       ),
-      ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request)),
+      ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request).filter(isAhead(inProgress, state))),
     ]),
   ];
   return {
@@ -181,6 +182,21 @@ export function asWarning(finding: Finding): Finding {
   const remedy = `${finding.remedy}; the replacement in progress may cause it, and each replacement checks it again`;
   const advice = `${adviceOf(finding)}\nThe node in progress may be the cause, so this does not block yet. It is checked again before the next node.`;
   return { ...finding, severity: 'warning', remedy, advice: advice.trimStart() };
+}
+
+/**
+ * The finding about the lease already says that these nodes are out of service. The pods that fail because of that are
+ * not ignored later, as they would be before a new change.
+ */
+function isNews(inProgress: string[]): (finding: Finding) => boolean {
+  return ({ topic, object, severity }) =>
+    !inProgress.some((node) => object === `node ${node}` || (topic === 'health' && severity === 'warning'));
+}
+
+/** A node in progress that no longer runs is past its drain, and its own steps guard its data. */
+function isAhead(inProgress: string[], { nodes }: KubernetesState): (finding: Finding) => boolean {
+  const isDown = (name: string): boolean => !nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));
+  return ({ node = '', severity }) => severity === 'warning' || !(inProgress.includes(node) && isDown(node));
 }
 
 /** A node that is already out of service must return, so problems of its drain do not block it. */

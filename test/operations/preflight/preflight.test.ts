@@ -410,6 +410,8 @@ describe('preflight of a rollout', () => {
     const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
     assert.deepEqual(blockers(found), []);
     assert.ok(found.some(({ object, found: text }) => object === 'node w2' && text.includes('last step: drain')));
+    const repeated = found.filter(({ topic, object }) => topic !== 'lock' && object === 'node w2');
+    assert.deepEqual(repeated, []);
   });
 
   it('warns about every node that a stopped run left out of service', async () => {

@@ -21,6 +21,8 @@ export interface StackStatus {
   stale: Staleness;
   /** Nodes whose VM does not run, and what to do. */
   stopped: string[];
+  /** Nodes that the stack file keeps on the slot that is not active. */
+  kept?: string[];
   /** Why LINSTOR could not be asked. */
   linstorTrouble?: string | undefined;
 }
@@ -49,7 +51,8 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
   const known = Object.fromEntries(Object.entries(installed).filter(([name]) => !drained.includes(name)));
   const stale = stalenessOf(nodes, state, known, wantedSchematics(resources));
   const proxmox = new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken);
-  return { nodes, state, installed, stale, stopped: await stoppedVms(nodes, state, proxmox), linstorTrouble };
+  const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
+  return { nodes, state, installed, stale, kept, stopped: await stoppedVms(nodes, state, proxmox), linstorTrouble };
 }
 
 /** Leaves out nodes of a rollout in progress, and those that are not in the cluster yet. */

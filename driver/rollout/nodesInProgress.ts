@@ -157,7 +157,11 @@ async function recover(
 ): Promise<{ ending: Ending; problems: string[]; changed: string[] }> {
   const problems: string[] = [];
   const changed: string[] = [];
+  const began = Date.now();
   const ended = (name: string, ending: Ending, message = ''): void => {
+    // After a resume, the node's change follows and ends it.
+    if (cause === 'abort' && ending !== 'changed')
+      log.emit({ type: 'node.finished', node: name, outcome: ending, ms: Date.now() - began });
     if (ending === 'unfinished') problems.push(stillOut(name, message));
     if (ending === 'changed') changed.push(name);
   };

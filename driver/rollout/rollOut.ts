@@ -16,6 +16,7 @@ import type { Deadline } from './deadline';
 import { pullKubernetesImages } from './kubernetesImages';
 import { isLeaseHeldByAnotherRun, tryReadLease } from './lease';
 import { namesInProgress, resume } from './nodesInProgress';
+import { afterRollback } from './rollback';
 import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from './outcome';
 import { isDrained } from './ownNode';
 import { checkUnknownNodes } from './policyChecks';
@@ -115,6 +116,7 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
       return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${proxOps('roll')}`);
     if (exitCode === ExitCode.outOfService)
       return stopped(exitCode, `The change of ${names} is not finished. Fix the cause, then run ${proxOps('roll')}`);
+    if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     left = left.filter((node) => !batch.includes(node));
   }

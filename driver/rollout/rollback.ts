@@ -2,6 +2,7 @@ import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import { hasImageOf, noNewVm, whyNoDisk } from '../../config/images';
 import { planCluster } from '../../config/plan';
 import type { Slot, StackConfig } from '../../config/schema';
@@ -97,13 +98,35 @@ export async function rollBack(
   if (ending === 'changed') {
     if (!needsEntry && slot !== undefined) await setSlot(slot);
   } else if (ending === 'unfinished') {
-    const next = needsEntry ? 'finishes the rollback' : `tries ${from} again`;
+    const next = needsEntry ? 'To finish the rollback' : `To try ${from} again`;
     log.progress(
-      `the rollback to ${to} failed as well. No other node was changed, and the rollout lease is still held for ${name}.\n` +
-        `To find the cause, run ${proxOps('status')}\nFix it, then run ${proxOps(`roll --nodes ${name}`)}\nThat command ${next}.`,
+      `the rollback to ${to} failed as well. No other node was changed, and none will be until ${name} is back.\n` +
+        `${next}, fix the cause and run ${proxOps(`roll --nodes ${name}`)}`,
       name,
     );
   } else if (needsEntry) await setSlot(before);
   if (ending === 'restored') log.progress(`the node was not rolled back: it is healthy, and stays on ${from}`, name);
   return ending;
+}
+
+/** The last words of a run that has rolled back a node of this batch. */
+export async function afterRollback({ stack, log }: ReplacementOptions, batch: PlannedNode[]): Promise<string> {
+  const isRolledBack = (name: string): boolean =>
+    batch.length === 1 || log.events.some((event) => event.type === 'rollback.started' && event.node === name);
+  const names = batch.map(({ name }) => name).filter(isRolledBack);
+  const { nodes } = await stackConfig(stack);
+  const kept = names.filter((name) => nodes[name]?.release !== undefined);
+  return [
+    `The change of ${named(names)} failed and was rolled back. All nodes are in service, and no further node was changed.`,
+    ...keptLines(kept),
+  ].join('\n');
+}
+
+/** For nodes with a `release` of their own. */
+export function keptLines(names: string[] = []): string[] {
+  if (names.length === 0) return [];
+  const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];
+  return [
+    `The stack file keeps ${named(names)} on the previous release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
+  ];
 }

@@ -13,6 +13,7 @@ import { readableStack } from '../../engine/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import type { Staleness } from '../../plan/staleness';
 import { pauseText, readPause } from '../../rollout/pause';
+import { keptLines } from '../../rollout/rollback';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
@@ -76,7 +77,8 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   const isIdle = !situation && !state.lease?.holder && stopped.length === 0;
   const next = isIdle && Object.keys(stale).length > 0 ? [`To update them: ${proxOps('roll')}`] : [];
   const rollout = situation ? situationText(situation) : leaseText(state);
-  return [table, ...stopped, ...staleLines(stale), ...next, rollout, ...storageLines(status)].join('\n');
+  const kept = isIdle ? keptLines(status.kept) : [];
+  return [table, ...stopped, ...staleLines(stale), ...next, ...kept, rollout, ...storageLines(status)].join('\n');
 }
 
 /** Lists outdated nodes, then what differs, grouped by difference. */

@@ -22,6 +22,13 @@ describe('what status says below its table', () => {
     ]);
   });
 
+  it('says that a node which was rolled back does not follow the active release', () => {
+    assert.deepEqual(lines({ kept: ['w1'] }).slice(0, 2), [
+      'All nodes are up to date.',
+      'The stack file keeps w1 on the previous release. To let it follow the active release: npx prox-ops rollback w1 --clear',
+    ]);
+  });
+
   it('names only the command of the situation if there is one', () => {
     const next: Situation['next'] = ['Afterwards', 'host resume pve2'];
     const shown = lines(OUTDATED, { kind: 'host drained', cause: 'the host pve2 is drained', next });

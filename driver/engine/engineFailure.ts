@@ -17,6 +17,9 @@ const CALL_BROKEN = /^(?:\w+ing \S+: )?rpc error: code = Unavailable/;
 /** Go lists the errors of a provider, with the URN of the resource: `1 error occurred:\n\t* creating urn:...::NAME: ...`. */
 const LIST_OF_ONE = /\b1 error occurred:\s+\* /g;
 const ACTION_ON_URN = /\b((?:creat|updat|delet|read)ing )urn:pulumi:\S+::([\w.-]+)/g;
+/** The provider's error for a task of Proxmox, whose id has the host, the action and the VM. */
+const FAILED_TASK =
+  /^(?:\w+ing \S+: )?VM (\w+): task "UPID:([^:]+):(?:[^:]*:){4}(\d+):[^"]*" failed to complete with exit code: /;
 /** Of our checks that run before or after a resource is changed. */
 const HOOK = /\b(?:before|after) hook "[^"]+" failed: /g;
 /** The engine adds this when a failure has cancelled the policies that it was still running. */
@@ -34,7 +37,8 @@ function withAdvice(message: string): string {
 }
 
 function withoutFrame(message: string): string {
-  return message.replaceAll(LIST_OF_ONE, '').replaceAll(ACTION_ON_URN, '$1$2').replaceAll(HOOK, '').trim();
+  const inner = message.replaceAll(LIST_OF_ONE, '').replaceAll(ACTION_ON_URN, '$1$2').replaceAll(HOOK, '');
+  return inner.trim().replace(FAILED_TASK, 'Proxmox could not $1 VM $3 on $2: ');
 }
 
 /** @returns a clear error if the CLI could not decrypt the stack's secrets; it has changed nothing then. */

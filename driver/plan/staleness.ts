@@ -60,6 +60,6 @@ function differingImage(
 
 function differingSchematic(found: Schematics[string] | undefined, wanted: string | undefined): string[] {
   if (found === undefined || wanted === undefined) return [];
-  if ('trouble' in found) return [`schematic unknown (${found.trouble})`];
+  if ('trouble' in found) return [`its image could not be read (${found.trouble})`];
   return found.id === wanted ? [] : [`schematic ${found.id.slice(0, 12)}, wanted ${wanted.slice(0, 12)}`];
 }

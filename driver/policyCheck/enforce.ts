@@ -39,5 +39,6 @@ export async function enforceChangePolicies(
     return !(isRollback && policy === noDowngrade.name);
   });
   if (due.some(({ level }) => level === 'mandatory')) throw policyRefusal(stack.name, due);
-  for (const { policy, message } of due) log.emit({ type: 'notice', subject: `policy ${policy}`, message });
+  for (const { policy, message } of due)
+    log.emit({ type: 'notice', subject: `policy ${policy}`, message: `${message} This is only a warning.` });
 }

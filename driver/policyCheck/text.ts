@@ -36,10 +36,13 @@ export function findingsByNode(findings: PolicyMessage[]): [node: string, findin
   return byNode([...findings].sort((left, right) => right.level.localeCompare(left.level)));
 }
 
-/** 2 violations, 1 note; 117 resources checked, 3 checks postponed to the update */
+/** 2 violations, 1 note; 117 resources checked, 3 checks left for the update, which knows more values */
 export function summary({ findings, postponed, resources }: PolicyReport): string {
   const mandatory = findings.filter(({ level }) => level === 'mandatory').length;
-  const waiting = postponed.length === 0 ? '' : `, ${counted(postponed.length, 'check')} postponed to the update`;
+  const waiting =
+    postponed.length === 0
+      ? ''
+      : `, ${counted(postponed.length, 'check')} left for the update, which knows more values`;
   return `${counted(mandatory, 'violation')}, ${counted(findings.length - mandatory, 'note')}; ${counted(resources, 'resource')} checked${waiting}`;
 }
 

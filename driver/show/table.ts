@@ -7,8 +7,10 @@ type Cell = string | number;
 const NARROWEST = 14;
 
 /** A table that fits the terminal. Long cells wrap between words. If that is not enough, each row becomes a paragraph. */
-export function textTable(head: string[], rows: Cell[][], width = terminalWidth()): string {
-  const cells = [head, ...rows].map((row) => row.map(String));
+export function textTable(columns: string[], rows: Cell[][], width = terminalWidth()): string {
+  const all = [columns, ...rows].map((row) => row.map(String));
+  const cells = all.map((row) => row.filter((_, column) => all.some((one) => one[column])));
+  const [head = []] = cells;
   const longest = (partsOf: (line: string) => string[]): number[] =>
     head.map((_, column) =>
       Math.max(...cells.flatMap((row) => (row[column] ?? '').split('\n').flatMap(partsOf)).map(({ length }) => length)),

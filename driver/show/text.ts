@@ -11,11 +11,11 @@ import { duration, fromTo } from '../run/format';
 export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boolean = () => true): string | undefined {
   switch (event.type) {
     case 'run.opened':
-      return `${event.command} ${event.stack} by ${event.actor.name}, run ${event.run}${because(event.reason)}`;
+      return `${event.actor.name} runs ${event.command} on the stack ${event.stack} (run ${event.run})${because(event.reason)}`;
     case 'run.started':
-      return `${event.command} ${event.stack}: ${counted(event.nodes.length, 'node')}${parallelText(event.parallel)}`;
+      return `${counted(event.nodes.length, 'node')} to change${parallelText(event.parallel)}`;
     case 'run.reconciled':
-      return `reconciled: ${event.what}`;
+      return event.what;
     case 'run.interrupted':
       return event.message;
     case 'preflight':
@@ -35,17 +35,18 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'flux':
       return fluxLine(event.objects);
     case 'node.started':
-      return `${event.node} (${event.index + 1}/${event.of}): ${fromTo(event.from, event.to)}`;
+      return `${event.node} (${event.index + 1} of ${event.of}): Talos ${fromTo(event.from, event.to)}`;
     case 'phase.started':
       return undefined;
     case 'phase.finished':
       return `${event.node}: ${event.phase} done in ${duration(event.ms)}`;
     case 'rollback.started':
-      return `${event.node}: rolling back to ${event.to}, because: ${event.why}`;
+      // The reason was shown when the node failed.
+      return `${event.node}: rolling back to Talos ${event.to}`;
     case 'progress':
       return event.node === undefined ? event.message : `${event.node}: ${event.message}`;
     case 'node.finished':
-      return [`${event.node}: ${event.outcome} in ${duration(event.ms)}`, event.message].filter(Boolean).join('\n');
+      return [`${event.node}: ${nodeEndText(event)}`, event.message].filter(Boolean).join('\n');
     case 'notice':
       return `${event.subject}: ${event.message}`;
     case 'run.finished':
@@ -53,9 +54,14 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
   }
 }
 
+function nodeEndText({ outcome, ms }: Extract<Recorded, { type: 'node.finished' }>): string {
+  return outcome === 'unfinished' ? `the change has failed after ${duration(ms)}` : `${outcome} in ${duration(ms)}`;
+}
+
 /** How a run ended. The reason of a failure is in the error that follows on the terminal. */
 export function endText({ outcome, ms, message }: Extract<Recorded, { type: 'run.finished' }>): string {
-  return `${outcome} in ${duration(ms)}${because(outcome === 'failed' ? undefined : message)}`;
+  const time = outcome === 'nothing to do' ? `(checked in ${duration(ms)})` : `in ${duration(ms)}`;
+  return `${outcome} ${time}${because(outcome === 'failed' ? undefined : message)}`;
 }
 
 /** Shown with every run that may replace several workers at once. */

@@ -136,7 +136,9 @@ function stackDifferences(rows: VersionRow[]): string[] {
   const what = differing
     .map((row) => `${labelOf(row)} ${row.stack} instead of the pinned ${row.pinned}`)
     .join(', and ');
-  return [`The stack file asks for ${what}. To set the pinned release: ${proxOps('release')}`];
+  const isRefused = differing.some((row) => row.stack && pathProblem(labelOf(row), row.stack, row.pinned));
+  const next = isRefused ? '' : ` To set the pinned release: ${proxOps('release')}`;
+  return [`The stack file asks for ${what}.${next}`];
 }
 
 /** Running versions that differ from the pinned ones, and why an upgrade is not supported. */

@@ -66,7 +66,7 @@ function heading(report: RunReport): string[] {
   const { command, stack, run, actor, reason, startedAt } = report;
   const by = actor === undefined ? '' : `, by ${actorText(actor)}`;
   return [
-    `${command} ${stack}, run ${run}${by}, ${startedAt.slice(0, 19).replace('T', ' ')} UTC`,
+    `${command} on the stack ${stack}, run ${run}${by}, ${startedAt.slice(0, 19).replace('T', ' ')} UTC`,
     `Command: ${commandLine(report)}`,
     ...(report.parallel === undefined ? [] : [`Up to ${report.parallel} workers at the same time.`]),
     ...(reason === undefined ? [] : [`Reason: ${reason}`]),

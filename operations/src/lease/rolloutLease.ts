@@ -100,7 +100,9 @@ async function tryToAcquire(step: Step, lease: Lease | undefined): Promise<Try> 
     vm: node.uuid,
     step: step.name,
   };
-  if (decision.from !== undefined) step.report(`took the lease over from ${decision.from}, which is gone`);
+  // Each update of one run has its own process.
+  if (decision.from !== undefined && record?.run !== run)
+    step.report(`took the lease over from ${decision.from}, which is gone`);
   const taken = acquiredLease(record, asking, deps.processes.self(), progress, LEASE_SECONDS);
   if (!deps.processes.engineAlive()) throw new LeaseLost('the engine that started this step is gone');
   const free = decision.progress === undefined;

@@ -87,7 +87,7 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
 function describeKept(system: StorageSystem, node: string): string {
   const copies = system.copies(node);
   const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
-  return `${system.name} keeps ${counted(copies.length, 'copy', 'copies')}${bytes > 0 ? ` (${gib(bytes)})` : ''} on its data disk`;
+  return `its data disk keeps ${counted(copies.length, 'copy', 'copies')} (${system.name}${bytes > 0 ? `, ${gib(bytes)}` : ''})`;
 }
 
 /**

@@ -36,6 +36,14 @@ describe('driver: the message of an interrupted update', () => {
     assert.deepEqual(plainFailure([command], 'code: 255'), [command]);
   });
 
+  it('says which task of Proxmox has failed, without its id', () => {
+    const task = 'task "UPID:pve1:000010AA:DEFC2A78:6B309A06:qmstart:1002:prox-ops@pve!home:"';
+    const error = `creating w1-vm: VM start: ${task} failed to complete with exit code: start failed\ntask log:\n  kvm`;
+    assert.deepEqual(plainFailure([error], ''), [
+      'Proxmox could not start VM 1002 on pve1: start failed\ntask log:\n  kvm',
+    ]);
+  });
+
   it('names the variable with a wrong passphrase, and both if there is none', () => {
     const problem = (output: string, environment: NodeJS.ProcessEnv) => passphraseProblem(output, environment)?.message;
     const wrong = 'error: getting stack configuration: get stack secrets manager: incorrect passphrase';

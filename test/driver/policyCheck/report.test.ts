@@ -60,7 +60,10 @@ describe('driver/policyCheck reports', () => {
       `k8s-work-11  (Pulumi.prod.yaml:${lineOf('k8s-work-11')})`,
     ]);
     assert.match(found, /k8s-work-2 .*\n {2}violation {2}vm-tags\n.*\n.*\n {2}note {2}vm-tags/);
-    assert.match(found, /prod: 3 violations, 1 note; 117 resources checked, 1 check postponed to the update\.$/);
+    assert.match(
+      found,
+      /prod: 3 violations, 1 note; 117 resources checked, 1 check left for the update, which knows more values\.$/,
+    );
   });
 
   it('text: has one line if there are no findings', () => {

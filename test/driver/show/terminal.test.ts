@@ -14,6 +14,10 @@ const urn = (types: string, name: string): string =>
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 
 describe('the terminal', () => {
+  it('gets no column that has neither a title nor a value', () => {
+    assert.match(textTable(['secret', '', 'expires'], [['token', '', '']]), /│ secret │ expires │/);
+  });
+
   it('gets tables that fit, with every word in one piece', () => {
     for (const columns of [2, 3, 9]) {
       const row = Array.from(

@@ -130,7 +130,7 @@ describe('driver/show', () => {
     const small = shown(events, { rows: 6 }, START + 9000).join('\n');
     assert.match(small, /▶ k8s-ctrl-2[^]*▶ k8s-work-1/);
     const text = events.map((event) => eventText(event)).join('\n');
-    assert.match(text, /4 nodes, up to 2 workers at the same time/);
+    assert.match(text, /4 nodes to change, up to 2 workers at the same time/);
     assert.match(text, /k8s-ctrl-2, k8s-work-1: replaced at the same time \(up to 2 workers\)/);
   });
 
@@ -199,7 +199,10 @@ describe('driver/show', () => {
   it('prints every event except the start of a phase when there is no terminal', () => {
     const silent = wholeRun(1).filter((event) => eventText(event) === undefined);
     assert.deepEqual([...new Set(silent.map((event) => event.type))], ['phase.started']);
-    assert.equal(eventText(recorded(OPENED, START)), `roll lab by alice, run ${RUN_ID}: CVE in the kernel`);
+    assert.equal(
+      eventText(recorded(OPENED, START)),
+      `alice runs roll on the stack lab (run ${RUN_ID}): CVE in the kernel`,
+    );
   });
 
   it('leaves the reason of a failed run to the error that follows, but not that of a stopped one', () => {

@@ -158,7 +158,7 @@ describe('a node whose data disk outlives its VM', () => {
       assert.deepEqual(world.linstor.writes, []);
       assert.deepEqual(world.linstor.on('w1'), ['pvc-1']);
       assert.deepEqual(held(), ['false', 'false']);
-      assert.match(world.log, /LINSTOR keeps 1 copy \(100\.0 GiB\) on its data disk/);
+      assert.match(world.log, /its data disk keeps 1 copy \(LINSTOR, 100\.0 GiB\)/);
     });
 
     it('returns when only the changed data was copied, and restores the properties', async () => {

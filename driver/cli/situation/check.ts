@@ -36,8 +36,7 @@ export async function checkSituation(
   if (reaction === 'notes' || (reaction === 'reports' && wantsReport)) return note(situationText(situation, command));
   const message = `This command cannot run, because ${situation.cause}. ${nextText(situation)}`;
   // Scripts know exit code 1 for a stack without a cluster.
-  const isError = situation.kind === 'not built' && !row.isAlwaysBlocked;
-  throw new Refused(message, isError ? ExitCode.error : ExitCode.blocked);
+  throw new Refused(message, row.exitCode ?? (situation.kind === 'not built' ? ExitCode.error : ExitCode.blocked));
 }
 
 /** `checkSituation` before a command starts. Standard output stays free for its result. */

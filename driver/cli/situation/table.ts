@@ -1,3 +1,4 @@
+import { ExitCode } from '../../run/exit';
 import type { SituationKind } from './read';
 
 /**
@@ -13,8 +14,8 @@ interface Row extends Partial<Record<SituationKind, Reaction>> {
   inRun?: true;
   /** It must not wait for the cluster, or does not need it. So only the state is read. */
   fromState?: true;
-  /** Without a cluster, it ends with exit code 2 instead of 1, as in earlier releases. */
-  isAlwaysBlocked?: true;
+  /** Of every refusal, as in earlier releases. Default: 1 without a cluster, and otherwise 2. */
+  exitCode?: ExitCode;
   /** With other options, it does not depend on the cluster. */
   when?: (options: Record<string, unknown>) => boolean;
 }
@@ -59,7 +60,8 @@ export const REACTIONS: Record<string, Row> = {
   status: ALWAYS,
   health: { ...REPORTS, ...NODES_OUT },
   verify: { ...REPORTS, ...NODES_OUT },
-  versions: { ...NEEDS_API, ...NODES_OUT, when: ({ offline }) => offline !== true },
+  // With --check, exit code 2 means that a version differs.
+  versions: { ...NEEDS_API, ...NODES_OUT, exitCode: ExitCode.error, when: ({ offline }) => offline !== true },
   check: ALWAYS,
   report: ALWAYS,
 
@@ -69,16 +71,16 @@ export const REACTIONS: Record<string, Row> = {
   'secrets export': ALWAYS,
   'secrets check': ALWAYS,
   'secrets set': ALWAYS,
-  'secrets rotate': { ...NEEDS_API, ...NODES_OUT, isAlwaysBlocked: true },
+  'secrets rotate': { ...NEEDS_API, ...NODES_OUT, exitCode: ExitCode.blocked },
   'secrets import': ALWAYS,
 
   // An archive needs a snapshot of etcd. Talos takes one without Kubernetes, but not from a machine that is off.
-  backup: { ...NEEDS_API, isAlwaysBlocked: true },
+  backup: { ...NEEDS_API, exitCode: ExitCode.blocked },
   restore: ALWAYS,
   'catch-up': ALWAYS,
   'restore-disk': ALWAYS,
 
-  'host drain': { ...REPORTS, isAlwaysBlocked: true },
+  'host drain': { ...REPORTS, exitCode: ExitCode.blocked },
   'host resume': NEEDS_API,
   // Machines may run although the state has none: it may be lost, or a teardown may have been interrupted.
   shutdown: { inRun: true, fromState: true, 'not built': 'notes', destroyed: 'notes' },

@@ -203,6 +203,12 @@ describe('every command in every situation of the cluster', () => {
     }
   });
 
+  it('does not let versions --check report a cluster that is off as outdated', async () => {
+    const { stack, site } = await ARRANGE.off();
+    const checked = checkSituation(stack.asStack(), 'versions', { check: true }, () => undefined);
+    await assert.rejects(site.world.clock.run(checked, HOUR), { exitCode: 1 });
+  });
+
   it('takes no release back while a node is half rolled', async () => {
     assert.equal((await (await ARRANGE['half rolled']()).reaction('release', { undo: true }))[0], 'R');
   });

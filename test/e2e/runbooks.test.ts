@@ -5,6 +5,7 @@ import { EngineLab, type Finished } from '../support/engine-lab';
 import { blocksOf, namedCommands, runbooks, type Block, type Runbook } from '../support/runbooks';
 import { NODE, Scenes } from '../support/runbook-scenes';
 import { REPOSITORY } from '../support/stack-files';
+import { Transcript } from '../support/transcript';
 import { assertInvariants } from '../support/invariants';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
@@ -23,9 +24,11 @@ const ORDER: Runbook[] = [
 ];
 /** These runbooks stop machines that no rollout would stop, so the safety monitor is disarmed. */
 const WITHOUT_MONITOR: Runbook[] = ['break-glass', 'rebuild'];
+/** The last part of the tutorial, and the bad days. */
+const WITH_TRANSCRIPT: Runbook[] = ['build', 'rollback', 'troubleshooting', 'break-glass', 'rebuild'];
 const DRIVER = `"${process.execPath}" "${join(REPOSITORY, 'driver/bin/prox-ops.js')}"`;
-/** Makes `npx prox-ops` run the driver of this repository. */
-const PROLOGUE = `set -euo pipefail\nnpx() { shift; ${DRIVER} "$@"; }\n`;
+/** Makes `npx prox-ops` run the driver of this repository, and shows each command before its output. */
+const PROLOGUE = `set -euo pipefail\nnpx() { shift; ${DRIVER} "$@"; }\nexec 2>&1\ntrap 'echo "$ $BASH_COMMAND"' DEBUG\n`;
 
 describe('the commands of the runbooks, in the lab', () => {
   let engine: EngineLab;
@@ -51,6 +54,8 @@ describe('the commands of the runbooks, in the lab', () => {
 
   for (const runbook of ORDER) {
     describe(runbook, () => {
+      const transcript = new Transcript(`runbook-${runbook}`);
+
       before(() => {
         if (WITHOUT_MONITOR.includes(runbook)) engine.lab.monitor.disarm();
       });
@@ -60,9 +65,12 @@ describe('the commands of the runbooks, in the lab', () => {
       for (const block of blocksOf(runbook))
         it(title(block), async () => {
           await scenes.change(block.scene);
-          const { code, output } = await shell(block);
-          assert.equal(code, block.exit, output);
+          const finished = await shell(block);
+          transcript.add(`# ${block.scene || 'healthy'}`, finished, engine.project);
+          assert.equal(finished.code, block.exit, finished.output);
         });
+
+      if (WITH_TRANSCRIPT.includes(runbook)) it('prints what its transcript has', () => transcript.assertUnchanged());
 
       if (!WITHOUT_MONITOR.includes(runbook))
         it('violated no invariant', async () => {

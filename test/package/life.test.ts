@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   copyFileSync,
@@ -11,24 +10,18 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
-import { parse, parseDocument } from 'yaml';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
-import { SHORT_WATCH } from '../../lab/inventory/project';
 import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
+import { addDataDisk, installPackage, PROXMOX, STATE } from '../support/installedPackage';
 import { testNetwork } from '../support/network';
-import { REPOSITORY } from '../support/stack-files';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
-/** What the lab sets for its users, and a new user does not have. */
-const STATE = ['PULUMI_STACK', 'PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'];
-const PROXMOX = ['PROXMOX_VE_ENDPOINT', 'PROXMOX_VE_API_TOKEN', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
 const PROJECT = ['.gitignore', 'Pulumi.home.yaml', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json'];
 
-/** Each test continues the one before. PROX_OPS_TEST_PACKAGE names another source than the packed checkout, like a Git URL. */
+/** Each test continues the one before. */
 describe('the life of a cluster with the installed package', () => {
   let engine: EngineLab;
   let folder: string;
@@ -56,17 +49,6 @@ describe('the life of a cluster with the installed package', () => {
     mkdirSync(folder);
   }
 
-  /** As the tutorial does, and with short watch times. */
-  function addDataDisk(): void {
-    const file = join(folder, 'Pulumi.home.yaml');
-    const tutorial = parse(/```yaml\n([^`]+)/.exec(readFileSync(join(REPOSITORY, 'docs/tutorial.md'), 'utf8'))![1]!);
-    const stack = parseDocument(readFileSync(file, 'utf8'));
-    stack.setIn(['config', 'prox-ops:roles', 'worker', 'dataDisk'], tutorial['prox-ops:roles'].worker.dataDisk);
-    stack.setIn(['config', 'prox-ops:talos', 'patches'], tutorial['prox-ops:talos'].patches);
-    stack.setIn(['config', 'prox-ops:rollout'], SHORT_WATCH);
-    writeFileSync(file, stack.toString());
-  }
-
   async function assertProject(): Promise<void> {
     await run('git', 'init', '--quiet');
     assert.deepEqual((await run('git', 'ls-files', '--others', '--exclude-standard')).split('\n'), PROJECT);
@@ -86,12 +68,7 @@ describe('the life of a cluster with the installed package', () => {
   after(() => engine?.close());
 
   it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
-    // Not in the lab's environment: with Pulumi on PATH, install scripts of the providers download their plugins.
-    const npm = async (...args: string[]) => (await promisify(execFile)('npm', args, { cwd: folder })).stdout.trim();
-    const pack = async () => `../${await npm('pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
-    const source = process.env.PROX_OPS_TEST_PACKAGE ?? (await pack());
-    await npm('init', '--yes');
-    await npm('install', source, '--engine-strict', '--prefer-offline', '--no-audit');
+    await installPackage(folder);
     const paths = Object.keys(JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages);
     assert.deepEqual(
       paths.filter((path) => /@pulumi\/(pulumi|aws)$/.test(path)),
@@ -122,7 +99,7 @@ describe('the life of a cluster with the installed package', () => {
 
   it("builds the cluster with the user's own resource", async () => {
     useExample('objects.ts');
-    addDataDisk();
+    addDataDisk(folder);
     await proxOps('up');
     await proxOps('kubeconfig', 'kubeconfig');
     assert.equal(await get('configmap/nodes', '.data.*'), `${OLD} ${OLD}`);

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { homeInventory } from '../../lab/inventory/home';
+import { generations, talosVersions } from '../support/engine-cluster';
+import { EngineLab } from '../support/engine-lab';
+import { addDataDisk, installPackage, PROXMOX, STATE } from '../support/installedPackage';
+import { readPage } from '../support/manual';
+import { testNetwork } from '../support/network';
+import { atTerminal, type Reply } from '../support/terminal';
+import { Transcript } from '../support/transcript';
+
+const BASE = 174;
+const WORKER = 'home-work-1';
+const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
+const YES: Reply = [/Type 'yes': $/, 'yes'];
+const BUDGET = 'kubectl create poddisruptionbudget notes --selector app=notes --min-available 1';
+
+/** The commands of steps 2 to 7. The lab's pods have no shell, so `kubectl exec` is left to the tests on real nodes. */
+function steps(): string[] {
+  const text = /^## 2\. [^]*?(?=^## \D)/m.exec(readPage('tutorial.md'))![0];
+  const commands = [...text.matchAll(/^```sh\n([^`]+)/gm)].flatMap(([, block = '']) => block.trim().split('\n'));
+  return commands.filter((command) => !command.startsWith('kubectl exec'));
+}
+
+/** Each test continues the one before. */
+describe('what a new user reads at a terminal of 80 columns', () => {
+  let engine: EngineLab;
+  let folder: string;
+  let transcript: Transcript;
+
+  async function type(command: string, exit = 0, replies: Reply[] = []): Promise<void> {
+    const env: NodeJS.ProcessEnv = { ...engine.lab.processEnvironment(), KUBECONFIG: join(folder, '..', 'kubeconfig') };
+    for (const name of [...STATE, ...PROXMOX]) delete env[name];
+    // npm would draw its own spinner.
+    const finished = await atTerminal(command, { cwd: folder, env: { ...env, npm_config_progress: 'false' } }, replies);
+    transcript.add(`$ ${command}`, finished, folder);
+    assert.equal(finished.code, exit, `${command}\n${finished.output}`);
+  }
+
+  function reads(title: string, name: string, commands: () => Promise<void>): void {
+    it(title, async () => {
+      transcript = new Transcript(name);
+      await commands();
+      transcript.assertUnchanged();
+    });
+  }
+
+  async function init(command: string): Promise<void> {
+    const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
+    await type(`${command} --talos ${OLD} --image-factory ${engine.lab.world.network.imageFactoryUrl}`, 0, [
+      [/: $/, new URL(endpoint).host],
+      [/yes\/no\): $/, 'yes'],
+      [/not shown\): $/, token],
+      [/\]: $/, ''],
+    ]);
+    addDataDisk(folder, { drainTimeout: 15, drainAttempts: 1, maxRemediations: 1 });
+  }
+
+  before(async () => {
+    // Without these nodes, the lab adds no workloads.
+    const nodes = ['a node that is never built'];
+    const inventory = homeInventory(testNetwork(BASE), 1);
+    engine = await EngineLab.start({ base: BASE, nodes, withoutStackFile: true, inventory });
+    folder = join(dirname(engine.project), 'home');
+    mkdirSync(folder);
+    await installPackage(folder);
+  });
+
+  after(() => engine?.close());
+
+  reads('follows the tutorial', 'tutorial', async () => {
+    const passphrase: Reply = [/[Pp]assphrase.*: $/, 'only for the lab'];
+    for (const command of steps()) {
+      if (command.includes('prox-ops init')) await init(command);
+      else if (command.includes('prox-ops roll')) await type(command, 0, [YES]);
+      else await type(command, 0, command.includes('prox-ops backup') ? [passphrase, passphrase] : []);
+    }
+    assert.deepEqual(talosVersions(engine), { 'home-ctrl-1': OLD, [WORKER]: OLD });
+  });
+
+  reads('is told what blocks a plan', 'blocked-plan', async () => {
+    await type(`npx prox-ops release ${NEW}`);
+    await type(BUDGET);
+    await type('npx prox-ops plan', 2);
+    await type('kubectl delete poddisruptionbudget notes');
+  });
+
+  reads('sees a node rolled back when its new VM does not start', 'rolled-back-rollout', async () => {
+    const { faults } = engine.lab;
+    await type('npx prox-ops upgrade home-ctrl-1', 0, [YES]);
+    faults.set('start-fails', WORKER);
+    await type('npx prox-ops roll --strategy replace', 3, [YES, [/rolling back/, () => faults.clear()]]);
+    await type('npx prox-ops status');
+    assert.equal(talosVersions(engine)[WORKER], OLD);
+  });
+
+  reads('sees a rollout fail, and resumes it', 'failed-rollout', async () => {
+    const { faults } = engine.lab;
+    const before = generations(engine);
+    await type(`npx prox-ops rollback ${WORKER} --clear`);
+    faults.set('clone-task-fails', WORKER);
+    await type('npx prox-ops roll --strategy replace', 4, [YES]);
+    await type('npx prox-ops status');
+    faults.clear();
+    await type('npx prox-ops roll --yes');
+    assert.notEqual(generations(engine)[WORKER], before[WORKER]);
+  });
+});

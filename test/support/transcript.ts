@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { hostname, userInfo } from 'node:os';
+import { dirname, join } from 'node:path';
+import { REPOSITORY } from './stack-files';
+
+const TIME = /^\d\d:\d\d:\d\d /;
+
+/** Whether these lines of a log appear depends on the speed of the machine, or on where the scheduler has put pods. */
+const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
+
+/** Values that differ from run to run, and what stands for them in a comparison. */
+const MASKS: [RegExp, string][] = [
+  [/[─┌┬┐├┼┤└┴┘│]/g, ' '],
+  [/\b([0-9A-F]{2}:){31}[0-9A-F]{2}\b/g, 'FINGERPRINT'],
+  [/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, 'UUID'],
+  [/-[bcdfghj-np-tv-z2-9]{5}\b/g, '-POD'],
+  [/\b[0-9a-f]{8,}\b|(?<=-)[bcdf4-9]{7,10}(?=-POD)/g, '0'],
+  [/\b(\d+m\d+s|\d+(\.\d+)?(ms|s|m| s| ms| min))\b/g, 'TIME'],
+  [/\d+(\.\d+)? [KM]iB/g, 'SIZE'],
+  [/\d+/g, '0'],
+];
+
+/** The complete output of some commands. It is kept in test/transcripts, where people read it. */
+export class Transcript {
+  private text = '';
+
+  constructor(private readonly name: string) {}
+
+  /** @param folder in which the commands ran. */
+  add(heading: string, { code, output }: { code: number | null; output: string }, folder: string): void {
+    const shown = output
+      .replaceAll(dirname(folder), '~')
+      .replaceAll(`${userInfo().username}@${hostname()}`, 'user@laptop')
+      .replaceAll(`${userInfo().username} runs `, 'user runs ')
+      .replaceAll(/ +$/gm, '');
+    this.text += `${heading}\n${shown}${code === 0 ? '' : `[exit code ${code}]\n`}\n`;
+  }
+
+  /** PROX_OPS_WRITE_DOCS=1 writes the file instead. */
+  assertUnchanged(): void {
+    const [kept, actual] = ['test', '.prox-ops'].map((root) =>
+      join(REPOSITORY, root, 'transcripts', `${this.name}.txt`),
+    );
+    const file = process.env.PROX_OPS_WRITE_DOCS === '1' ? kept! : actual!;
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, `${this.text.trimEnd()}\n`);
+    assert.deepEqual(
+      wordingOf(this.text),
+      wordingOf(existsSync(kept!) ? readFileSync(kept!, 'utf8') : ''),
+      `The output has changed. Read ${actual}, and copy it to ${kept} if it is right.`,
+    );
+  }
+}
+
+/** For each command: its sentences in order, and the lines of its log in any order, because steps run in parallel. */
+export function wordingOf(transcript: string): { text: string[]; log: string[] }[] {
+  return transcript.split(/^(?=\$ )/m).map((output) => {
+    // A terminal breaks a line at another word if a value is longer.
+    const lines = output.replaceAll(/\n {9,}/g, ' ').split('\n');
+    const log = lines.filter((line) => TIME.test(line)).map((line) => masked(line.replace(TIME, '')));
+    return {
+      text: masked(lines.filter((line) => !TIME.test(line) && !line.startsWith('Waiting for')).join(' ')).split('. '),
+      log: [...new Set(log.filter((line) => !VARIES.test(line)))].sort(),
+    };
+  });
+}
+
+function masked(text: string): string {
+  const plain = MASKS.reduce((result, [pattern, mask]) => result.replaceAll(pattern, mask), text);
+  return plain.replaceAll(/\s+/g, ' ').trim();
+}

@@ -29,7 +29,8 @@ const ACTIONS: Record<Machine['found'], string> = {
 export function planText(plan: DestroyPlan): string {
   const { machines } = plan;
   const withData = machines.filter(({ found, losesData }) => found === 'ours' && losesData).map(({ name }) => name);
-  const rows = machines.map(({ found, vmId, name, host, template, evidence }) => {
+  const byId = machines.toSorted((one, other) => one.vmId - other.vmId);
+  const rows = byId.map(({ found, vmId, name, host, template, evidence }) => {
     return [ACTIONS[found], vmId, template ? `${name} (template)` : name, host, evidence];
   });
   const sources = plan.sources.map(({ source, answered, found }) =>

@@ -12,7 +12,7 @@ export function surveyText({ leftovers, unknown }: Survey, now: Date): string {
   lines.push(orphans.length === 0 ? 'No orphans.' : `${counted(orphans.length, 'orphan')}, ${bytesText(size)}.`);
   for (const { kind, name, remedy } of leftovers)
     if (remedy !== undefined) lines.push(`${kind} ${name} is not deleted. Next: ${remedy}`);
-  for (const source of unknown) lines.push(`Could not be read: ${source}`);
+  for (const source of unknown) lines.push(`The list may be incomplete, because this could not be read: ${source}`);
   return lines.join('\n');
 }
 

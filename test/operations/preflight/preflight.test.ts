@@ -361,8 +361,11 @@ describe('preflight of a rollout', () => {
       quorate: false,
       hosts: [{ name: 'pve1', online: false }],
     };
-    const down = blockers(await preflight(world, [change(world, 'w2')])).join('\n');
-    assert.match(down, /the Proxmox cluster: not quorate[^]*host pve1: offline/);
+    const down = blockers(
+      await preflight(world, [{ ...change(world, 'w2'), template: { vmId: 8011, name: 'talos-x', host: 'pve1' } }]),
+    );
+    assert.match(down.join('\n'), /the Proxmox cluster: not quorate[^]*host pve1: offline/);
+    assert.equal(down.length, 2, 'expected nothing about the template on a host that is offline');
   });
 
   it('warns about a storage for images that several hosts share', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readPage } from '../support/manual';
 import { blocksOf, RUNBOOKS, runbooks } from '../support/runbooks';
 
-// A block that the lab cannot run is marked `shell` or `text`. test/package runs the steps of the tutorial.
+// A block that the lab cannot run is marked `shell` or `text`. test/e2e/tutorial.test.ts runs the steps of the tutorial.
 describe('the pages with runbooks', () => {
   const pages = new Set(runbooks().map((runbook) => RUNBOOKS[runbook][0]));
   pages.delete('tutorial.md');

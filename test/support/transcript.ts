@@ -18,6 +18,8 @@ const MASKS: [RegExp, string][] = [
   [/\b[0-9a-f]{8,}\b|(?<=-)[bcdf4-9]{7,10}(?=-POD)/g, '0'],
   [/\b(\d+m\d+s|\d+(\.\d+)?(ms|s|m| s| ms| min))\b/g, 'TIME'],
   [/\d+(\.\d+)? [KM]iB/g, 'SIZE'],
+  // Where the scheduler has put pods.
+  [/(?<=pod network to )\S+| The same applies to [^.]+\./g, ''],
   // The request that fails first.
   [/GET \/\S+|etcd (members|status) \(\S+ error getting \w+/g, 'REQUEST'],
   [/\d+/g, '0'],

@@ -39,12 +39,17 @@ describe('notifications in a real ntfy', function () {
     await command(binary, ['user', 'add', '--role=admin', 'me'], { env });
     const [token] = /tk_\w+/.exec(await command(binary, ['token', 'add', 'me'], { env })) ?? [];
 
-    const log = new RunLog(project.directory, 'run');
-    const targets = [`:${token}@`, ''].map((login) => ({ kind: 'ntfy', url: `http://${login}${host}/home` }) as const);
-    const notifier = new Notifier(log, 'home', targets, { timeout: 60_000 });
     const texts = ['✗ **w1** <b>\n{{.x}} \\n', '✗"\n'.repeat(3000)];
-    for (const why of texts) log.emit({ type: 'rollback.started', node: 'w1', from: 'v2', to: 'v1', why });
-    await notifier.close(120_000);
+    const notices: string[] = [];
+    // One after the other, because ntfy keeps one visitor for all requests from an address.
+    for (const login of [`:${token}@`, '']) {
+      const log = new RunLog(project.directory, 'run');
+      const target = { kind: 'ntfy', url: `http://${login}${host}/home` } as const;
+      const notifier = new Notifier(log, 'home', [target], { timeout: 60_000 });
+      for (const why of texts) log.emit({ type: 'rollback.started', node: 'w1', from: 'v2', to: 'v1', why });
+      await notifier.close(120_000);
+      notices.push(...log.events.flatMap((event) => (event.type === 'notice' ? event.message : [])));
+    }
 
     const [short, long] = (await poll())
       .trim()
@@ -55,7 +60,6 @@ describe('notifications in a real ntfy', function () {
       ['home: rolling back w1, v2 -> v1', texts[0], ['warning'], undefined],
     );
     assert.deepEqual([long.message.slice(0, 6), long.attachment], ['✗"\n✗"\n', undefined]);
-    const notices = log.events.flatMap((event) => (event.type === 'notice' ? event.message : []));
     assert.deepEqual(notices, Array(2).fill('The server refused the notification with HTTP 403.'));
   });
 });

@@ -165,8 +165,7 @@ export class TalosNode extends pulumi.ComponentResource {
     // In the state, the VM may still depend on the template of the other release slot. If this update also replaces that
     // one, the engine would write the VM before it, and refuse its own state.
     const others = templates.all();
-    // An invalid machine configuration must stop the update before the old VM is deleted. A preview may not know it yet, and
-    // then the engine would get none of the dependencies.
+    // An invalid machine configuration must stop the update before the old VM is deleted. A preview may not know it yet.
     const valid = pulumi.runtime.isDryRun() ? [] : [resolved(this.machine)];
     const schematic = schematicOf(this.args);
     const refusal = this.noNewVm;

@@ -3,6 +3,7 @@ import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
+import { withoutOwnValues } from '../config/alikeNodes';
 import { contractOf } from '../config/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
@@ -50,13 +51,29 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
         },
         { parent, provider },
       );
-      await validate(rendered, parent);
+      await validateOnce(rendered, args, parent);
       return rendered;
     } catch (error) {
       throw invalid(node.name, error);
     }
   });
   return pulumi.secret(text);
+}
+
+/** For each cluster, by the machine configuration without the values of its node. */
+const validated = new WeakMap<TalosSecrets, Map<string, Promise<void>>>();
+
+/** Nodes that are alike share one validation, and its result. */
+function validateOnce(
+  text: string,
+  { node, secrets }: MachineConfigurationArgs,
+  parent: pulumi.Resource,
+): Promise<void> {
+  const known = validated.get(secrets) ?? new Map<string, Promise<void>>();
+  const kind = withoutOwnValues(text, node);
+  const validation = known.get(kind) ?? validate(text, parent);
+  validated.set(secrets, known.set(kind, validation));
+  return validation;
 }
 
 /** The last validation on each core. One needs 60 MB of memory: a large cluster must not start all of them at once. */

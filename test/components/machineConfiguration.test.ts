@@ -115,21 +115,39 @@ describe('machine configurations, rendered and validated by talosctl', () => {
 describe('the validation of machine configurations', () => {
   let recording: Recording;
 
+  const allDifferent = () =>
+    configuration((raw) => {
+      for (const [name, node] of Object.entries<{ labels?: object }>(raw.nodes)) node.labels = { name };
+    });
+
   before(async () => {
-    recording = await Recording.of(configuration());
+    recording = await Recording.of(allDifferent());
   });
 
   it('keeps every VM waiting, however long it takes', async () => {
-    const { created } = await Recording.of(configuration(), undefined, { slowValidation: true });
+    const { created } = await Recording.of(allDifferent(), undefined, { slowValidation: true });
     const order = created.filter((name) => name === 'validation' || name.endsWith('-vm'));
     assert.deepEqual([order[0], order.length], ['validation', 2 * 15]);
+  });
+
+  it('runs once for nodes that differ only in name, MAC and address', async () => {
+    const count = async (more: number): Promise<number> => {
+      const config = configuration(({ nodes, proxmox }) => {
+        for (let index = 1; index <= more; index++) {
+          const place = { vmId: 20_000 + index, host: proxmox.hosts[0].name, address: `10.20.67.${index + 15}` };
+          nodes[`small-${index}`] = { role: 'worker', ...place, hardware: { cores: 1, memory: 2048, dataDisk: 0 } };
+        }
+      });
+      return (await Recording.of(config)).calls.filter(({ token }) => token === VALIDATION).length;
+    };
+    assert.equal(await count(5), await count(1));
   });
 
   it('reads standard input, and ends before the node gets a VM', () => {
     const validations = recording.calls.filter(({ token }) => token === VALIDATION);
     assert.equal(validations.length, 15);
     assert.match(validations[0]?.inputs.command, /validate --mode cloud --config \/dev\/stdin$/);
-    assert.equal(validations[0]?.inputs.stdin, 'version: v1alpha1');
+    assert.match(validations[0]?.inputs.stdin, /^version: v1alpha1\n/);
     const order = recording.created.filter((name) => name === 'validation' || name.endsWith('-vm'));
     const before = (vm: number) => order.slice(0, vm).filter((name) => name === 'validation').length;
     for (const [vm, name] of order.entries()) if (name !== 'validation') assert.ok(2 * before(vm) > vm, name);

@@ -78,7 +78,8 @@ export class Recording {
           } while (slowValidation && inputs.size > before);
           created.push('validation');
         }
-        return { ...given, machineConfiguration: RENDERED, talosConfig: 'context: test' };
+        const rendered = [RENDERED, ...((given.configPatches ?? []) as string[])].join('\n');
+        return { ...given, machineConfiguration: rendered, talosConfig: 'context: test' };
       },
     };
     await pulumi.runtime.setMocks(mocks, undefined, undefined, unknownSchematic);
@@ -131,8 +132,7 @@ function outputs(type: string): object {
 }
 
 async function namesOf(dependsOn: unknown): Promise<string[]> {
-  // The SDK packs a promise of resources into an output.
-  const given = await Promise.all([await dependsOn].flat().map(opened));
+  const given = await Promise.all([dependsOn].flat().map(opened));
   const list = given.flat().filter((resource) => resource !== undefined) as pulumi.Resource[];
   return (await Promise.all(list.map(nameOf))).sort();
 }

@@ -4,6 +4,7 @@ import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { type ReadableStack } from './directRead';
+import { groupedBy } from '../run/format';
 import { nodeOf } from '../run/urn';
 import { ExitCode } from '../run/exit';
 import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
@@ -44,8 +45,10 @@ export interface PendingOperation {
   resource: { urn: string; type: string; parent?: string; inputs?: Record<string, unknown> };
 }
 
+type RawResource = Omit<StateResource, 'inputs'> & { inputs?: object; outputs?: object };
+
 interface RawDeployment {
-  resources?: (Omit<StateResource, 'inputs'> & { inputs?: object; outputs?: object })[];
+  resources?: RawResource[];
   pending_operations?: PendingOperation[];
 }
 
@@ -54,6 +57,8 @@ export class StackState {
   private readonly exported: { version: number; deployment: RawDeployment };
   /** The state was written by an earlier version, and has its types. */
   readonly hadEarlierTypes: boolean;
+  /** A plan asks for each node many times. Without this index, its time would grow with the square of the cluster's size. */
+  private byNode: Map<string, RawResource[]> | undefined;
 
   constructor(written: { version: number; deployment: RawDeployment }) {
     this.exported = withCurrentTypes(written);
@@ -61,15 +66,17 @@ export class StackState {
   }
 
   resources(): StateResource[] {
-    return (this.exported.deployment.resources ?? []).map((resource) => ({
-      ...resource,
-      inputs: (resource.inputs ?? {}) as Record<string, unknown>,
-    }));
+    return this.entries().map(withInputs);
   }
 
   /** Every resource of a node, with its component. */
   ofNode(node: string): StateResource[] {
-    return this.resources().filter((resource) => nodeOf(resource.urn, resource.parent) === node);
+    this.byNode ??= groupedBy(this.entries(), ({ urn, parent }) => nodeOf(urn, parent) ?? '');
+    return (this.byNode.get(node) ?? []).map(withInputs);
+  }
+
+  private entries(): RawResource[] {
+    return this.exported.deployment.resources ?? [];
   }
 
   /** Addresses of the control planes in the cluster. */
@@ -129,7 +136,7 @@ export class StackState {
 
   /** False for a resource that was deleted and not yet recreated. */
   exists(urn: string): boolean {
-    return this.resources().some((resource) => resource.urn === urn && resource.pendingReplacement !== true);
+    return this.entries().some((resource) => resource.urn === urn && resource.pendingReplacement !== true);
   }
 
   /** VMs whose create or last update failed. */
@@ -204,6 +211,7 @@ export class StackState {
     if (gone.length === 0) return;
     const left = (this.exported.deployment.resources ?? []).filter(({ urn }) => !gone.some((one) => one.urn === urn));
     this.exported.deployment.resources = withKnownDependencies(left as StateEntry[]);
+    this.byNode = undefined;
   }
 
   /** Records that the VM is a clone of that template. After an in-place upgrade it is the same as one. */
@@ -224,6 +232,10 @@ export class StackState {
     delete deployment.pending_operations;
     return { ...this.exported, deployment };
   }
+}
+
+function withInputs(resource: RawResource): StateResource {
+  return { ...resource, inputs: (resource.inputs ?? {}) as Record<string, unknown> };
 }
 
 function hostOf({ type, inputs }: StateResource): string | undefined {

@@ -19,6 +19,7 @@ export function leftDiskFindings(
   storages: ProxmoxSite['storages'],
 ): Finding[] {
   const owners = recordedNodes(state).filter(({ keepsDataDisk, metal }) => keepsDataDisk && !metal);
+  const planned = planCluster(config).nodes;
   return owners.flatMap(({ name, host }): Finding[] => {
     const left = (message: string): Finding[] => {
       const remedy = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
@@ -28,7 +29,7 @@ export function leftDiskFindings(
     const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
     if (actions.includes('remove'))
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
-    const next = actions.includes('replace') && planCluster(config).nodes.find((node) => node.name === name);
+    const next = actions.includes('replace') && planned.find((node) => node.name === name);
     if (!next || next.host === host) return [];
     const local = next.dataDisks.find(({ storage }) => !storages.some((one) => one.name === storage && one.shared));
     if (!local) return [];

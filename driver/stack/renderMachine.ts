@@ -24,13 +24,13 @@ export async function renderMachine(
   { role, release }: NodePlan,
   secrets: string,
   patches: object[],
-  { validate = false }: { validate?: boolean } = {},
+  { validate = false, endpoint = planCluster(config).endpoint }: { validate?: boolean; endpoint?: string } = {},
 ): Promise<string> {
   // --config-patch also patches the other role, where a `$patch: delete` may find nothing and fail.
   const patchFlag = role === 'worker' ? '--config-patch-worker' : '--config-patch-control-plane';
   const rendered = await withSecretPipes([secrets, ...patches.map(patchText)], ([bundle = '', ...paths]) =>
     talosctl([
-      ...['gen', 'config', config.cluster.name, planCluster(config).endpoint, '--with-secrets', bundle],
+      ...['gen', 'config', config.cluster.name, endpoint, '--with-secrets', bundle],
       ...['--talos-version', contractOf(config, release), '--kubernetes-version', release.kubernetes.slice(1)],
       ...['--with-docs=false', '--with-examples=false', '--output-types', role, '--output', '-'],
       ...paths.flatMap((path) => [patchFlag, `@${path}`]),

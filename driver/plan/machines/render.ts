@@ -2,7 +2,7 @@ import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { imageKeyOf, ownImageOf } from '../../../config/images';
 import { patchLayers } from '../../../config/machinePatches';
-import { installerImage, planCluster } from '../../../config/plan';
+import { installerImage, planCluster, type ClusterPlan } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { ReadableStack } from '../../engine/directRead';
@@ -29,6 +29,8 @@ export function configurationsOf(
   known?: Plaintexts,
 ): NextConfiguration {
   let sources: Promise<[Plaintexts, string]> | undefined;
+  // Planned once, because that takes longer with every node.
+  let planned: Planned | undefined;
   const readSecrets = (): Promise<string> => {
     const controlPlanes = [...state.joinedNodes(), ...planCluster(config).nodes].filter(
       ({ role }) => role === 'controlplane',
@@ -41,7 +43,8 @@ export function configurationsOf(
     const node = config.nodes[name];
     const own = node && ownImageOf(config, imageKeyOf(config, node));
     const id = schematic ?? own?.installer ?? wantedSchematics(state)[node?.variant ?? ''];
-    return render(withPlaintexts(config, plaintexts), name, secrets, id, release, renderPorts(stack));
+    planned ??= withPlan(withPlaintexts(config, plaintexts));
+    return renderPlanned(planned, name, secrets, id, release, renderPorts(stack));
   };
 }
 
@@ -52,15 +55,28 @@ export const NEW_SCHEMATIC = 'new-schematic';
  * The machine configuration that a node would get. A preview does not show it, because it is a secret.
  * @param config with its plaintexts. @param secrets text of the cluster's secrets.yaml. @throws Blocked.
  */
-export async function render(
-  config: StackConfig,
+export function render(config: StackConfig, name: string, secrets: string, schematic?: string): Promise<string> {
+  return renderPlanned(withPlan(config), name, secrets, schematic);
+}
+
+interface Planned {
+  config: StackConfig;
+  plan: ClusterPlan;
+}
+
+function withPlan(config: StackConfig): Planned {
+  return { config, plan: planCluster(config) };
+}
+
+async function renderPlanned(
+  { config, plan }: Planned,
   name: string,
   secrets: string,
   schematic = NEW_SCHEMATIC,
   release: Partial<ReleaseTarget> = {},
   ports: RenderPorts = { renderMachine },
 ): Promise<string> {
-  const planned = planCluster(config).nodes.find((one) => one.name === name);
+  const planned = plan.nodes.find((one) => one.name === name);
   if (!planned) throw new Error(`The stack file has no node ${name}.`);
   const node = { ...planned, release: { ...planned.release, ...release } };
   try {
@@ -69,6 +85,7 @@ export async function render(
       node,
       secrets,
       patchLayers(config, node, installerImage(config, schematic, node.release.talos, node)),
+      { endpoint: plan.endpoint },
     );
   } catch (error) {
     if (!(error instanceof TalosRefusal)) throw error;

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Stack } from '@pulumi/pulumi/automation';
+import type { LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepingLayout } from '../stack/keepLayout';
 import { requireBackend, requireLockableBackend } from './backend';
@@ -69,14 +69,11 @@ export function enclosingProject(directory: string): string | undefined {
  */
 export async function openStack(project: Project, create = false): Promise<Stack> {
   requireBackend(project.directory);
-  const { LocalWorkspace, Stack } = await import('@pulumi/pulumi/automation/index.js');
-  const { engineCommand } = await import('./engineCommand.js');
-  // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
-  const workspace = await LocalWorkspace.create({
-    workDir: project.directory,
-    pulumiCommand: await engineCommand(),
-  });
-  const isNew = create && (await stateWithoutCli(readableStack(project))) === undefined;
+  // Another thread derives the key of the state while the Automation API is loaded.
+  const reading = create ? stateWithoutCli(readableStack(project)) : undefined;
+  const [workspace, state] = await Promise.all([workspaceOf(project), reading]);
+  const { Stack } = await import('@pulumi/pulumi/automation/index.js');
+  const isNew = create && state === undefined;
   if (!isNew) workspace.selectStack = () => Promise.resolve();
   try {
     return await (isNew
@@ -85,6 +82,13 @@ export async function openStack(project: Project, create = false): Promise<Stack
   } catch (error) {
     throw unreadableState(project.stackName, error, ExitCode.blocked);
   }
+}
+
+async function workspaceOf({ directory }: Project): Promise<LocalWorkspace> {
+  const pulumiCommand = await (await import('./engineCommand.js')).engineCommand();
+  const { LocalWorkspace } = await import('@pulumi/pulumi/automation/index.js');
+  // The host of dynamic providers resolves modules from the update's working directory: it must be the project's.
+  return LocalWorkspace.create({ workDir: directory, pulumiCommand });
 }
 
 /** Opens the stack for a command that needs its lock. @throws CommandError if the backend does not allow that. */

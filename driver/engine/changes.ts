@@ -24,6 +24,10 @@ export interface Change {
   paths?: string[];
   /** Deleting it from the state keeps the real object (`retainOnDelete`). */
   retained?: boolean;
+  /** `protect` or `retainOnDelete` changes, which the engine does not count as an update. */
+  hasOtherOptions?: true;
+  /** Only the stack itself has them: what the program exports. Secrets are masked. */
+  outputs?: Record<'before' | 'after', Record<string, unknown>>;
 }
 
 /** Whether the inputs of a VM are those of a control plane. @param role wins: an adopted VM has other tags. */
@@ -46,6 +50,10 @@ export function isTouched({ ops }: Change): boolean {
   return ops.some((op) => op !== 'same' && op !== 'read');
 }
 
+function hasOtherOptions({ old, new: next }: StepEventMetadata): boolean {
+  return (['protect', 'retainOnDelete'] as const).some((key) => old && next && !old[key] !== !next[key]);
+}
+
 /** Collects the changes of a preview by resource. */
 export class ChangeSet {
   private readonly changes = new Map<string, Change>();
@@ -56,6 +64,9 @@ export class ChangeSet {
   add(event: EngineEvent): void {
     const step = event.resourcePreEvent?.metadata;
     if (step) this.addStep(step);
+    const done = event.resOutputsEvent?.metadata;
+    const stack = done?.type === 'pulumi:pulumi:Stack' ? this.changes.get(done.urn) : undefined;
+    if (stack) stack.outputs = { before: done?.old?.outputs ?? {}, after: done?.new?.outputs ?? {} };
   }
 
   all(): Change[] {
@@ -87,6 +98,7 @@ export class ChangeSet {
       change.after = step.new.inputs;
       change.retained = step.new.retainOnDelete === true;
     }
+    if (hasOtherOptions(step)) change.hasOtherOptions = true;
     const role = valueAt(change.before ?? change.after, ['node', 'role']);
     if (node !== undefined && typeof role === 'string') this.roles.set(node, role);
     const paths = Object.keys(step.detailedDiff ?? {});

@@ -10,7 +10,8 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
 import { Blocked, type ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
-import { contextOf } from '../../rollout/update';
+import { isUpToDate, noteFullUpdate } from '../../rollout/lastUpdate';
+import { contextOf, type ReplacementOptions } from '../../rollout/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
 import { openToChange } from '../../engine/project';
@@ -50,26 +51,9 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await refuseUsedAddresses(plan, config);
     await enforceChangePolicies(run, plan);
     await applyWithoutDrain(run, config, { plan, changes });
-    let withoutNetwork = false;
-    let installsGitOps = false;
-    let hasSkippedEntry = false;
-    let hasChanged = changes.length > 0;
-    await update(
-      stack,
-      {
-        run: contextOf(session),
-        onEvent: (event) => {
-          hasChanged = logProgress(session, event) || hasChanged;
-          withoutNetwork ||= awaitsCni(event);
-          installsGitOps ||= isGitOps(event);
-          hasSkippedEntry ||= skipsEntry(event);
-        },
-        signal: session.signal,
-        message: 'prox-ops up',
-        policyPacks,
-      },
-      session.log.reconciled,
-    );
+    const seen = (await isUpToDate(run, plan.changes)) ? NOTHING_SEEN : await updateAll(run);
+    const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
+    const hasChanged = seen.hasChanged || changes.length > 0;
     await new RunBackups(project, stack, session.log).after();
     for (const { name } of changes.filter(({ settings }) => settings?.grows))
       session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}` });
@@ -88,6 +72,24 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const situation = await readSituation(stack).catch(() => undefined);
     return { done: upText(config.cluster.name, { isNew, hasChanged }, situation) };
   });
+}
+
+const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };
+
+/** Updates the whole stack. @returns what the engine's events have shown. */
+async function updateAll(run: Session & ReplacementOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
+  const { stack, signal, policyPacks, log } = run;
+  const seen = { ...NOTHING_SEEN };
+  const onEvent = (event: EngineEvent): void => {
+    seen.hasChanged = logProgress(run, event) || seen.hasChanged;
+    seen.withoutNetwork ||= awaitsCni(event);
+    seen.installsGitOps ||= isGitOps(event);
+    seen.hasSkippedEntry ||= skipsEntry(event);
+  };
+  const options = { run: contextOf(run), onEvent, signal, message: 'prox-ops up', policyPacks };
+  await update(stack, options, log.reconciled);
+  await noteFullUpdate(run);
+  return seen;
 }
 
 /** What `up` has done, and why the cluster does not run as usual, if that is so. */

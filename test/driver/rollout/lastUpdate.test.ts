@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import { ChangeSet } from '../../../driver/engine/changes';
+import { isUpToDate, noteFullUpdate } from '../../../driver/rollout/lastUpdate';
+
+const urnOf = (types: string, name: string): string => `urn:pulumi:home::prox-ops::${types}::${name}`;
+const STACK = { urn: urnOf('pulumi:pulumi:Stack', 'prox-ops-home'), type: 'pulumi:pulumi:Stack', op: 'same' };
+const OWN = urnOf('prox-ops:cluster:Cluster$prox-ops:node:TalosNode', 'work-1');
+const MASKED = { ciphertext: '[secret]' };
+const OUTPUTS = { kubeconfig: MASKED, clusterFacts: { name: 'home' } };
+
+describe('whether up can skip its update', () => {
+  let workDir: string;
+  let resources: object[];
+
+  const run = (more: object = {}) => {
+    const ports = { stateWithoutCli: () => Promise.resolve({ version: 3, deployment: { resources } }) };
+    const stack = { name: 'home', workspace: { workDir }, ports } as unknown as Stack;
+    return { stack, planDigest: 'program', policyPacks: ['own'], ...more };
+  };
+
+  function preview(step: object = {}, after: object = OUTPUTS, before: object = OUTPUTS) {
+    const changes = new ChangeSet();
+    const provider = { urn: urnOf('pulumi:providers:pulumi-nodejs', 'default'), op: 'same' };
+    const events = [
+      ...[STACK, provider, { urn: OWN, op: 'same', ...step }].map((metadata) => ({ resourcePreEvent: { metadata } })),
+      { resOutputsEvent: { metadata: { ...STACK, old: { outputs: before }, new: { outputs: after } } } },
+    ];
+    for (const event of events) changes.add(event as EngineEvent);
+    return changes.all();
+  }
+
+  beforeEach(async () => {
+    workDir = mkdtempSync(join(tmpdir(), 'prox-ops-last-update-'));
+    mkdirSync(join(workDir, '.prox-ops'));
+    resources = [{ urn: OWN, type: 'prox-ops:node:TalosNode', dependencies: ['a', 'b'] }];
+    await noteFullUpdate(run());
+  });
+  afterEach(() => rmSync(workDir, { recursive: true }));
+
+  it('can if the preview finds nothing, and the same program has written the state', async () => {
+    assert.equal(await isUpToDate(run(), preview()), true);
+  });
+
+  const IN_PREVIEW = {
+    'a resource changes': preview({ op: 'update' }),
+    'Pulumi.yaml asks for a refresh': preview({ op: 'refresh' }),
+    'a resource becomes protected': preview({ old: {}, new: { protect: true } }),
+    'the user has own resources': preview({ urn: urnOf('kubernetes:core/v1:Namespace', 'shop') }),
+    'the program exports another value': preview({}, { ...OUTPUTS, url: 'https://shop' }),
+    'the user exports a secret': preview({}, { password: MASKED }, { password: MASKED }),
+    'the preview has not reported the outputs': preview().filter(({ outputs }) => !outputs),
+  };
+  for (const [reason, changes] of Object.entries(IN_PREVIEW))
+    it(`cannot if ${reason}`, async () => assert.equal(await isUpToDate(run(), changes), false));
+
+  it('cannot with another program or other policies', async () => {
+    assert.equal(await isUpToDate(run({ planDigest: 'next release' }), preview()), false);
+    assert.equal(await isUpToDate(run({ policyPacks: [] }), preview()), false);
+  });
+
+  it('cannot after another run has written the state', async () => {
+    resources = [{ ...resources[0], dependencies: ['a'] }];
+    assert.equal(await isUpToDate(run(), preview()), false);
+  });
+
+  it('cannot in a folder that has never updated the stack', async () => {
+    rmSync(join(workDir, '.prox-ops'), { recursive: true });
+    assert.equal(await isUpToDate(run(), preview()), false);
+  });
+});

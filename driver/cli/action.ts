@@ -3,8 +3,10 @@ import type { Command } from 'commander';
 import { warn } from '../../tools/print';
 import { CommandError, ExitCode, shownText } from '../run/exit';
 import { shellWord } from '../run/shellWord';
+import { reportActivity } from '../show/activity';
 import { pathOf } from './examples';
 import { dependsOnSituation, REACTIONS } from './situation/table';
+import { workOf } from './work';
 
 /** Takes a command's arguments and options, resolves with its exit code. */
 type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
@@ -12,15 +14,20 @@ type Act<A extends unknown[]> = (...args: A) => Promise<number> | number;
 /** Loads a command's code only when it runs, so that `--help` and `--version` are fast. */
 export function run<A extends unknown[]>(load: () => Promise<Act<A>>): (...args: unknown[]) => Promise<void> {
   return async (...args) => {
+    // The last argument is the Command object of commander.
+    const command = args.at(-1) as Command;
+    // A script may read both streams as JSON.
+    const isForScript = command.opts().json === true && !process.stderr.isTTY;
+    const endReports = isForScript ? undefined : reportActivity(workOf(pathOf(command)));
     try {
       const act = await load();
-      // The last argument is the Command object of commander.
-      const command = args.at(-1) as Command;
       announce(command);
       await checkFirst(pathOf(command), command.opts());
       process.exitCode = await act(...(args.slice(0, -1) as A));
     } catch (error) {
       await fail(error);
+    } finally {
+      endReports?.();
     }
   };
 }

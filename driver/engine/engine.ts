@@ -9,6 +9,7 @@ import { settingsOfSteps } from './access';
 import { plainFailure } from './engineFailure';
 import { packConfigs } from './policyPacks';
 import { withNeededPlugins } from './pluginDownloads';
+import { doing } from '../run/activity';
 import { CommandError, ExitCode } from '../run/exit';
 import { waitForFreeLock } from './locks/wait';
 import { stackConfig } from '../stack/stackFile';
@@ -48,7 +49,8 @@ export class UpdateError extends CommandError {
 
 /** Runs a preview. Takes no lock and changes nothing. */
 export async function preview(stack: Stack, options: UpdateOptions = {}): Promise<void> {
-  await run(stack, options, (signal, onEvent) => stack.preview({ ...common(stack, options), signal, onEvent }));
+  const act: Act = (signal, onEvent) => stack.preview({ ...common(stack, options), signal, onEvent });
+  await doing('Previewing the changes with Pulumi', () => run(stack, options, act));
 }
 
 /** Runs an update. Its lifecycle steps get the stack file's current settings. */

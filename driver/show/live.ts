@@ -1,8 +1,10 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
+import { currentActivity } from '../run/activity';
 import { printable } from '../run/format';
 import type { RunLog } from '../run/runLog';
+import { showActivityInPicture } from './activity';
 import { PACE, Picture } from './picture';
 import { onlyOnce, warningLines } from './findings';
 import { eventText } from './text';
@@ -29,7 +31,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
     say(`${lines.join('\n')}\n\n`, out);
   });
   const draw = () => {
-    screen.draw(picture.text({ columns: out.columns, rows: out.rows }));
+    screen.draw(picture.text({ columns: out.columns, rows: out.rows, activity: currentActivity() }));
   };
   const onResize = () => {
     ensureSize(out);
@@ -40,6 +42,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   let timer: NodeJS.Timeout | undefined;
   const start = () => {
     timer = setInterval(draw, PACE);
+    showActivityInPicture(true);
     out.on('resize', onResize);
     // While this process was stopped, the shell wrote below the picture.
     process.on('SIGCONT', screen.leave);
@@ -47,6 +50,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
   const stop = () => {
     clearInterval(timer);
     timer = undefined;
+    showActivityInPicture(false);
     out.off('resize', onResize);
     process.off('SIGCONT', screen.leave);
   };

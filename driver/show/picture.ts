@@ -25,6 +25,8 @@ export interface Screen {
   rows: number;
   /** The picture is not redrawn, so its notes may be wider than the screen. */
   isLast?: boolean;
+  /** See `currentActivity`. */
+  activity?: string | undefined;
 }
 
 /** The text of the live view, separate from the terminal so that it can be tested. */
@@ -98,7 +100,7 @@ export class Picture {
   /** Fits the screen: redrawing could not erase wrapped or scrolled lines. */
   text(screen: Screen, now = Date.now()): string {
     const rows = [...this.nodes.values()];
-    const above = [...this.head(rows, now), ...this.progressLines(now)];
+    const above = [...this.head(rows, now), ...this.progressLines(now, screen.activity)];
     // The last picture stays, and a cut note could lose the command to run next.
     const whole = (note: string): string[] =>
       wrapped(note, screen.columns - 1, note.startsWith(' ') ? undefined : 2).split('\n');
@@ -133,8 +135,8 @@ export class Picture {
     return [...lines.slice(0, height - 1), `${ready} of ${this.flux.length} Flux objects ready`];
   }
 
-  private progressLines(now: number): string[] {
-    const { latest, preparing } = this;
+  private progressLines(now: number, activity: string | undefined): string[] {
+    const { latest, preparing = activity } = this;
     return [
       ...(latest === undefined ? [] : [`${this.frame(now)} ${latest.count} done, last: ${latest.message}`]),
       ...(preparing === undefined ? [] : [pc.cyan(`${this.frame(now)} ${preparing}`)]),

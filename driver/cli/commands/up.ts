@@ -8,6 +8,7 @@ import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
+import { doing } from '../../run/activity';
 import { Blocked, type ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { isUpToDate, noteFullUpdate } from '../../rollout/lastUpdate';
@@ -87,7 +88,7 @@ async function updateAll(run: Session & ReplacementOptions & { policyPacks: stri
     seen.hasSkippedEntry ||= skipsEntry(event);
   };
   const options = { run: contextOf(run), onEvent, signal, message: 'prox-ops up', policyPacks };
-  await update(stack, options, log.reconciled);
+  await doing('Applying the stack file with Pulumi', () => update(stack, options, log.reconciled));
   await noteFullUpdate(run);
   return seen;
 }

@@ -8,6 +8,7 @@ import type { ReadableStack } from '../../engine/directRead';
 import { nestedSecrets } from '../../engine/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state';
 import { clusterPorts } from '../../engine/ports';
+import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
@@ -45,11 +46,15 @@ const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
 };
 
 /** How the machines of a plan change, and what they would lose. */
-export async function machineReport(
+export function machineReport(
   stack: ReadableStack,
   plan: ComparedPlan,
   context: RolloutContext,
 ): Promise<MachineReport> {
+  return doing('Comparing the machines with the stack file', () => compareAll(stack, plan, context));
+}
+
+async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: RolloutContext): Promise<MachineReport> {
   const { config, snapshot, token } = context;
   const report: MachineReport = { differences: [], findings: [] };
   if ((!token && hasProxmox(config)) || 'unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return report;

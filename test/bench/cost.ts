@@ -29,7 +29,7 @@ export async function cheapest(repeats: number, act: () => Promise<unknown>): Pr
   return best(found);
 }
 
-function best(found: Cost[]): Cost {
+export function best(found: Cost[]): Cost {
   return { ms: Math.min(...found.map(({ ms }) => ms)), cpu: Math.min(...found.map(({ cpu }) => cpu)) };
 }
 

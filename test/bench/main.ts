@@ -4,6 +4,7 @@ import { backup } from './backup';
 import { checkout } from './checkout';
 import { drain } from './drain';
 import { driver } from './driver';
+import { everyDay } from './everyDay';
 import { firstStart } from './firstStart';
 import { growth } from './growth';
 import { plaintext } from './plaintext';
@@ -16,6 +17,7 @@ const TOPICS: Record<string, () => Promise<string>> = {
   'nodes-15': () => speed(15),
   'nodes-60': () => speed(60),
   'nodes-200': () => speed(200),
+  'every-day': everyDay,
   growth,
   away,
   'away-real': awayReal,

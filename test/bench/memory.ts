@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { familyOf } from '../support/engine-cluster';
 
+/** The lab lets Go programs keep their garbage. Users have no such settings. */
+export const USUAL_MEMORY = { GOGC: '', GOMEMLIMIT: '' };
+
 interface Peak {
   /** Bytes. */
   memory: number;

@@ -1,0 +1,39 @@
+import { EngineLab, type Finished } from '../support/engine-lab';
+import { best, costOf, type Cost } from './cost';
+import { USUAL_MEMORY } from './memory';
+import { ratioTable, seconds, succeeded } from './report';
+
+const BASE = 117;
+const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+const REPEATS = 3;
+const GOAL = 1.3;
+
+/** Compares `up` and `check` in a small cluster that needs no change with a plain `pulumi preview`. */
+export async function everyDay(): Promise<string> {
+  const engine = await EngineLab.start({ base: BASE, nodes: NODES });
+  try {
+    await succeeded(engine.proxOps('up'));
+    await engine.lab.armed();
+    Object.assign(engine.environment, USUAL_MEMORY);
+    const [preview, up, check] = await inTurns([
+      () => engine.pulumi(['preview']),
+      () => engine.proxOps('up'),
+      () => engine.proxOps('check'),
+    ]);
+    const rows = Object.entries({ 'up with nothing to change': up!, check: check! }).flatMap(([what, { ms, cpu }]) => [
+      { what, value: ms, against: preview!.ms, goal: GOAL },
+      { what: 'its CPU time', value: cpu, against: preview!.cpu, goal: GOAL },
+    ]);
+    return ratioTable('pulumi preview', seconds, rows);
+  } finally {
+    await engine.close();
+  }
+}
+
+/** The lowest cost of each command. They take turns, so that other load on the machine affects all of them. */
+async function inTurns(commands: (() => Promise<Finished>)[]): Promise<Cost[]> {
+  const costs = commands.map((): Cost[] => []);
+  for (let repeat = 0; repeat < REPEATS; repeat++)
+    for (const [index, command] of commands.entries()) costs[index]!.push(await costOf(() => succeeded(command())));
+  return costs.map(best);
+}

@@ -134,7 +134,7 @@ describe('the validation of machine configurations', () => {
     const count = async (more: number): Promise<number> => {
       const config = configuration(({ nodes, proxmox }) => {
         for (let index = 1; index <= more; index++) {
-          const place = { vmId: 20_000 + index, host: proxmox.hosts[0].name, address: `10.20.67.${index + 15}` };
+          const place = { vmId: 20_000 + index, host: proxmox.hosts[0].name, address: `10.20.67.${index + 30}` };
           nodes[`small-${index}`] = { role: 'worker', ...place, hardware: { cores: 1, memory: 2048, dataDisk: 0 } };
         }
       });

@@ -19,6 +19,7 @@ describe('the resources of a node without a VM among VMs', () => {
       'turn',
     ]);
     assert.deepEqual(recording.get('nuc-config').dependsOn, ['nuc-identity']);
-    assert.equal(JSON.stringify(recording.calls).match(/metal-installer/g)?.length, 1);
+    const patches = recording.calls.map(({ inputs }) => inputs.configPatches as unknown);
+    assert.equal(JSON.stringify(patches).match(/metal-installer/g)?.length, 1);
   });
 });

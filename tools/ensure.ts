@@ -21,6 +21,8 @@ export interface EnsureOptions {
   readonly fromPath?: boolean;
   /** Whether to try official downloads; yes, unless PROX_OPS_TOOLS_DOWNLOAD=0. */
   readonly downloads?: boolean;
+  /** Whether to build a tool that no other source has; yes by default. */
+  readonly builds?: boolean;
 }
 
 /**
@@ -56,6 +58,7 @@ export async function ensureSpecs(
     signal: options.signal,
     fromPath: options.fromPath ?? switchIsOn('PROX_OPS_TOOLS_FROM_PATH'),
     downloads: options.downloads ?? switchIsOn('PROX_OPS_TOOLS_DOWNLOAD'),
+    builds: options.builds ?? true,
   });
   return run.resolve();
 }
@@ -72,6 +75,7 @@ interface Settings {
   readonly signal: AbortSignal | undefined;
   readonly fromPath: boolean;
   readonly downloads: boolean;
+  readonly builds: boolean;
 }
 
 /** State of one call of `ensureTools`. */
@@ -93,6 +97,7 @@ class ToolRun {
       this.go = await findGo();
       this.findInCache();
     }
+    if (!this.settings.builds) await this.downloadAll();
     if (this.missing().length > 0) {
       await this.downloadUnbuildable();
       for (const spec of this.missing()) await this.install(spec);
@@ -119,6 +124,12 @@ class ToolRun {
       const slot = [this.downloadSlot(spec), this.buildSlot(spec)].find((candidate) => candidate?.isComplete());
       if (slot) this.ready(spec, 'cache', slot.program, 0);
     }
+  }
+
+  private async downloadAll(): Promise<void> {
+    for (const spec of this.missing())
+      if (!(await this.tryDownload(spec)))
+        throw new ToolsError(`${spec.name} ${spec.version} is not on PATH or in the cache, and has no download`);
   }
 
   /** Tools that this Go cannot build come first, so that a missing Go is reported before minutes of building. */

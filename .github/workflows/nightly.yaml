@@ -27,7 +27,7 @@ jobs:
       - run: npx prox-ops lab plugins
         env:
           GITHUB_TOKEN: ${{ github.token }} # Without it, GitHub limits requests to a few per hour.
-      - run: npm start -- --plugins installed
+      - run: npm start -- --size production --plugins installed
       - run: npm run test:e2e -- test/engine/rollout.test.ts test/dataLoss/dataLoss.test.ts
         env:
           PROX_OPS_TEST_PLUGINS: installed

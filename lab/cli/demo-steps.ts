@@ -11,15 +11,15 @@ export interface DemoStep {
 /** The Talos release that the demo rolls out. */
 const NEXT_RELEASE = 'v1.14.8';
 
-/** Builds the cluster, waits until it is ready, then replaces every node with the next release. */
-export function demoSteps({ name }: Target): DemoStep[] {
+/** Builds the cluster, waits until it is ready, then replaces every node with the next release of Talos. */
+export function demoSteps({ name }: Target, kubernetes: string): DemoStep[] {
   return [
     { title: 'Build the cluster', command: proxOps('up') },
     {
       title: 'Wait until every node and workload is ready',
       command: proxOps('lab', 'monitor', '--wait', '--name', name),
     },
-    { title: `Select Talos ${NEXT_RELEASE}`, command: proxOps('release', NEXT_RELEASE) },
+    { title: `Select Talos ${NEXT_RELEASE}`, command: proxOps('release', NEXT_RELEASE, '--kubernetes', kubernetes) },
     { title: 'Replace every node, one by one', command: proxOps('roll', '--yes') },
   ];
 }

@@ -2,12 +2,14 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import pc from 'picocolors';
 import { EXIT, LabError } from '../daemon/errors.js';
+import type { LabOptions, RealLabOptions } from '../daemon/lab.js';
 import { commandFor } from '../daemon/record.js';
 import { duration } from '../../tools/index.js';
 import { createLabProject, DEMO_RELEASE } from '../inventory/project.js';
 import { LabNetwork } from '../world/network.js';
 import { clientOf, projectDirectory, type Output, type Target } from './context.js';
 import { demoSteps, realDemoSteps } from './demo-steps.js';
+import { demoTools } from './demo-tools.js';
 import { down } from './down.js';
 import { interruptions, runInLab } from './in-lab.js';
 import { verdictOf } from './monitor.js';
@@ -20,9 +22,20 @@ const DRIVER_LOGS = join('.prox-ops', 'runs');
 /** The exit code that a shell reports for a command that Ctrl-C ended. */
 const INTERRUPTED = 128 + constants.signals.SIGINT;
 
+/** With three of each, etcd keeps its quorum and the workloads have two workers while a node is away. */
+const SMALL_CLUSTER = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
+
 export interface DemoOptions extends UpOptions {
+  size?: 'small' | 'production';
   /** Leave the lab running. */
   keep?: boolean;
+}
+
+/** The lab of one demo. */
+interface Setup {
+  lab: LabOptions | RealLabOptions;
+  /** The Kubernetes release of emulated machines. */
+  kubernetes: string;
 }
 
 /**
@@ -31,13 +44,14 @@ export interface DemoOptions extends UpOptions {
  */
 export async function demo(target: Target, options: DemoOptions, output: Output): Promise<number> {
   const startedAt = Date.now();
-  const labOptions = await (options.machines === 'real' ? prepareReal : prepare)(target, options);
+  const setup = await prepareDemo(target, options);
+  const { lab } = setup;
   const interrupted = interruptions();
   try {
-    await startDaemon(labOptions, target.directory, !options.keep);
-    const where = 'real' in labOptions ? 'with real Talos machines' : `on 127.${labOptions.base}.0.0/16`;
+    await startDaemon(lab, target.directory, !options.keep);
+    const where = 'real' in lab ? 'with real Talos machines' : `on 127.${lab.base}.0.0/16`;
     output.out(`lab '${target.name}' is running ${where}`);
-    const exitCode = await runSteps(target, output, interrupted.signal);
+    const exitCode = await runSteps(target, setup, output, interrupted.signal);
     output.out(
       `\n${exitCode === EXIT.done ? pc.green('Done') : pc.red('Failed')} after ${duration(Date.now() - startedAt)}`,
     );
@@ -49,11 +63,29 @@ export async function demo(target: Target, options: DemoOptions, output: Output)
   }
 }
 
-async function runSteps(target: Target, output: Output, signal: AbortSignal): Promise<number> {
+/** Checks the options before anything is started, and gets the tools. */
+export async function prepareDemo(target: Target, options: DemoOptions, getTools = demoTools): Promise<Setup> {
+  let { kubernetes } = DEMO_RELEASE;
+  if (options.machines === 'real') {
+    if (options.size !== undefined)
+      throw new LabError('--size is for emulated machines. Leave it out: the demo has 5 real ones', EXIT.usage);
+    return { lab: await prepareReal(target, options), kubernetes };
+  }
+  const lab = await prepare(target, options, async () => {
+    const found = await getTools();
+    kubernetes = found.kubernetes;
+    return found.tools;
+  });
+  const small = options.size === undefined ? options.stackFile === undefined : options.size === 'small';
+  return { lab: small ? { ...lab, nodes: SMALL_CLUSTER } : lab, kubernetes };
+}
+
+async function runSteps(target: Target, setup: Setup, output: Output, signal: AbortSignal): Promise<number> {
   const client = clientOf(target);
-  const { machines, base } = client.record;
-  if (!machines) await client.ask('POST', '/monitor/scan', { path: join(makeProject(target, base), DRIVER_LOGS) });
-  const steps = machines ? realDemoSteps(target) : demoSteps(target);
+  const { lab, kubernetes } = setup;
+  if (!('real' in lab))
+    await client.ask('POST', '/monitor/scan', { path: join(makeProject(target, lab, kubernetes), DRIVER_LOGS) });
+  const steps = 'real' in lab ? realDemoSteps(target) : demoSteps(target, kubernetes);
   let exitCode: number = EXIT.done;
   for (const [index, step] of steps.entries()) {
     // Ctrl-C while the lab was starting: do not start any step.
@@ -71,13 +103,14 @@ async function runSteps(target: Target, output: Output, signal: AbortSignal): Pr
 }
 
 /** The demo writes a new release to the stack file, so it gets a separate project and leaves the checkout unchanged. */
-function makeProject({ directory }: Target, base: number): string {
+function makeProject({ directory }: Target, { base, nodes }: LabOptions, kubernetes: string): string {
   const project = directory.project;
   createLabProject({
     directory: project,
     repository: projectDirectory(),
     network: new LabNetwork(base),
-    release: DEMO_RELEASE,
+    nodes: [...nodes],
+    release: { ...DEMO_RELEASE, kubernetes },
   });
   return project;
 }

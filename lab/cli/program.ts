@@ -69,6 +69,12 @@ export function buildProgram(output: Output, finish: (exitCode: number) => void)
     .description('install the provider plugins for --plugins installed')
     .action(() => run(installPlugins(output)));
   withName(startOptions(program.command('demo').description('build a cluster and replace every node')))
+    .addOption(
+      new Option('--size <size>', 'emulated cluster: 6 nodes, or the 15 of production (default: small)').choices([
+        'small',
+        'production',
+      ]),
+    )
     .option('--keep', 'leave the lab running afterwards')
     .action((options: Named & DemoOptions) => run(demo(targetOf(options.name), options, output)));
   return program;

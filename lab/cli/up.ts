@@ -31,14 +31,18 @@ export async function up(target: Target, options: UpOptions, output: Output): Pr
 }
 
 /** Checks the options before anything is started, and builds missing tools. */
-export async function prepare({ name, directory }: Target, options: UpOptions): Promise<LabOptions> {
+export async function prepare(
+  { name, directory }: Target,
+  options: UpOptions,
+  getTools = (): Promise<LabOptions['tools']> => ensureTools(TOOL_NAMES, { progress: printProgress() }),
+): Promise<LabOptions> {
   const found = labState(directory);
   if (found.state === 'running') throw alreadyRunning(found.record);
   const project = projectDirectory();
   const nodes = nodeNames(project, options.stackFile);
   const wanted = options.base === undefined ? undefined : new LabNetwork(options.base).base;
   const plugins = options.plugins === 'installed' ? installedPlugins(project, process.env) : undefined;
-  const tools = await ensureTools(TOOL_NAMES, { progress: printProgress() });
+  const tools = await getTools();
   const base = wanted ?? (await freeNetwork(project, baseOf(stackFileOf(project, options.stackFile))));
   return {
     name,

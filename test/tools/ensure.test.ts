@@ -276,6 +276,19 @@ describe('ensureTools', () => {
       assert.ok(summarize(events).includes('build a'));
     });
 
+    it('and the cache are the only sources for a caller that wants no build', async () => {
+      const [cached, published, other] = ['cached', 'a', 'other'].map((name) => fakeTool(folder.path, name));
+      await install(cached!);
+      await site(rightSum, async (download) => {
+        await assert.rejects(ensure([cached!, { ...published!, download }, other!], { builds: false }), {
+          name: 'ToolsError',
+          message: 'other v1.2.3 is not on PATH or in the cache, and has no download',
+        });
+      });
+      const reported = summarize(events).filter((text) => !text.startsWith('downloading'));
+      assert.deepEqual(reported, ['cache cached', 'download a']);
+    });
+
     it('is not requested with PROX_OPS_TOOLS_DOWNLOAD=0', async () => {
       process.env['PROX_OPS_TOOLS_DOWNLOAD'] = '0';
       await site(rightSum, async (download, requests) => {

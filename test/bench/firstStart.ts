@@ -3,51 +3,52 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { catalog, TOOL_NAMES, type ToolName } from '../../tools/catalog';
-import { goBuild } from '../../tools/go';
-import type { ToolSpec } from '../../tools/spec';
+import { demoTools } from '../../lab/cli/demo-tools';
+import { ensureTools, printProgress, TOOL_NAMES } from '../../tools/index';
+import { REPOSITORY } from '../support/stack-files';
 import { costOf } from './cost';
 import { ratioTable } from './report';
 
-type Build = (spec: ToolSpec, output: string) => Promise<unknown>;
+const minutes = (ms: number): string => `${(ms / 60_000).toFixed(1)} min`;
 
-/** With Go's own settings. */
-const plainBuild: Build = ({ recipe }, output) =>
-  promisify(execFile)('go', ['build', '-trimpath', '-buildvcs=false', '-o', output, recipe.packagePath], {
-    cwd: recipe.moduleDir,
-    env: { ...process.env, CGO_ENABLED: '0', GOTOOLCHAIN: 'local' },
-  });
-
-/** A plain build of all tools would take most of an hour, so one run builds only this one in both ways. */
-const SAMPLE = 'etcd';
-/** Milliseconds of a plain build of all tools, recorded on two cores. */
-const PLAIN_TOTAL = 45 * 60_000;
-
-/** Measures the CPU time that the first `npm start` needs to compile the lab's programs, if it can download none. */
+/**
+ * Measures the CPU time of the first `npm start`, from empty caches and without downloads from the makers of the tools.
+ * The reference compiles every tool, and replaces the nodes of the production cluster.
+ */
 export async function firstStart(): Promise<string> {
-  const [sample, plain] = [await buildAll([SAMPLE], goBuild), await buildAll([SAMPLE], plainBuild)];
-  const total = await buildAll(TOOL_NAMES, goBuild);
-  return ratioTable('plain go build', (ms) => `${(ms / 60_000).toFixed(1)} min`, [
-    { what: `CPU time to compile ${SAMPLE}`, value: sample, against: plain, goal: 0.5 },
-    { what: 'all tools, against a recorded build', value: total, against: PLAIN_TOTAL, goal: 0.5 },
-  ]);
-}
-
-/** @returns CPU milliseconds, from an empty build cache. */
-async function buildAll(names: readonly ToolName[], build: Build): Promise<number> {
-  const [folder, before] = [mkdtempSync(join(tmpdir(), 'prox-ops-bench-')), process.env['GOCACHE']];
-  process.env['GOCACHE'] = join(folder, 'cache');
+  const [folder, before] = [mkdtempSync(join(tmpdir(), 'prox-ops-bench-')), { ...process.env }];
+  const empty = {
+    GOCACHE: join(folder, 'go'),
+    PROX_OPS_CACHE: join(folder, 'tools'),
+    XDG_STATE_HOME: join(folder, 'state'),
+    PROX_OPS_TOOLS_FROM_PATH: '0',
+    PROX_OPS_TOOLS_DOWNLOAD: '0',
+  };
+  Object.assign(process.env, empty);
   try {
-    let total = 0;
-    for (const name of names) {
-      const { cpu } = await costOf(() => build(catalog()[name], join(folder, name)));
-      process.stderr.write(`${name}: ${Math.round(cpu / 1000)} s\n`);
-      total += cpu;
-    }
-    return total;
+    const tools = await cpuOf("the demo's tools", () => demoTools());
+    const small = await cpuOf('the small demo', () => demo('small'));
+    const rest = await cpuOf('the other tools', () => ensureTools(TOOL_NAMES, { progress: printProgress() }));
+    const production = await cpuOf('the demo of production', () => demo('production'));
+    return ratioTable('all compiled, 15 nodes', minutes, [
+      { what: 'first start: CPU time for the tools', value: tools, against: tools + rest, goal: 0.5 },
+      { what: 'first start: CPU time of the demo', value: small, against: production, goal: 0.5 },
+    ]);
   } finally {
-    if (before === undefined) delete process.env['GOCACHE'];
-    else process.env['GOCACHE'] = before;
+    for (const name of Object.keys(empty)) Reflect.deleteProperty(process.env, name);
+    Object.assign(process.env, before);
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+function demo(size: string): Promise<unknown> {
+  return promisify(execFile)('npm', ['start', '--', '--size', size], { cwd: REPOSITORY, maxBuffer: Infinity });
+}
+
+/** Prints each figure at once, because the whole run takes long. @returns CPU milliseconds. */
+async function cpuOf(what: string, act: () => Promise<unknown>): Promise<number> {
+  process.stderr.write(`Measuring ${what} …\n`);
+  const { cpu } = await costOf(act);
+  process.stderr.write(`CPU time of ${what}: ${minutes(cpu)}\n`);
+  return cpu;
 }

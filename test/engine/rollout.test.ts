@@ -48,6 +48,14 @@ describe('a rollout on the real engine', () => {
     assert.equal(status.etcd.members.filter((member) => member.role === 'voter').length, 3);
   });
 
+  it('is not updated again by an up that finds nothing to change', async () => {
+    const up = await engine.proxOps('up');
+    assert.equal(up.code, 0, up.output);
+    assert.match(up.output, /Nothing had to be changed/);
+    const { stdout } = await engine.pulumi(['stack', 'history', '--json']);
+    assert.equal((JSON.parse(stdout) as object[]).length, 1);
+  });
+
   it('is refused by the preview of pulumi up, which would replace two nodes', async () => {
     const before = generations(engine);
     editStack(engine, (document, nodes) => {

@@ -7,7 +7,7 @@ import type { NodePlan } from './plan';
 
 type Node = Pick<NodePlan, 'name' | 'nics'>;
 
-/** The lines of YAML that tell a node from its equals, without their indentation. */
+/** The lines of YAML with the values that only this node has, without their indentation. */
 function ownLines({ name, nics }: Node): string[] {
   const ofNics = nics.flatMap(({ mac, address, ipv6 }) => [
     `hardwareAddr: ${mac.toLowerCase()}`,

@@ -9,6 +9,9 @@ const TIME = /^\d\d:\d\d:\d\d /;
 /** Whether these lines of a log appear depends on the speed of the machine, or on where the scheduler has put pods. */
 const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
 
+/** What prox-ops and kubectl print if a command takes a while. */
+const SLOW = /^[A-Z].* …$|^Waiting for /;
+
 /** Values that differ from run to run, and what stands for them in a comparison. */
 const MASKS: [RegExp, string][] = [
   [/[─┌┬┐├┼┤└┴┘│]/g, ' '],
@@ -61,10 +64,11 @@ export class Transcript {
 export function wordingOf(transcript: string): { text: string[]; log: string[] }[] {
   return transcript.split(/^(?=\$ )/m).map((output) => {
     // A terminal breaks a line at another word if a value is longer.
-    const lines = output.replaceAll(/\n {9,}/g, ' ').split('\n');
+    const joined = output.replaceAll(/\n {9,}/g, ' ');
+    const lines = joined.split('\n').filter((line) => !SLOW.test(line));
     const log = lines.filter((line) => TIME.test(line)).map((line) => masked(line.replace(TIME, '')));
     return {
-      text: masked(lines.filter((line) => !TIME.test(line) && !line.startsWith('Waiting for')).join(' ')).split('. '),
+      text: masked(lines.filter((line) => !TIME.test(line)).join(' ')).split('. '),
       log: [...new Set(log.filter((line) => !VARIES.test(line)))].sort(),
     };
   });

@@ -122,7 +122,7 @@ export async function afterRollback({ stack, log }: ReplacementOptions, batch: P
   ].join('\n');
 }
 
-/** For nodes with a `release` of their own. */
+/** For nodes whose `release` names the other slot. */
 export function keptLines(names: string[] = []): string[] {
   if (names.length === 0) return [];
   const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];

@@ -79,7 +79,7 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     assert.deepEqual(talosVersions(engine), { 'home-ctrl-1': OLD, [WORKER]: OLD });
   });
 
-  reads('is told what blocks a plan', 'blocked-plan', async () => {
+  reads('sees what blocks a plan', 'blocked-plan', async () => {
     await type(`npx prox-ops release ${NEW}`);
     await type(BUDGET);
     await type('npx prox-ops plan', 2);

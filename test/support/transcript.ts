@@ -12,7 +12,7 @@ const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
 /** What prox-ops and kubectl print if a command takes a while. */
 const SLOW = /^[A-Z].* …$|^Waiting for /;
 
-/** Values that differ from run to run, and what stands for them in a comparison. */
+/** Values that differ from run to run, and their placeholders in a comparison. */
 const MASKS: [RegExp, string][] = [
   [/[─┌┬┐├┼┤└┴┘│]/g, ' '],
   [/\b([0-9A-F]{2}:){31}[0-9A-F]{2}\b/g, 'FINGERPRINT'],

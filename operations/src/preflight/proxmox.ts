@@ -134,7 +134,7 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
 }
 
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
-  // Proxmox does not tell what a host has while it is offline, and that is a blocker already.
+  // Proxmox does not report what a host has while it is offline, and that is a blocker already.
   if (site.hosts.some(({ name, online }) => name === change.host && !online)) return [];
   return [
     template(site, change, prepare),

@@ -413,8 +413,7 @@ describe('preflight of a rollout', () => {
     const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
     assert.deepEqual(blockers(found), []);
     assert.ok(found.some(({ object, found: text }) => object === 'node w2' && text.includes('last step: drain')));
-    const repeated = found.filter(({ topic, object }) => topic !== 'lock' && object === 'node w2');
-    assert.deepEqual(repeated, []);
+    assert.equal(found.filter(({ object }) => object === 'node w2').length, 1);
   });
 
   it('warns about every node that a stopped run left out of service', async () => {

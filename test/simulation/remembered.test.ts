@@ -26,13 +26,14 @@ describe('an interrupted roll --replace', () => {
     assert.equal(newVms(), 2, site.story);
   });
 
-  it('is not advised to be aborted by the run that continues it', async () => {
+  it('gets one warning from the run that continues it, which does not ask for an abort first', async () => {
     const { site } = await interrupted('evacuate');
     await site.expect(0, site.roll());
     const warnings = site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
+    const ofNode = warnings.filter(({ object }) => object.startsWith('node '));
     assert.deepEqual(
-      warnings.filter(({ found }) => found.includes('cordoned')).map(({ remedy }) => remedy),
-      ['nothing: this rollout continues with it'],
+      ofNode.map(({ advice }) => advice),
+      ['The next rollout finishes or restores it first. To only restore it: npx prox-ops abort'],
     );
   });
 

@@ -60,7 +60,7 @@ describe('a patch release of Kubernetes', () => {
   it('is pulled on all nodes before the first one gets it', async () => {
     const site = await Scenario.start({ nodes: ['c1', 'w1'], method: 'kubernetes' });
     await site.expect(0, site.change());
-    assert.match(site.story, /(pulling \S+kubelet:v1\.34\.2[^]*){2}c1 \(1\/3\)/);
+    assert.match(site.story, /(pulling \S+kubelet:v1\.34\.2[^]*){2}c1 \(1 of 3\)/);
   });
 
   it('changes no node if one cannot pull it', async () => {

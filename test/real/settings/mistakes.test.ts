@@ -27,7 +27,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
       const { code, output } = await lab.command('run', 'prox-ops', ...command);
       assert.equal(code, 3, output);
       assert.match(output, why);
-      assert.deepEqual(output.match(/lab-\S+(?= \(\d\/\d\))/g), [node]);
+      assert.deepEqual(output.match(/lab-\S+(?= \(\d of \d\))/g), [node]);
     });
     assert.deepEqual(replaced, []);
     await lab.proxOps('health');

@@ -21,14 +21,16 @@ interface PreviewStep {
   op: string;
   urn: string;
   diffReasons?: string[];
-  oldState?: { inputs: { startup?: object } };
-  newState?: { inputs: { startup?: object } };
+  oldState?: { inputs: { startup?: { downDelay?: number } } };
+  newState?: { inputs: { startup?: { downDelay?: number } } };
 }
 
 /** Proxmox takes the default downDelay while the VM runs. */
 function isHarmless(key: string, { oldState, newState }: PreviewStep): boolean {
   if (!key.startsWith('startup')) return ONLY_IN_STATE.includes(key);
-  return isDeepStrictEqual(newState?.inputs.startup, { downDelay: 600, ...oldState?.inputs.startup });
+  // The provider fills in -1 for a delay that is not set, and lists such keys in `__defaults`.
+  const [before, after] = [oldState, newState].map((state) => ({ ...state?.inputs.startup, __defaults: [] }));
+  return before?.downDelay === -1 && isDeepStrictEqual(after, { ...before, downDelay: 600 });
 }
 
 /** Tests on one cluster that an earlier release builds. Each continues where the one before has ended. */

@@ -154,7 +154,10 @@ describe('gate', () => {
     it('fails if the VM is not listed and its host is offline', async () => {
       world.proxmox.vms.delete(8011);
       world.proxmox.offline.add('pve1');
-      await expectStepError(check(), /its host pve1 is offline.*\nNext: start pve1\. If it never returns, see docs\/outages/);
+      await expectStepError(
+        check(),
+        /its host pve1 is offline.*\nNext: start pve1\. If it never returns, see docs\/outages/,
+      );
     });
 
     it('fails if the host does not answer', async () => {

@@ -95,7 +95,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
     // The machine of a node that an earlier run has left out of service may be gone already.
-    if (compared.unread !== undefined && (isReady || !isOut)) report.findings.push(unread(node, compared.unread));
+    if (compared.unread !== undefined && !isOut) report.findings.push(unread(node, compared.unread));
   }
   return secrets.clean(report);
 }

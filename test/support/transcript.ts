@@ -23,6 +23,7 @@ const MASKS: [RegExp, string][] = [
   [/\d+(\.\d+)? [KM]iB/g, 'SIZE'],
   // Where the scheduler has put pods.
   [/(?<=pod network to )\S+| The same applies to [^.]+\./g, ''],
+  [/\d+ warnings?:|! The pod shop\/debug has no controller[^.]+\.\s+Recreate it afterwards\./g, ''],
   // The request that fails first.
   [/GET \/\S+|etcd (members|status) \(\S+ error getting \w+/g, 'REQUEST'],
   [/\d+/g, '0'],

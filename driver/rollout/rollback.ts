@@ -11,6 +11,7 @@ import type { Phase } from '../run/phases';
 import { filePorts, stackConfig, stackFileOf } from '../stack/stackFile';
 import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
+import { keptLines } from './outcome';
 import { procedureRun, stepOptions } from './procedureRun';
 import { nodeInputs } from './runningNode';
 import { unstoppable, type ReplacementOptions } from './update';
@@ -109,7 +110,7 @@ export async function rollBack(
   return ending;
 }
 
-/** The last words of a run that has rolled back a node of this batch. */
+/** The final message of a run that has rolled back a node of this batch. */
 export async function afterRollback({ stack, log }: ReplacementOptions, batch: PlannedNode[]): Promise<string> {
   const isRolledBack = (name: string): boolean =>
     batch.length === 1 || log.events.some((event) => event.type === 'rollback.started' && event.node === name);
@@ -120,13 +121,4 @@ export async function afterRollback({ stack, log }: ReplacementOptions, batch: P
     `The change of ${named(names)} failed and was rolled back. All nodes are in service, and no further node was changed.`,
     ...keptLines(kept),
   ].join('\n');
-}
-
-/** For nodes whose `release` names the other slot. */
-export function keptLines(names: string[] = []): string[] {
-  if (names.length === 0) return [];
-  const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];
-  return [
-    `The stack file keeps ${named(names)} on the previous release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
-  ];
 }

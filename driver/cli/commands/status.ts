@@ -13,7 +13,7 @@ import { readableStack } from '../../engine/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import type { Staleness } from '../../plan/staleness';
 import { pauseText, readPause } from '../../rollout/pause';
-import { keptLines } from '../../rollout/rollback';
+import { keptLines } from '../../rollout/outcome';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';

@@ -14,7 +14,7 @@ interface Row extends Partial<Record<SituationKind, Reaction>> {
   inRun?: true;
   /** It must not wait for the cluster, or does not need it. So only the state is read. */
   fromState?: true;
-  /** Of every refusal, as in earlier releases. Default: 1 without a cluster, and otherwise 2. */
+  /** The exit code of each refusal, as in earlier releases. Default: 1 without a cluster, and otherwise 2. */
   exitCode?: ExitCode;
   /** With other options, it does not depend on the cluster. */
   when?: (options: Record<string, unknown>) => boolean;

@@ -74,7 +74,7 @@ export function findProblems(
   // Other findings would be about its nodes, with remedies that do not apply.
   if (lease?.host !== undefined) return { findings: leaseFindings(lease, at, gone), replicas: {}, storage: {} };
   const inProgress = (lease?.inProgress ?? []).map(({ node }) => node);
-  const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNews(inProgress));
+  const clusterProblems = clusterFindings(snapshot, request, controlPlanes).filter(isNotImpliedByLease(inProgress));
   const interrupted =
     isHeld(lease, at, gone) || inProgress.length > 0 || changes.some(({ action }) => action === 'finish');
   const findings = [
@@ -92,7 +92,7 @@ export function findProblems(
           prepare,
         ),
       ),
-      ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request).filter(isAhead(inProgress, state))),
+      ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request).filter(stillApplies(inProgress, state))),
     ]),
   ];
   return {
@@ -188,13 +188,13 @@ export function asWarning(finding: Finding): Finding {
  * The finding about the lease already says that these nodes are out of service. The pods that fail because of that are
  * not ignored later, as they would be before a new change.
  */
-function isNews(inProgress: string[]): (finding: Finding) => boolean {
+function isNotImpliedByLease(inProgress: string[]): (finding: Finding) => boolean {
   return ({ topic, object, severity }) =>
     !inProgress.some((node) => object === `node ${node}` || (topic === 'health' && severity === 'warning'));
 }
 
 /** A node in progress that no longer runs is past its drain, and its own steps guard its data. */
-function isAhead(inProgress: string[], { nodes }: KubernetesState): (finding: Finding) => boolean {
+function stillApplies(inProgress: string[], { nodes }: KubernetesState): (finding: Finding) => boolean {
   const isDown = (name: string): boolean => !nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));
   return ({ node = '', severity }) => severity === 'warning' || !(inProgress.includes(node) && isDown(node));
 }

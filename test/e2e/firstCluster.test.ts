@@ -6,15 +6,12 @@ import { readCertificate } from '../../driver/features/init/certificate';
 import { homeInventory } from '../../lab/inventory/home';
 import type { Inventory } from '../../lab/world/inventory';
 import { EngineLab, type Finished } from '../support/engine-lab';
+import { PROXMOX, STATE } from '../support/installedPackage';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 
 const BASE = 173;
-/** What the lab sets for its users, and a new user does not have. */
-const UNKNOWN = [
-  ...['PULUMI_STACK', 'PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'],
-  ...['PROXMOX_VE_ENDPOINT', 'PROXMOX_VE_API_TOKEN', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'],
-].flatMap((name) => ['-u', name]);
+const UNKNOWN = [...STATE, ...PROXMOX].flatMap((name) => ['-u', name]);
 
 /** From an API token to a healthy cluster, without a terminal and without a variable. */
 describe('the first cluster of a new user', () => {

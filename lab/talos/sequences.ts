@@ -58,7 +58,6 @@ export function upgrade(boot: Boot, system: InstalledSystem): string {
 }
 
 const REBOOT: Phase = { name: 'reboot', task: 'reboot' };
-const HALT: Phase = { name: 'shutdown', task: 'shutdown' };
 
 function podPhases(): Phase[] {
   return [
@@ -77,7 +76,9 @@ function stopPhases(boot: Boot): Phase[] {
 }
 
 function shutdownSequence(boot: Boot, outcome: 'halt' | 'off'): Sequence {
-  const phases = [...podPhases(), ...stopPhases(boot), HALT];
+  const { clock, durations } = boot.fleet.world;
+  const halt: Phase = { name: 'shutdown', task: 'shutdown', work: () => clock.delay(durations.shutdown, boot.signal) };
+  const phases = [...podPhases(), ...stopPhases(boot), halt];
   return { name: 'shutdown', stage: 'shutting down', phases, outcome };
 }
 

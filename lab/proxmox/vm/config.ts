@@ -133,8 +133,11 @@ function setDrive(site: Site, vm: Vm, key: string, value: string): void {
   const old = vm.config[key];
   const { value: kept } = attachDrive({ ...vm, volumes: site.volumes }, key, value, vm.config);
   write(vm, key, kept);
-  if (old !== undefined && parseDrive(old).file !== parseDrive(kept).file)
-    detachDrive({ ...vm, volumes: site.volumes }, vm.config, old);
+  const { file } = parseDrive(kept);
+  if (old !== undefined && parseDrive(old).file !== file) detachDrive({ ...vm, volumes: site.volumes }, vm.config, old);
+  // A volume that is attached again is no longer listed as unused.
+  for (const [other, volid] of Object.entries(vm.config))
+    if (other.startsWith('unused') && volid === file) write(vm, other, undefined);
 }
 
 function assertBootable(vm: Vm, boot: string, { set, remove }: ConfigChange): void {

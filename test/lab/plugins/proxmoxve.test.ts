@@ -198,6 +198,15 @@ describe('proxmoxve plugin', () => {
       await assert.rejects(plugin.update(VM, grown, await checked(VM, size(5))), /Cannot shrink scsi0 in VM 8112/);
     });
 
+    it('refuses to grow the disk of a linked clone on Ceph', async () => {
+      const linked = { clone: { vmId: 9000, full: false } };
+      const vm = await createClone(8157, linked);
+      const disks = [{ interface: 'scsi0', datastoreId: 'vms-ceph', size: 12 }];
+      const update = plugin.update(VM, vm, await checked(VM, clone(8157, { ...linked, disks })));
+      await assert.rejects(update, /Cannot resize vms-ceph:base-9000-disk-0\/vm-8157-disk-0 .* not owned by this VM/);
+      await plugin.delete(VM, vm);
+    });
+
     it('attaches a disk of another VM by its path', async () => {
       lab.cluster.byHand.create({ name: 'owner', vmid: 8199, host: 'baldar', options: { scsi0: 'local-lvm:20' } });
       const common = { interface: 'scsi1', size: 20 };

@@ -221,12 +221,21 @@ class VmUpdate {
     const isTemplate = flag(this.planned['template']);
     if (both.length > 0) await this.vm.config();
     const grown = both.filter(([name, device]) => this.growth(name, old.get(name)?.size ?? 0, device.size ?? 0) > 0);
+    for (const [name] of grown) this.assertOwned(name);
     if (moves.length > 0 && !isTemplate) await this.powerOff('move disks between datastores');
     for (const [name, device] of moves) await this.vm.moveDisk(name, datastoreOf(device), this.deadline);
     if (this.restartNeeded && !isTemplate) await this.powerOffForPending(grown.length > 0);
     for (const [name, device] of grown) await this.vm.resize(name, device.size ?? 0, this.deadline);
     const resent = Object.fromEntries(grown.map(([name]) => [name, sent[name]]));
     if (grown.length > 0) await this.vm.updateConfig(resent);
+  }
+
+  /** The real provider reads the owner from the path in its state. That of a linked clone begins with the template's disk. */
+  private assertOwned(name: string): void {
+    const disk = maps(this.state['disks']).find((one) => text(one['interface']) === name);
+    const [path, { vmId }] = [text(disk?.['pathInDatastore']), this.vm];
+    if (path.startsWith(`vm-${vmId}-`) || path.startsWith(`${vmId}/vm-${vmId}-`)) return;
+    throw new Error(`Cannot resize ${text(disk?.['datastoreId'])}:${path} in VM ${vmId}, it is not owned by this VM!`);
   }
 
   private growth(name: string, before: number, after: number): number {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Event } from './faults';
-import { SETTINGS } from './request';
+import { SETTINGS, type RollRequest } from './request';
 import { Scenario } from './scenario';
 import type { Defect } from './world/vm';
 
@@ -54,6 +54,48 @@ describe('a mistake in the settings', () => {
     assert.equal(site.world.settings.of(site.world.machines.of('w1'))?.memory, 8192);
     site.assertHealthy();
   });
+});
+
+describe('more memory', () => {
+  const request: RollRequest = { nodes: ['w1'], method: 'restart', keepsDisks: true };
+  const vmOf = (site: Scenario) => site.world.machines.of('w1') ?? assert.fail();
+
+  /** @returns for each update of the VM until the node is back, whether it ran, and whether its drain had begun. */
+  async function updates(site: Scenario): Promise<{ running: boolean; drained: boolean }[]> {
+    const found: { running: boolean; drained: boolean }[] = [];
+    site.world.trouble = (call) => {
+      if (call.request.startsWith('update VM') && !site.phasesOf('w1').includes('uncordon'))
+        found.push({ running: vmOf(site).running, drained: site.phasesOf('w1').includes('drain') });
+      return {};
+    };
+    await site.expect(0, site.change());
+    assert.equal(site.world.settings.of(vmOf(site))?.memory, 12288);
+    return found;
+  }
+
+  it('is written to the VM before the drain, so that no update runs while the VM is off', async () => {
+    assert.deepEqual(await updates(await Scenario.start(request)), [{ running: true, drained: false }]);
+  });
+
+  it('is written while the VM is off if Proxmox would plug it in at once', async () => {
+    const site = await Scenario.start(request);
+    vmOf(site).hotplug = 'disk,network,memory';
+    assert.deepEqual(await updates(site), [{ running: false, drained: true }]);
+  });
+
+  for (const [fault, exitCode] of [
+    [{ kind: 'refused request' }, 3],
+    [{ kind: 'Ctrl-C' }, 130],
+    [{ kind: 'kill', who: 'both' }, 'killed'],
+  ] as const)
+    it(`is taken back without a restart if the drain does not end (${fault.kind})`, async () => {
+      const site = await Scenario.start(request, { step: 'drain w1', request: 1, fault });
+      const { bootId } = vmOf(site);
+      await site.expect(exitCode, site.change());
+      if (exitCode === 'killed') await site.expect(0, site.abort());
+      assert.deepEqual([site.world.settings.changed(), vmOf(site).bootId], [[], bootId]);
+      site.assertHealthy();
+    });
 });
 
 describe('a patch release of Kubernetes', () => {

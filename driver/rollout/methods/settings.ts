@@ -10,6 +10,7 @@ import { takeBack } from '@prox-ops/operations/methods/settings/takeBack';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { valueAt } from '../../../config/reading/values';
 import { vmHardware } from '../../../config/vmHardware';
 import { plain } from '../../engine/deployment';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
@@ -39,11 +40,14 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   const { vm } = settings;
   const grows = settings.grows && method !== 'apply';
   const render = configurationsOf(stack, config, state);
+  const hardware = vmHardware(config, planned);
+  const previous = vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined;
   const wanted: NewSettings = {
     method,
     configuration: settings.configuration.length > 0 ? await render(name, joined) : undefined,
-    previousVm: vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined,
-    nextVm: plannedOptions(vmHardware(config, planned)),
+    previousVm: previous,
+    nextVm: plannedOptions(hardware),
+    staysPending: previous !== undefined && !grows && staysPending(previous, hardware),
     grows,
     updateVm: (kept) => updateVm(options, name, joined, kept),
     timeout: config.rollout.applyTimeout,
@@ -54,6 +58,21 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record });
   log.progress(why, name);
   return recording(name, record);
+}
+
+/** What Proxmox changes on a running VM, of the arguments `memory` and `cpu`. */
+const AT_ONCE = [
+  ['memory', 'floating'],
+  ['cpu', 'limit'],
+  ['cpu', 'units'],
+];
+
+/** @param previous the arguments of the VM that change. */
+function staysPending(previous: Record<string, unknown>, next: object): boolean {
+  return (
+    Object.keys(previous).every((key) => key === 'memory' || key === 'cpu') &&
+    AT_ONCE.every((path) => !((path[0] ?? '') in previous) || valueAt(previous, path) === valueAt(next, path))
+  );
 }
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */

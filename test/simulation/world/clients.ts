@@ -254,8 +254,10 @@ function proxmoxOf(world: World, process: Process): Proxmox {
     vm: (vmId) =>
       askAbout(vmId, `GET VM ${vmId}`, () => {
         const vm = machines.vms.get(vmId);
-        const locked = vm?.lock !== undefined && { config: { lock: vm.lock } };
-        return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid, ...locked };
+        const { lock, hotplug } = vm ?? {};
+        const config = { ...(lock !== undefined && { lock }), ...(hotplug !== undefined && { hotplug }) };
+        const options = (lock ?? hotplug) !== undefined && { config };
+        return vm && { vmid: vmId, name: vm.name, host: vm.host, uuid: vm.uuid, ...options };
       }),
     isOff: (vmId) => askAbout(vmId, `GET VM ${vmId} status`, () => machines.vms.get(vmId)?.running !== true),
     writer: new ProxmoxTasks(world, process) as unknown as Proxmox['writer'],

@@ -26,6 +26,8 @@ export interface Vm {
   /** Its data disk: `scsi1` of a node's VM, `unused0` of the holder, which owns the disk. */
   disks?: { scsi1?: string; unused0?: string };
   lock?: string;
+  /** The devices that Proxmox may change while it runs. */
+  hotplug?: string;
   stage: 'off' | 'booting' | 'maintenance' | 'installing' | 'running' | 'shutting down';
   /** The state that Proxmox HA keeps it in. */
   ha?: 'started' | 'stopped';

@@ -44,6 +44,12 @@ export async function checkBeforeRestart(step: Step, next: VmOptions | undefined
   await refuseAbsentDevices(step, next);
 }
 
+/** False while the VM is locked, and if a person has allowed Proxmox to change its memory or its CPUs while it runs. */
+export async function takesPendingChanges({ session, node }: Step): Promise<boolean> {
+  const { hotplug, lock } = (await session.proxmox.vm(node.vmId))?.config ?? {};
+  return lock === undefined && !(typeof hotplug === 'string' && /memory|cpu/.test(hotplug));
+}
+
 /** Shuts the machine down, lets `change` work on its VM, and starts it again. */
 export async function restartVm(step: Step, change: () => Promise<void>): Promise<void> {
   const { node, session, ctx, report } = step;

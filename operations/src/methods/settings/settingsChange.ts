@@ -9,7 +9,7 @@ import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runti
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
 import { needsReboot, riskyChanges, withoutBootChanges } from './differences.js';
-import { checkBeforeRestart, rebootWith, restartVm, whileHeld } from './machine.js';
+import { checkBeforeRestart, rebootWith, restartVm, takesPendingChanges, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
 import { NewFailures } from './talosLogs.js';
@@ -29,6 +29,8 @@ export interface NewSettings {
   previousVm?: Record<string, unknown> | undefined;
   /** The options that the VM has after the change. */
   nextVm?: VmOptions;
+  /** Proxmox keeps all changes of the VM pending until its next start, unless it has hotplug for them. */
+  staysPending?: boolean;
   /** `updateVm` also grows a disk. */
   grows?: boolean;
   /** @param kept arguments that replace those of the stack file. */
@@ -52,6 +54,8 @@ export class SettingsChange extends InPlace {
   private before: Before | undefined;
   /** Undefined while the machine is unchanged. */
   private undo: Undo | undefined;
+  /** Its VM has the new settings as pending changes. */
+  private isPending = false;
 
   constructor(
     inputs: StepInputs,
@@ -68,7 +72,10 @@ export class SettingsChange extends InPlace {
   override async leave(): Promise<void> {
     const { steps } = this;
     if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
-    await super.leave();
+    await this.preflight();
+    if (!steps.isStopped && this.settings.staysPending)
+      await this.explained(() => this.step((step) => this.updateEarly(step)));
+    await this.drain();
     if (!steps.isStopped && this.settings.method === 'restart')
       await steps.underLease('change', (step) => checkBeforeRestart(step, this.settings.nextVm));
     if (!steps.isStopped) await steps.underLease('change', (step) => this.prepare(step));
@@ -90,7 +97,8 @@ export class SettingsChange extends InPlace {
           ...(restarts && { restarts }),
           ...(grows && { grown: true }),
         });
-        if (changesVm) await this.step((step) => (restarts ? restartVm : whileHeld)(step, () => settings.updateVm()));
+        const update = (): Promise<void> => (this.isPending ? Promise.resolve() : settings.updateVm());
+        if (changesVm) await this.step((step) => (restarts ? restartVm : whileHeld)(step, update));
       });
       // The only API server must be back before a step can read the lease.
       if (restarts) await steps.phase('join', () => this.step((step) => awaitApiServer(step, false)));
@@ -187,6 +195,16 @@ export class SettingsChange extends InPlace {
       this.isDrained ? undefined : ClusterChecks.record(step, pullsImage),
     ]);
     this.before = { configuration, machine, failures, ...(cluster && { cluster }) };
+  }
+
+  /** Pulumi takes many seconds for an update, so that runs while the node still serves. */
+  private async updateEarly(step: Step): Promise<void> {
+    const { previousVm: vm, updateVm } = this.settings;
+    if (!vm || !(await takesPendingChanges(step))) return;
+    step.report('its VM gets the new settings, which take effect when it is restarted');
+    await this.begin({ drained: true, vm });
+    await whileHeld(step, () => updateVm());
+    this.isPending = true;
   }
 
   /** The lease has the way back before anything changes, for a run that is killed. */

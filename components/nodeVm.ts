@@ -1,4 +1,5 @@
 import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/images';
 import { describeMachine, type NodePlan } from '../config/plan';
@@ -83,14 +84,14 @@ export function nodeVmArgs(
     // A VM that was migrated by hand is migrated back. Without this it would be replaced.
     migrate: true,
     description: nodeDescription(config, node, schematic),
-    tags: node.tags,
+    tags: node.awaitsDisk ? [...node.tags, AWAITS_DISK].sort() : node.tags,
     // Only one attempt: a second one treats "already exists" as success, and would take over the VM of someone else.
     clone: { vmId: node.templateVmId, retries: 1, ...(node.linked ? LINKED : { full: true, datastoreId: storage }) },
     // Proxmox appends this drive to the template's boot order. Do not set a boot order here: which of the two wins would be
     // random, and a difference would replace the VM.
     cdrom: { fileId: 'none', interface: 'ide3' },
     onBoot: node.onBoot,
-    started: true,
+    started: !node.awaitsDisk,
     startup: node.startup,
     // Proxmox stops a protected VM before it refuses to delete it.
     protection: false,
@@ -161,7 +162,9 @@ export function ignoredPaths(node: NodePlan): string[] {
     ...ofFurtherDisks(scratchDisks(node), ['speed']),
   ];
   const clone = inPlace?.release ? [...KIND_OF_CLONE, 'clone.vmId'] : KIND_OF_CLONE;
-  const seen = [...speeds, ...(found ? found.keep : clone)];
+  // If the engine keeps the VM after all, it must neither stop nor tag it.
+  const ofNewVm = node.awaitsDisk ? ['started', 'tags'] : [];
+  const seen = [...speeds, ...(found ? found.keep : clone), ...ofNewVm];
   // The provider does not support the star, so the other paths are still needed to avoid an update without changes.
   return kept ? ['*', ...seen] : seen;
 }

@@ -11,7 +11,7 @@ import semver from 'semver';
 import { noNewVm, whyNoDisk } from '../config/images';
 import { targetOf, type NodePlan } from '../config/plan';
 import { taintsOf } from '../config/taints';
-import { usesFirewall, vmHardware } from '../config/vmHardware';
+import { nextVmOf, usesFirewall, vmHardware } from '../config/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
@@ -19,6 +19,7 @@ import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
+import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
@@ -196,6 +197,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const address = this.machineId.apply(() => node.address);
     const { nodeReadyTimeout } = this.args.config.rollout;
     const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
+    const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
     return new talos.machine.ConfigurationApply(
       `${node.name}-config`,
       {
@@ -214,7 +216,7 @@ export class TalosNode extends pulumi.ComponentResource {
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm ?? this.identity],
         hooks: {
-          beforeCreate: [...this.firewall.beforeConfiguration, booted],
+          beforeCreate: [...this.firewall.beforeConfiguration, ...disk, booted],
           beforeUpdate: [this.settingsGuards.beforeConfiguration],
         },
       },

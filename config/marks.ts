@@ -11,6 +11,7 @@ export function markNodes(plan: ClusterPlan, run: RunContext): ClusterPlan {
       ...node,
       ...(upgradedInPlace.includes(node.name) && { upgraded: true }),
       ...(linkedClones.includes(node.name) && { linked: true }),
+      ...(run.copiedDisks?.includes(node.name) && { linked: true, awaitsDisk: true }),
       ...(kept !== undefined && { kept }),
       ...(inPlace && { inPlace, release: { ...node.release, talos, kubernetes } }),
       ...(kubelet !== undefined && { kubelet }),

@@ -107,6 +107,8 @@ export interface NodePlan {
   inPlace?: ChangedInPlace;
   /** A VM that this update creates is a linked clone. */
   linked?: true;
+  /** That linked clone starts only when it has taken the copy of its template that the run has made. */
+  awaitsDisk?: true;
   /** Version of the kubelet, if it is not the release's. */
   kubelet?: string;
   /** This update restores the node after a stopped replacement. Its VM and configuration stay unchanged. */

@@ -1,3 +1,4 @@
+import type { NextVm } from '@prox-ops/operations/vm/diskCopy';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { serialOf } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
@@ -71,6 +72,11 @@ function networkDevice({ bridge, mac, vlan, trunks, mtu }: NicPlan): Nic {
 export function systemDiskOf(node: NodePlan): Disk {
   const { vm, storage, hardware } = node;
   return { ...diskAt(systemDiskSlot(vm), node), ...vm.disks?.system, datastoreId: storage, size: hardware.disk };
+}
+
+export function nextVmOf(node: NodePlan): NextVm {
+  const { name, vmId, host, templateVmId, vm, hardware, storage } = node;
+  return { name, vmId, host, templateVmId, disk: { interface: systemDiskSlot(vm), size: hardware.disk, storage } };
 }
 
 /** @param volume empty, as in a first preview: the VM gets a disk that is deleted with it. */

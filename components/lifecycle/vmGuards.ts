@@ -1,10 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { assertImageExists, removeStaleImage } from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
+import { finishSystemDisk } from './systemDisk';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -55,6 +57,7 @@ export function vmGuards(
     const { assertComplete, assertNoOtherDisks, waitUntilChangeable } = operations();
     const { vmId, name } = guardedVm(oldInputs);
     await waitUntilChangeable(await access(), vmId, (message) => void pulumi.log.info(`[${name}] ${message}`));
+    await finishIfBegun(await access(), oldInputs);
     await assertComplete(await access(), guardedVm(oldInputs));
     if (!isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs)))
       await assertNoOtherDisks(await access(), guardedVm(newInputs));
@@ -80,6 +83,15 @@ export function vmGuards(
     vm: { beforeCreate: [canBeCreated], beforeUpdate: [growsOnly, isComplete] },
     image: { beforeCreate: [isFresh] },
   };
+}
+
+/** After a killed run, the provider would start a VM that still awaits its system disk. */
+async function finishIfBegun(access: ProxmoxAccess, inputs: unknown): Promise<void> {
+  const { name, vmId, host, disks } = guardedVm(inputs);
+  const tags = (field(inputs, 'tags') ?? []) as string[];
+  const templateVmId = Number(field(field(inputs, 'clone'), 'vmId'));
+  if (disks[0] && tags.includes(AWAITS_DISK))
+    await finishSystemDisk(access, { name, vmId, host, templateVmId, disk: disks[0] });
 }
 
 /** Loaded only when a hook runs. */

@@ -16,7 +16,7 @@ export interface VmChange {
 /** They follow from the release and the patches, which are compared on their own. */
 const OF_RELEASE = /^(description|clone)\b/;
 /** The machine does not notice them. A larger disk is noticed at the next boot. */
-const HARMLESS = /^(tags|onBoot|poolId)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
+const HARMLESS = /^(tags|onBoot|poolId|started)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
 /** The real provider powers a VM off for these, and a node keeps its VM. */
 const WHILE_OFF = [
   /^(agent|audioDevice|cpu|hostpcis|initialization|keyboardLayout|machine|memory|numas|operatingSystem)\b/,

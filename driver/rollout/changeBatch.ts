@@ -2,6 +2,7 @@ import { changeNodes, type Ending, type Method } from '@prox-ops/operations/proc
 import type { PlannedNode } from '../plan/plan';
 import { changesSettings } from '../plan/settings';
 import type { Outcome } from '../run/events';
+import { withDiskCopies } from './diskCopies';
 import { kubernetesUpdate, talosUpgrade } from './methods/inPlace';
 import { Replacement } from './methods/replace';
 import { settingsMethod } from './methods/settings';
@@ -24,11 +25,15 @@ const SUCCESS: Record<PlannedNode['action'], Outcome> = {
 };
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
-export async function changeBatch(
+export function changeBatch(given: ReplacementOptions, nodes: PlannedNode[], place: Place, limit = 1): Promise<Ending> {
+  return withDiskCopies(given, nodes, (options) => runProcedure(options, nodes, place, limit));
+}
+
+async function runProcedure(
   given: ReplacementOptions,
   nodes: PlannedNode[],
   place: Place,
-  limit = 1,
+  limit: number,
 ): Promise<Ending> {
   const [first] = nodes as [PlannedNode];
   const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };

@@ -23,7 +23,7 @@ import { cleanUpAfterCrash } from './rolloutStatus';
 import { refuseFailedReleases } from './failedReleases';
 import { FluxSuspension } from './fluxSuspension';
 import { leaseIn } from './lease';
-import { linkableNodes } from './linkedClones';
+import { copyableNodes, linkableNodes } from './linkedClones';
 import { completePlan, inOrder } from './nodeOrder';
 import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from './nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from './outcome';
@@ -112,7 +112,8 @@ async function runStages(planning: Planning): Promise<Agenda> {
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
-  const run = { ...options, ...flux, planDigest: digest, linkable: linkableNodes(config, snapshot) };
+  const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
+  const run = { ...options, ...flux, ...clones, planDigest: digest };
   return [await rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) })];
 }
 

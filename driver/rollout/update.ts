@@ -23,6 +23,9 @@ export interface ReplacementOptions {
   batch?: readonly string[];
   /** Names of the nodes whose new VMs can be linked clones. */
   linkable?: readonly string[];
+  /** Names of the nodes whose next system disks can be copied before the drain, and of those for which that was done. */
+  copyable?: readonly string[];
+  copied?: readonly string[];
   /** Seconds that a changed node is watched once it is healthy. */
   watch?: number;
 }

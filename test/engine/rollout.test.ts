@@ -112,10 +112,8 @@ describe('a rollout on the real engine', () => {
     const { stdout } = await engine.pulumi(['stack', 'export', '--show-secrets']);
     const { resources } = (JSON.parse(stdout) as { deployment: { resources: Entry[] } }).deployment;
     const entry = (name: string) => resources.find(({ urn }) => urn.endsWith(`::${name}`))!;
-    assert.deepEqual(
-      REPLACED.map((node) => entry(`${node}-vm`).inputs.clone?.full),
-      [true, false],
-    );
+    assert.equal(entry('k8s-work-1-vm').inputs.clone?.full, false);
+    assert.match(engine.lab.parts.proxmox.hardware(8001)?.disks[0]?.volid ?? '', /^vms-ceph:vm-8001-disk-\d$/);
     for (const name of ['k8s-work-1-identity', 'k8s-work-1-drain', 'k8s-work-2-drain']) {
       assert.match(entry(name).inputs.access?.plaintext ?? '', /^"[\w-]{43}"$/);
       assert.ok(entry(name).outputs.access?.plaintext.includes('talosconfig'));

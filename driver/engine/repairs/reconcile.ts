@@ -7,6 +7,7 @@ import type { RunLog } from '../../run/runLog';
 import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
 import { StackState, VM_TYPE, type StateResource } from '../state';
 import { changeState } from '../stateChange';
+import { settleDiskCopies } from './diskCopies';
 import { followMovedChart } from './movedChart';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
@@ -56,10 +57,11 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     if (moved) report('the Cilium chart was moved: its new path is recorded in the state');
     const lost = found ? await forgetLostHosts(state, found, report) : 0;
     const deleted = await noteDeletedVms(stack, state, report);
+    const copied = found !== undefined && (await settleDiskCopies(exported, found, report));
     const cleared = state.pendingOperations().length;
     if (cleared > 0) report(`cleared ${counted(cleared, 'pending operation')} of a killed run`);
     const corrected =
-      cleared + deleted + lost + spared + halfMade.length > 0 || retried || moved || state.hadEarlierTypes;
+      cleared + deleted + lost + spared + halfMade.length > 0 || retried || moved || copied || state.hadEarlierTypes;
     return corrected ? state.withoutPending() : undefined;
   });
   return kept;

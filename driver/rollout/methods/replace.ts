@@ -102,6 +102,10 @@ export class Replacement extends Leftover {
     const forced = members.flatMap((one) =>
       state?.hasVm(one.name) && !one.hasNoOldVm() ? (one.node.forced ?? []) : [],
     );
+    // A rollback is a clone of another template.
+    const copied = nodes.flatMap(({ name, action }) =>
+      action === 'replace' && options.copied?.includes(name) ? name : [],
+    );
     try {
       await applyUpdate(options, {
         targets: nodes.flatMap(({ urns }) => urns),
@@ -111,6 +115,7 @@ export class Replacement extends Leftover {
           replacedVms: replacedVms(nodes),
           requestedVms: nodes.filter((node) => forced.includes(node.forced ?? '')).map(({ name }) => name),
           linkedClones: names.filter((name) => options.linkable?.includes(name)),
+          ...(copied.length > 0 && { copiedDisks: copied }),
           ...(options.batch && { wholeBatch: true }),
           ...(options.watch && { watch: options.watch }),
         },

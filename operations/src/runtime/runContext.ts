@@ -37,6 +37,8 @@ export interface RunContext {
   requestedVms?: readonly string[];
   /** Nodes whose new VM, if they get one, is a linked clone of its template. All others get a copy. */
   linkedClones?: readonly string[];
+  /** Nodes whose template was copied before the drain. Their new VM takes that disk before it starts. */
+  copiedDisks?: readonly string[];
   /** Nodes that were upgraded in place: their VMs get a new description and are not replaced. */
   upgradedInPlace?: readonly string[];
   /** Nodes that the run changes in place. Their VMs get new settings without a replacement. */
@@ -117,6 +119,7 @@ const FORMS: Record<keyof RunContext, Form> = {
   replacedVms: NAMES,
   requestedVms: NAMES,
   linkedClones: NAMES,
+  copiedDisks: NAMES,
   upgradedInPlace: NAMES,
   changedInPlace: byName('what it keeps', isObject),
   restored: byName('a node', (node) => isObject(node) && isText(node['name']) && Number.isInteger(node['vmId'])),

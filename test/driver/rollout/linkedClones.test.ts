@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import type { Snapshot } from '@prox-ops/operations';
 import { validate } from '../../../config/validate';
-import { linkableNodes } from '../../../driver/rollout/linkedClones';
+import { copyableNodes, linkableNodes } from '../../../driver/rollout/linkedClones';
 import { twoHosts, type Edits } from '../../support/two-hosts';
 
 describe('the nodes that get linked clones', () => {
   /** @param kinds of the storages, by HOST/NAME. */
-  function linkable(kinds: Record<string, string>, edits: Edits = {}): string[] {
+  function linkable(kinds: Record<string, string>, edits: Edits = {}, nodes = linkableNodes): string[] {
     const storages = Object.entries(kinds).map(([place, kind]) => {
       const [host, name] = place.split('/');
       return { host, name, kind };
     });
     const config = validate(twoHosts({ 'proxmox.storage': 'ceph', ...edits }));
-    return linkableNodes(config, { proxmox: { value: { storages } } } as Snapshot);
+    return nodes(config, { proxmox: { value: { storages } } } as Snapshot);
   }
 
   it('are those on LVM-thin', () => {
@@ -27,6 +27,12 @@ describe('the nodes that get linked clones', () => {
     assert.deepEqual(linkable(thin, { 'nodes.work-1.storage': 'zfs' }), []);
     assert.deepEqual(linkable(thin, { 'proxmox.hosts.1.storage': 'zfs' }), ['work-1']);
   });
+
+  for (const kind of ['zfspool', 'rbd', 'lvmthin', 'dir', 'nfs', 'lvm'])
+    it(`take a disk that was copied before the drain on ${kind} only if that is ZFS or Ceph`, () => {
+      const expected = kind === 'zfspool' || kind === 'rbd' ? ['work-1'] : [];
+      assert.deepEqual(linkable({ 'thor/ceph': kind }, {}, copyableNodes), expected);
+    });
 
   it('are none if the storages are not known', () => {
     for (const snapshot of [{ unbuilt: 'no etcd' }, { proxmox: { trouble: 'no answer' } } as Snapshot])

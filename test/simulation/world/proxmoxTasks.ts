@@ -66,6 +66,8 @@ export class ProxmoxTasks {
     if (path.startsWith('/cluster/resources'))
       return vms.map(({ vmId, host, tags = '' }) => ({ vmid: vmId, node: host, type: 'qemu', tags }));
     if (path === '/storage') return [{ storage: 'ceph', shared: 1 }];
+    // No room to copy a system disk before the drain: the model of the engine has no hook that would hand it over.
+    if (/^\/nodes\/[^/]+\/storage$/.test(path)) return [{ storage: 'ceph', avail: 0 }];
     const vm = this.guestAt(path);
     if (!vm) throw new ProxmoxError(`GET ${path}: 500`, 500);
     if (path.endsWith('/snapshot')) return [{ name: 'current' }];

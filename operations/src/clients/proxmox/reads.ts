@@ -57,6 +57,8 @@ export interface StorageRow {
   shared?: number;
   enabled?: number;
   active?: number;
+  /** Free bytes. */
+  avail?: number;
   /** For example `images,import`. */
   content?: string;
 }

@@ -4,7 +4,7 @@ import { requestProxmox } from './request.js';
 
 const TIMEOUT = 30_000;
 
-/** Our tasks copy no disk. The longest one deletes a VM on a storage that wipes its disks. */
+/** Our tasks copy no disk but a template's. The longest one deletes a VM on a storage that wipes its disks. */
 const TASK_MINUTES = 60;
 
 /** Sends requests to Proxmox that change something. */

@@ -1,0 +1,84 @@
+import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
+import { sizeIn } from '../clients/proxmox/options.js';
+import { guestPath, readConfig, readStorages, type GuestConfig } from '../clients/proxmox/reads.js';
+import type { Api } from '../dataDisk/holder.js';
+
+/**
+ * A full clone takes long, and cannot be made early under the id that the old VM still has. So the template is copied
+ * into a VM with another id, which never runs. The node's next VM takes that disk: see ownSystemDisk.ts.
+ */
+
+/** The next VM of a node. */
+export interface NextVm {
+  name: string;
+  vmId: number;
+  host: string;
+  templateVmId: number;
+  /** Its system disk. The size is in GiB. */
+  disk: { interface: string; size: number; storage: string };
+}
+
+/** The tag of a VM that has never served, because it does not have its own system disk yet. */
+export const AWAITS_DISK = 'prox-ops-awaits-disk';
+
+/** Far from the ids that people choose, and from those of the holders of data disks. */
+const FIRST_ID = 900_000_000;
+const GIB = 2 ** 30;
+
+function copyId(vmId: number): number {
+  return FIRST_ID + vmId;
+}
+
+/** It identifies the copy, because the clone itself writes it. */
+function descriptionFor(vmId: number): string {
+  return `Keeps the next system disk of VM ${vmId} while prox-ops replaces that VM. It has no data.`;
+}
+
+/**
+ * The copy must not take the space of running VMs, or of the next VM. Asking for a whole system disk also covers one that
+ * grows, on a storage that reserves its space.
+ */
+export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: NextVm): Promise<boolean> {
+  const { avail = 0 } = (await readStorages(api, host)).find(({ storage }) => storage === disk.storage) ?? {};
+  if (avail < disk.size * GIB) return false;
+  const template = await readConfig(api, { host, vmId: templateVmId });
+  return avail >= (disk.size + (sizeIn(template[disk.interface]) ?? Infinity)) * GIB;
+}
+
+/** Replaces an earlier copy, which may be of another release. @throws Error, also if another guest has the id. */
+export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: NextVm): Promise<ProxmoxRow> {
+  await removeCopy(api, vmId, await machines(api));
+  const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };
+  const order = { newid: String(copy.vmid), full: '1', name: `${name}-next-disk`, description: descriptionFor(vmId) };
+  await api.task(host, 'POST', `${guestPath({ host, vmId: templateVmId })}/clone?${new URLSearchParams(order)}`);
+  // Proxmox can restrict tags. That must show now, and not when the old VM is gone.
+  await api.call('PUT', `${guestPath(copy)}/config?tags=${AWAITS_DISK}`);
+  return copy;
+}
+
+/** The copy for a VM, if there is one, once no backup locks it. */
+export async function awaitCopy(api: Api, vmId: number): Promise<ProxmoxRow | undefined> {
+  const row = (await machines(api)).find(({ vmid }) => vmid === copyId(vmId));
+  if (row) await api.untilUnlocked(guestPath(row));
+  return row && isCopy(await readConfig(api, row), vmId) ? row : undefined;
+}
+
+/**
+ * Does not wait for a lock: one that a crashed host has left would hold up every command.
+ * @param rows all VMs. @returns the id of the VM that was deleted, if there was one.
+ */
+export async function removeCopy(api: Api, vmId: number, rows: ProxmoxRow[]): Promise<number | undefined> {
+  const row = rows.find(({ vmid }) => vmid === copyId(vmId));
+  if (!row) return undefined;
+  const config = await readConfig(api, row);
+  // A clone gets its description only at the end.
+  if (config.lock === 'clone')
+    throw new Error(`VM ${row.vmid} on ${row.node} is still being cloned. If no task does that, unlock and delete it.`);
+  if (!isCopy(config, vmId)) return undefined;
+  await api.task(row.node, 'DELETE', guestPath(row));
+  return row.vmid;
+}
+
+function isCopy({ description }: GuestConfig, vmId: number): boolean {
+  return description?.trim() === descriptionFor(vmId);
+}

@@ -79,7 +79,7 @@ describe('a fault in the middle of a replacement', () => {
   it('leaves a VM with a copied disk in the state as it is, so that the provider can grow that disk', async () => {
     const { engine } = cluster;
     const node = 'k8s-work-3';
-    const roll = await engine.proxOps('roll', '--yes', '--replace', node, '--nodes', node);
+    const roll = await engine.proxOps('roll', '--yes', '--replace', node);
     assert.equal(roll.code, 0, roll.output);
     assert.match(roll.output, /copying its next system disk/);
     assertFullClones();

@@ -44,7 +44,7 @@ export async function settleDiskCopies(
   return changed;
 }
 
-/** The same, as an edit of its own. After a killed engine it is left to `reconcile`, which needs the pending operations. */
+/** The same, as a separate edit. After a killed engine it is left to `reconcile`, which needs the pending operations. */
 export function recordDiskCopies(stack: Stack, options: ChangeOptions): Promise<void> {
   return changeState(stack, options, async (exported) => {
     const state = new StackState(exported);

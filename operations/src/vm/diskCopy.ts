@@ -50,7 +50,8 @@ export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: Nex
   await removeCopy(api, vmId, await machines(api));
   const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };
   const order = { newid: String(copy.vmid), full: '1', name: `${name}-next-disk`, description: descriptionFor(vmId) };
-  await api.task(host, 'POST', `${guestPath({ host, vmId: templateVmId })}/clone?${new URLSearchParams(order)}`);
+  const template = guestPath({ host, vmId: templateVmId });
+  await api.task(host, 'POST', `${template}/clone?${new URLSearchParams(order).toString()}`);
   // Proxmox can restrict tags. That must show now, and not when the old VM is gone.
   await api.call('PUT', `${guestPath(copy)}/config?tags=${AWAITS_DISK}`);
   return copy;

@@ -43,7 +43,7 @@ async function swapAndStart(api: Api, vm: NextVm): Promise<void> {
     const [, ...options] = String(config[slot]).split(',');
     const drive = [copy, ...options.filter((option) => !option.startsWith('size='))].join(',');
     // In one request, so that the slot stays in the boot order. Proxmox keeps the linked disk as an unused one.
-    await api.call('PUT', `${path}/config?${new URLSearchParams({ [slot]: drive })}`);
+    await api.call('PUT', `${path}/config?${slot}=${encodeURIComponent(drive)}`);
     config = await readConfig(api, vm);
   }
   const linked = Object.keys(config).find((key) => key.startsWith('unused') && isLinked(config[key]));
@@ -51,10 +51,10 @@ async function swapAndStart(api: Api, vm: NextVm): Promise<void> {
   if ((sizeIn(config[slot]) ?? 0) < size) await task('PUT', `resize?disk=${slot}&size=${size}G`);
   if ((await readStatus(api, vm)) === 'stopped') await task('POST', 'status/start');
   const left = tags.filter((tag) => tag !== AWAITS_DISK).join(';');
-  await api.call('PUT', `${path}/config?${new URLSearchParams({ tags: left })}`);
+  await api.call('PUT', `${path}/config?tags=${encodeURIComponent(left)}`);
 }
 
-/** Proxmox only renames the disk. A run that resumes has removed the copy, so it is made again. */
+/** Proxmox only renames the disk. A run that resumes has removed the copy, so it is recreated. */
 async function fetchCopy(api: Api, vm: NextVm): Promise<void> {
   const copy = (await awaitCopy(api, vm.vmId)) ?? (await makeCopy(api, vm));
   const move = `disk=${vm.disk.interface}&target-vmid=${vm.vmId}&target-disk=${ARRIVED}`;

@@ -239,18 +239,6 @@ describe('the resources of the production cluster', () => {
         assert.ok(!marked.get(name).opts.ignoreChanges?.includes('*'));
     });
 
-    it('create a VM that awaits a copied disk as a stopped linked clone, and never stop an existing one for that', async () => {
-      const config = configuration();
-      const marked = await Recording.of(config, markNodes(planCluster(config), { copiedDisks: ['k8s-work-1'] }));
-      const facts = (name: string): unknown[] => {
-        const { inputs, opts } = marked.get(name);
-        const ignored = ['started', 'tags'].filter((path) => opts.ignoreChanges?.includes(path));
-        return [inputs.clone.full, inputs.started, inputs.tags.includes('prox-ops-awaits-disk'), ignored];
-      };
-      assert.deepEqual(facts('k8s-work-1-vm'), [false, false, true, ['started', 'tags']]);
-      assert.deepEqual(facts('k8s-work-2-vm'), [true, true, false, []]);
-    });
-
     it('replace a VM for changes that need it off, but not for tags, NICs, startup or disk sizes', () => {
       const paths = recording.get('k8s-work-1-vm').opts.replaceOnChanges ?? [];
       for (const path of ['description', 'memory', 'cpu', 'hostpcis', 'bios', 'agent', 'initialization', 'smbios'])

@@ -6,3 +6,15 @@
 export function cliEnvironment([command]: string[], environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return command === 'preview' ? { ...environment, PULUMI_SKIP_CHECKPOINTS: 'true' } : environment;
 }
+
+/** With more nodes, the processes of one engine need more than a gibibyte together. */
+const MANY_NODES = 50;
+
+/**
+ * Variables that make the engine and its Node processes collect garbage earlier in a large cluster. That costs some CPU
+ * time. The user's own settings win.
+ */
+export function memorySettings(nodes: number, { GOGC, NODE_OPTIONS = '' }: NodeJS.ProcessEnv): Record<string, string> {
+  if (nodes <= MANY_NODES) return {};
+  return { GOGC: GOGC || '50', NODE_OPTIONS: `--max-semi-space-size=8 ${NODE_OPTIONS}`.trim() };
+}

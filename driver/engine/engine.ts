@@ -6,6 +6,7 @@ import { splitData } from '@prox-ops/operations/step/stepError';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { settingsOfSteps } from './access';
+import { memorySettings } from './cliEnvironment';
 import { plainFailure } from './engineFailure';
 import { packConfigs } from './policyPacks';
 import { withNeededPlugins } from './pluginDownloads';
@@ -120,7 +121,14 @@ type Act = (signal: AbortSignal, onEvent: (event: EngineEvent) => void) => Promi
 
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
-  await withNeededPlugins((more) => runOnce(stack, options, act, { ...variables, ...more }));
+  const memory = memorySettings(await describedNodes(stack, options), process.env);
+  await withNeededPlugins((more) => runOnce(stack, options, act, { ...memory, ...variables, ...more }));
+}
+
+async function describedNodes(stack: Stack, options: UpdateOptions): Promise<number> {
+  // The program itself reports an invalid stack file.
+  const config = await stackConfig(stack, { runsSops: false }).catch(() => undefined);
+  return options.run?.onlyNodes?.length || Object.keys(config?.nodes ?? {}).length;
 }
 
 async function runOnce(

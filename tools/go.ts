@@ -83,8 +83,8 @@ function buildFlags({ ldflags }: GoRecipe): string[] {
  * proxy and cache settings. GOTOOLCHAIN=local prevents Go from downloading another Go.
  */
 function goEnv(): NodeJS.ProcessEnv {
-  // The compiler collects its garbage less often, until it needs much memory.
-  const env: NodeJS.ProcessEnv = { GOGC: '400', GOMEMLIMIT: '3GiB', ...process.env };
+  // Most packages are compiled before the limit is reached, so the compiler never collects garbage for them.
+  const env: NodeJS.ProcessEnv = { GOGC: 'off', GOMEMLIMIT: '1500MiB', ...process.env };
   delete env['GOOS'];
   delete env['GOARCH'];
   // With an empty GOFLAGS, Go uses the value set by `go env -w`. So set a harmless flag.

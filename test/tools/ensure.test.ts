@@ -57,6 +57,15 @@ describe('ensureTools', () => {
       assert.equal(versionOf(await install(fakeTool(folder.path, 'a'))), 'fake v1.2.3\n');
     });
 
+    it('lets the compiler collect garbage only at a memory limit, unless the user has other settings', async () => {
+      const failing = 'echo "$GOGC $GOMEMLIMIT" >&2; exit 1';
+      script(folder.path, 'go', `if [ "$1" = env ]; then echo go1.26.1; echo linux; echo amd64; else ${failing}; fi`);
+      process.env = { PATH: folder.path };
+      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /\noff 1500MiB$/);
+      process.env['GOMEMLIMIT'] = '500MiB';
+      await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /\noff 500MiB$/);
+    });
+
     it("reports a failed build with the compiler's last lines", async () => {
       const spec = fakeTool(folder.path, 'a', { source: 'package main\n\nfunc main() { undefinedThing() }\n' });
       await assert.rejects(ensure([spec]), { name: 'ToolsError', message: /a: the build failed[^]*undefinedThing/ });

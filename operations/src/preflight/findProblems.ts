@@ -92,7 +92,10 @@ export function findProblems(
           prepare,
         ),
       ),
-      ...ask(kubernetes, (state) => workloadFindings(state, snapshot, request).filter(stillApplies(inProgress, state))),
+      ...ask(kubernetes, (state) => {
+        const out = changes.filter((change) => inProgress.includes(change.name) && isDown(change, state, snapshot));
+        return workloadFindings(state, snapshot, request).filter(stillApplies(out));
+      }),
     ]),
   ];
   return {
@@ -140,13 +143,15 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
     drain: drainOf(change.name, scene, settings, state.controllers),
   }));
   const now = snapshot.at;
-  const runs = ({ vmId }: NodeChange): boolean =>
-    valueOf(snapshot.proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running) === true;
   return [
     ...versionFindings(changes, state, request.kubeletArgs),
     ...drains.flatMap(({ drain }) => podFindings(drain, state, request, now)),
     ...drains.flatMap(({ change, drain }) =>
-      drainWaitFindings(drain, state, settings, { now, vmRuns: runs(change), metal: change.metal }),
+      drainWaitFindings(drain, state, settings, {
+        now,
+        vmRuns: vmRuns(change, snapshot) === true,
+        metal: change.metal,
+      }),
     ),
     ...drains.flatMap(({ drain }) => returnFindings(drain, state, request, now)),
     ...drains.flatMap(({ change: { name, keepsVm, from, release }, drain }) => {
@@ -194,9 +199,19 @@ function isNotImpliedByLease(inProgress: string[]): (finding: Finding) => boolea
 }
 
 /** A node in progress that no longer runs is past its drain, and its own steps guard its data. */
-function stillApplies(inProgress: string[], { nodes }: KubernetesState): (finding: Finding) => boolean {
-  const isDown = (name: string): boolean => !nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));
-  return ({ node = '', severity }) => severity === 'warning' || !(inProgress.includes(node) && isDown(node));
+function stillApplies(out: NodeChange[]): (finding: Finding) => boolean {
+  return ({ node, severity }) => severity === 'warning' || !out.some(({ name }) => name === node);
+}
+
+/** Kubernetes shows a node as Ready for a while after its VM has stopped. */
+function isDown(change: NodeChange, { nodes }: KubernetesState, snapshot: Snapshot): boolean {
+  if (!change.metal && vmRuns(change, snapshot) === false) return true;
+  return !nodes.some((node) => node.metadata.name === change.name && holds(node, 'Ready'));
+}
+
+/** Undefined if Proxmox does not answer. */
+function vmRuns({ vmId }: NodeChange, { proxmox }: Snapshot): boolean | undefined {
+  return valueOf(proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running);
 }
 
 /** A node that is already out of service must return, so problems of its drain do not block it. */

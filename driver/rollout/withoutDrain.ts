@@ -1,3 +1,4 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { openStep } from '@prox-ops/operations/step/step';
 import { needsReboot } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
@@ -86,7 +87,7 @@ export async function applyWithoutDrain(
   // The update that follows grows the disks.
   const nodes = changes.filter(({ settings }) => !settings || settings.configuration.length + settings.vm.length > 0);
   if (nodes.length === 0) return;
-  const conditions = await Promise.all(nodes.map(({ name }) => conditionOfNode(options, name)));
+  const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
   const watched = withWatchTimes(ordered, config);
   const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));

@@ -1,3 +1,4 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { followFlux } from '@prox-ops/operations/checks/flux';
 import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
@@ -69,9 +70,7 @@ export async function reportStorage(
 
 async function newDisks(talos: Talos, config: StackConfig, { made, since, kept }: RebuildRecord): Promise<NewDisks> {
   const withData = planCluster(config).nodes.filter(({ name }) => kept.includes(name));
-  const all = await Promise.all(
-    withData.map(async (node) => ({ node, ...(await readKeptPlaces(talos, node.address)) })),
-  );
+  const all = await fewAtOnce(withData, async (node) => ({ node, ...(await readKeptPlaces(talos, node.address)) }));
   const byNode = (key: 'paths' | 'deletedDevices'): Record<string, string[]> =>
     Object.fromEntries(all.map((places) => [places.node.name, places[key]]));
   return { nodes: made, since, kept: byNode('paths'), deletedDevices: byNode('deletedDevices') };

@@ -5,22 +5,32 @@ export type Answer<T> = { found: T } | { trouble: string };
 /** Nodes that are asked at the same time. Each request starts a talosctl process. */
 const AT_ONCE = 4;
 
+/** Like `Promise.all` over all nodes, but with only a few requests at a time. After an error, no further one starts. */
+export async function fewAtOnce<T, N>(nodes: readonly N[], question: (node: N) => Promise<T>): Promise<T[]> {
+  const answers: T[] = [];
+  const left = [...nodes.entries()];
+  const worker = async (): Promise<void> => {
+    try {
+      for (let next = left.shift(); next; next = left.shift()) answers[next[0]] = await question(next[1]);
+    } finally {
+      left.length = 0;
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  return answers;
+}
+
 /** Asks every node. @returns the answers or errors by node name. */
 export async function askNodes<T, N extends { name: string }>(
   nodes: readonly N[],
   question: (node: N) => Promise<T>,
 ): Promise<Map<string, Answer<T>>> {
-  const answers = new Map<string, Answer<T>>(nodes.map(({ name }) => [name, { trouble: 'not asked' }]));
-  const left = [...nodes];
-  const worker = async (): Promise<void> => {
-    for (let node = left.shift(); node; node = left.shift()) {
-      try {
-        answers.set(node.name, { found: await question(node) });
-      } catch (error) {
-        answers.set(node.name, { trouble: messageOf(error) });
-      }
+  const ask = async (node: N): Promise<[string, Answer<T>]> => {
+    try {
+      return [node.name, { found: await question(node) }];
+    } catch (error) {
+      return [node.name, { trouble: messageOf(error) }];
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-  return answers;
+  return new Map(await fewAtOnce(nodes, ask));
 }

@@ -15,6 +15,7 @@ import type {
   KubeObject,
   VolumeAttachment,
 } from '../clients/kubernetesObjects.js';
+import { fewAtOnce } from '../clients/askNodes.js';
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type Exposed } from '../clients/services.js';
@@ -126,7 +127,7 @@ async function readDataDisks(
     found.disks[name] = { places, volumes };
     found.dataDisks[name] = places.paths;
   };
-  await Promise.allSettled(nodes.map(ask));
+  await fewAtOnce(nodes, (node) => ask(node).catch(() => undefined));
   return found;
 }
 

@@ -22,7 +22,7 @@ const MASKS: [RegExp, string][] = [
   [/\b(\d+m\d+s|\d+(\.\d+)?(ms|s|m| s| ms| min))\b/g, 'TIME'],
   [/\d+(\.\d+)? [KM]iB/g, 'SIZE'],
   // Where the scheduler has put pods.
-  [/(?<=pod network to )\S+| The same applies to [^.]+\./g, ''],
+  [/(?<=pod network )(to \S+|not probed: no CoreDNS pod on another node)| The same applies to [^.]+\./g, ''],
   [/\d+ warnings?:|! The pod shop\/debug has no controller[^.]+\.\s+Recreate it afterwards\./g, ''],
   // The request that fails first.
   [/GET \/\S+|etcd (members|status) \(\S+ error getting \w+/g, 'REQUEST'],

@@ -95,7 +95,9 @@ describe('unattended rollouts', function () {
     assert.deepEqual(await alertmanager.silenced(alerts), ['First']);
     const { code, output } = await finished;
     assert.equal(code, 3, output);
-    assert.match(messages.at(-1)?.message ?? '', /^k8s-work-1: rolled back, .*\nk8s-work-2: not started\n.*Ready/);
+    const message = messages.at(-1)?.message ?? '';
+    assert.match(message, /^The change of k8s-work-1 failed and was rolled back\. /);
+    assert.match(message, /\nk8s-work-1: rolled back, .*\nk8s-work-2: not started\n.*Ready/);
 
     const [, address = assert.fail(output)] = /Backup saved and verified: (s3:\S+)/.exec(output) ?? [];
     const file = join(dirname(engine.project), 'passphrase');

@@ -102,7 +102,7 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
       'refuses a misspelt key',
       'machine: {sysctl: {a: b}}',
       1,
-      /1 problem:\n.*cluster\.1: .*unknown keys.*sysctl.*\(a.yaml\)/,
+      /1 problem:\n.*cluster\.1: a\.yaml: .*unknown keys.*sysctl/,
     ],
     [
       'refuses nameservers in a second document',

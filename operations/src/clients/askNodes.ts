@@ -12,8 +12,9 @@ export async function fewAtOnce<T, N>(nodes: readonly N[], question: (node: N) =
   const worker = async (): Promise<void> => {
     try {
       for (let next = left.shift(); next; next = left.shift()) answers[next[0]] = await question(next[1]);
-    } finally {
+    } catch (error) {
       left.length = 0;
+      throw error;
     }
   };
   await Promise.all(Array.from({ length: AT_ONCE }, worker));

@@ -7,6 +7,7 @@ import { clusterVms, powerCut, waitForOutput } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { snapshotOf } from '../support/foreign-snapshot';
 import {
+  acceptOutdated,
   armedAgain,
   coreApi,
   exportCredentials,
@@ -182,6 +183,8 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
     // Kubernetes removes the pods of a deleted node after a while.
     const orphaned = ['-A', '--field-selector', 'spec.nodeName=long-gone'];
     await kubectl(engine, old, 'wait', 'pods', ...orphaned, '--for=delete', '--timeout=180s');
+    // A node that `destroy` has stopped before its peer has missed the last writes.
+    acceptOutdated(engine);
     assert.deepEqual((await recreateVolumes(engine)).sort(), volumes.lost);
     const health = await engine.proxOps('health', '--wait');
     assert.equal(health.code, 0, health.output);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
 import { seedResources } from '../../lab/linstor/index';
+import { completeSync } from '../../lab/linstor/model/sync';
 import type { EngineLab, Finished } from './engine-lab';
 
 const run = promisify(execFile);
@@ -72,6 +73,17 @@ export async function coreApi({ lab }: EngineLab): Promise<CoreV1Api> {
   const config = new KubeConfig();
   config.loadFromString(await lab.parts.kubernetes.adminKubeconfig());
   return config.makeApiClient(CoreV1Api);
+}
+
+/** Does what `drbdadm primary --force` does to volumes whose best replica is Outdated, as docs/backup.md describes. */
+export function acceptOutdated({ lab }: EngineLab): void {
+  const { linstor } = lab.parts;
+  for (const { replicas } of linstor.model.cluster.definitions.values()) {
+    const all = [...replicas.values()];
+    const outdated = all.find(({ disk }) => disk === 'Outdated');
+    if (outdated && !all.some(({ disk }) => disk === 'UpToDate')) completeSync(outdated);
+  }
+  linstor.refresh();
 }
 
 /** Deletes and recreates lost volumes through LINSTOR's API, as docs/backup.md describes. @returns their names */

@@ -77,15 +77,18 @@ async function newDisks(talos: Talos, config: StackConfig, { made, since, kept }
 }
 
 /** One line for each problem that needs attention. */
-export function storageLines({ degraded, lost, unknown, nodes }: StorageReport): string[] {
+export function storageLines({ degraded, stranded = [], lost, unknown, nodes }: StorageReport): string[] {
   return [
     ...lost.map((what) => `LOST: ${what}. ${RESTORE}`),
     ...unknown.map((what) => `LOST: ${what} is a PersistentVolume that LINSTOR does not know. ${RESTORE}`),
-    ...degraded.map((what) => `${what}. It synchronises automatically. If it does not: linstor resource list --faulty`),
+    ...degraded.map((what) => `${what}. ${stranded.includes(what) ? KEEP : WAIT}`),
     ...nodes.map(
       (what) => `${what}. Nothing to do once it is online. If it is flagged EVACUATE: linstor node restore NODE`,
     ),
   ];
 }
 
-const RESTORE = `Restore it from a backup: ${packagePath('docs/backup.md')}, 'Volumes that are lost'`;
+const MANUAL = `${packagePath('docs/backup.md')}, 'Volumes that are lost'`;
+const RESTORE = `Restore it from a backup: ${MANUAL}`;
+const KEEP = `Do not delete this volume, because an old disk may still have its data: ${MANUAL}`;
+const WAIT = 'It synchronises automatically. If it does not: linstor resource list --faulty';

@@ -25,6 +25,8 @@ export interface StorageReport {
   adopted: string[];
   /** The data exists, but replicas are missing or still synchronising. */
   degraded: string[];
+  /** Those of `degraded` that do not synchronise automatically: their old disks are outdated, or do not answer. */
+  stranded?: string[];
   /** LINSTOR knows the volume, but no replica has its data. */
   lost: string[];
   /** PersistentVolumes that LINSTOR does not know. */
@@ -38,7 +40,7 @@ export async function storageReport(
   kubernetes: Kubernetes,
   linstor: Linstor,
   newDisks: NewDisks = { nodes: [], since: 0, kept: {} },
-): Promise<StorageReport> {
+): Promise<Required<StorageReport>> {
   const [view, volumes] = await Promise.all([readView(linstor), kubernetes.list<Volume>('/api/v1/persistentvolumes')]);
   const ours = (volumes ?? []).filter(({ spec }) => spec?.csi?.driver === LINSTOR_DRIVER);
   const claimed = (name: string): string => {
@@ -46,7 +48,8 @@ export async function storageReport(
     const { namespace = '', name: claim = '' } = volume?.spec?.claimRef ?? {};
     return claim === '' ? name : `${name} (claim ${namespace}/${claim})`;
   };
-  const report: StorageReport = { adopted: [], degraded: [], lost: [], unknown: [], nodes: nodeFaults(view.nodes, '') };
+  const nodes = nodeFaults(view.nodes, '');
+  const report: Required<StorageReport> = { adopted: [], degraded: [], stranded: [], lost: [], unknown: [], nodes };
   for (const { name } of view.definitions) note(report, view, { name, text: claimed(name), newDisks });
   for (const { spec } of ours) {
     const { volumeHandle = '' } = spec?.csi ?? {};
@@ -62,17 +65,28 @@ interface Subject {
   newDisks: NewDisks;
 }
 
-function note(report: StorageReport, view: LinstorView, { name, text, newDisks }: Subject): void {
+function note(report: Required<StorageReport>, view: LinstorView, { name, text, newDisks }: Subject): void {
   const replicas = view.resources.filter((resource) => sameName(resource.name, name) && isDiskful(resource));
   const empty = (replica: LinstorResource): boolean => isEmpty(replica, view, newDisks);
+  const old = replicas.filter((replica) => !empty(replica));
   // New disks are UpToDate, too, if they have synchronised. But there is data only if at least one disk is old.
-  const good = replicas.every(empty) ? 0 : replicas.filter(hasData).length;
+  const good = old.length === 0 ? 0 : replicas.filter(hasData).length;
   const wanted = wantedPlaces(view, name) ?? replicas.length;
   const moving = replicas.flatMap(syncing);
-  if (good === 0) report.lost.push([`${text}: no replica has its data`, ...replicas.map(stateOf(empty))].join(', '));
+  const withStates = (verdict: string): string => [`${text}: ${verdict}`, ...replicas.map(stateOf(empty))].join(', ');
+  if (!old.some(hasData) && old.some(mayHaveData)) {
+    const found = withStates('no replica can be used');
+    report.degraded.push(found);
+    report.stranded.push(found);
+  } else if (good === 0) report.lost.push(withStates('no replica has its data'));
   else if (good < wanted || moving.length > 0)
     report.degraded.push([`${text}: ${good} of ${wanted} replicas UpToDate`, ...moving].join(', '));
   else report.adopted.push(name);
+}
+
+/** An Outdated disk lacks only the last writes, and one whose satellite does not answer may be complete. */
+function mayHaveData({ volumes = [] }: LinstorResource): boolean {
+  return !volumes.some(({ state }) => /^(Inconsistent|SyncTarget|Failed)/.test(state?.disk_state ?? ''));
 }
 
 /** Compares the age of the replica with that of the disk, because DRBD can report UpToDate for an empty disk, too. */

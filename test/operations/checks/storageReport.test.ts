@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { storageLines } from '../../../driver/features/rebuild/workloads';
 import { storageReport } from '../../../operations/src/index';
 import { World } from '../support/world';
 
@@ -31,6 +32,7 @@ describe('the report about replicated volumes', () => {
         'one (claim data/claim-of-one): 1 of 2 replicas UpToDate',
         'syncs (claim data/claim-of-syncs): 1 of 2 replicas UpToDate, SyncTarget(12.00%)',
       ],
+      stranded: [],
       lost: ['lost (claim data/claim-of-lost): no replica has its data, w1 Inconsistent, w2 Inconsistent'],
       unknown: ['gone (claim data/claim-of-gone)'],
       nodes: [],
@@ -82,8 +84,30 @@ describe('the report about replicated volumes', () => {
     assert.deepEqual({ adopted, lost }, { adopted: ['plain'], lost: [] });
     // Its satellite does not answer.
     for (const replica of world.linstor.list) delete replica.state;
-    assert.equal((await storageReport(world.kubernetes, world.linstor)).lost.length, 1);
+    const silent = await storageReport(world.kubernetes, world.linstor);
+    assert.deepEqual(silent.lost, []);
+    assert.deepEqual(silent.stranded, ['plain: no replica can be used, w1 unknown, w2 unknown']);
   });
+
+  for (const [old, empty] of [
+    ['Outdated', 'Inconsistent'],
+    ['Outdated', 'UpToDate'],
+    ['Consistent', 'Inconsistent'],
+    ['DUnknown', 'Inconsistent'],
+  ] as const)
+    it(`advises to keep a volume that is ${old} on its old disk and ${empty} on a new one`, async () => {
+      for (const [node, disk] of Object.entries({ w1: old, w2: empty })) {
+        const replica = world.linstor.replica('photos', node, 1, { create_timestamp: 1_000 });
+        Object.assign(replica.volumes?.[0]?.state ?? {}, { disk_state: disk });
+      }
+      const report = await storageReport(world.kubernetes, world.linstor, { nodes: ['w2'], since: 2_000, kept: {} });
+      const found = `photos: no replica can be used, w1 ${old}, w2 ${empty} on a new disk`;
+      assert.deepEqual([report.lost, report.degraded], [[], [found]]);
+      assert.deepEqual(
+        storageLines(report).map((line) => line.split(': docs/')[0]),
+        [`${found}. Do not delete this volume, because an old disk may still have its data`],
+      );
+    });
 
   it('lists satellites with flags', async () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
@@ -95,6 +119,7 @@ describe('the report about replicated volumes', () => {
     assert.deepEqual(await storageReport(world.kubernetes, world.linstor), {
       adopted: [],
       degraded: [],
+      stranded: [],
       lost: [],
       unknown: [],
       nodes: [],

@@ -138,7 +138,21 @@ export class Site {
     await Promise.all(all.map(({ name, last, role }) => this.configure(name, last, role)));
     await this.until('services run', () => this.fleet.running().length === all.length);
     await this.eventually('bootstrap', '-n', this.address(1));
-    await this.until('all are ready', () => this.running().length === all.length && this.voters() === controlPlanes);
+    await this.until('all run', () => this.running().length === all.length && this.voters() === controlPlanes);
+    // The API server starts later than that, and the Nodes after it.
+    await Promise.all(all.map(({ name, last }) => this.until(`${name} is ready`, () => this.isReady(last))));
+  }
+
+  private async isReady(last: number): Promise<boolean> {
+    const ready = await this.ok(
+      'get',
+      'machinestatus',
+      '-o',
+      'jsonpath={.spec.status.ready}',
+      '-n',
+      this.address(last),
+    );
+    return ready.stdout.trim() === 'true';
   }
 
   /** Applies a node's configuration when it is in maintenance mode. */

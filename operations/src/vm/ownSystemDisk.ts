@@ -56,7 +56,10 @@ async function swapAndStart(api: Api, vm: NextVm): Promise<void> {
 
 /** Proxmox only renames the disk. A run that resumes has removed the copy, so it is recreated. */
 async function fetchCopy(api: Api, vm: NextVm): Promise<void> {
-  const copy = (await awaitCopy(api, vm.vmId)) ?? (await makeCopy(api, vm));
+  const early = await awaitCopy(api, vm.vmId);
+  const copy = early ?? (await makeCopy(api, vm));
   const move = `disk=${vm.disk.interface}&target-vmid=${vm.vmId}&target-disk=${ARRIVED}`;
   await api.task(vm.host, 'POST', `${guestPath(copy)}/move_disk?${move}`);
+  // The driver deletes only the copies that it has made, when the node serves again.
+  if (!early) await api.task(vm.host, 'DELETE', guestPath(copy));
 }

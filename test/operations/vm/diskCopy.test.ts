@@ -35,7 +35,8 @@ describe('a system disk that is copied before the drain', () => {
     await lab.task('PUT', `${path()}/resize`, { disk: 'scsi0', size: '100G' });
   }
 
-  async function assertFullClone(): Promise<void> {
+  /** @param isCopyLeft whether the empty VM of the copy is left for the driver, which has made it. */
+  async function assertFullClone(isCopyLeft = true): Promise<void> {
     const { scsi0, scsi1, boot, tags, ...others } = config() ?? {};
     const own = `vm-${vm.vmId}-disk`;
     assert.deepEqual(
@@ -45,7 +46,7 @@ describe('a system disk that is copied before the drain', () => {
     assert.ok(!Object.keys(others).some((key) => key.startsWith('unused')));
     assert.equal(lab.cluster.hardware(vm.vmId)?.disks[0]?.volid, `vms-ceph:${own}-2`);
     assert.ok(lab.cluster.running(vm.vmId));
-    assert.equal(await remove(), copyId());
+    assert.equal(await remove(), isCopyLeft ? copyId() : undefined);
     assert.deepEqual([volumes(), volumes(copyId())], [[`${own}-1`, `${own}-2`], []]);
     assert.equal(await lab.task('DELETE', path(vm.templateVmId)), 'OK');
   }
@@ -71,10 +72,11 @@ describe('a system disk that is copied before the drain', () => {
         assert.match(error.message, /killed[^]*roll --replace w1/),
       );
       hasStopped = left < 0;
-      if (volumes(copyId()).length > 0) await remove();
+      const isUnused = volumes(copyId()).length > 0;
+      if (isUnused) await remove();
       if (!lab.cluster.running(vm.vmId)) await lab.task('POST', `${path()}/status/start`);
       await giveOwnSystemDisk(api(), vm);
-      await assertFullClone();
+      await assertFullClone(!isUnused);
       await lab.task('POST', `${path()}/status/stop`);
     }
   });

@@ -40,6 +40,7 @@ import {
 } from '../support/driver-identity';
 import { EngineLab } from '../support/engine-lab';
 import { assertInvariants } from '../support/invariants';
+import { savedVariables } from '../support/variables';
 
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-4'];
 const LINSTOR = 'piraeus-datastore';
@@ -59,7 +60,7 @@ describe('add-ons on the real engine and API server', () => {
   let engine: EngineLab;
   let folder: string;
   let driverKubeconfig: string;
-  const environment = { ...process.env };
+  const restoreVariables = savedVariables();
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'prox-ops-addons-'));
@@ -77,7 +78,7 @@ describe('add-ons on the real engine and API server', () => {
   });
 
   after(async () => {
-    process.env = environment;
+    restoreVariables();
     await engine?.close();
     rmSync(folder, { recursive: true, force: true });
   });

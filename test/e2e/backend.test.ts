@@ -15,6 +15,7 @@ import { powerCut, waitForOutput } from '../support/engine-cluster';
 import { testAddress, testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 import { assertBothChangesKept } from '../support/state-race';
+import { savedVariables } from '../support/variables';
 
 const BASE = 28;
 const BUCKET = 'states';
@@ -147,7 +148,7 @@ describe('the state in an S3 bucket', () => {
   });
 
   it('loses no change of another run while prox-ops edits the state', async () => {
-    const own = { ...process.env };
+    const restoreVariables = savedVariables();
     // The client for S3 in this process reads them, too.
     Object.assign(process.env, environment);
     try {
@@ -155,7 +156,7 @@ describe('the state in an S3 bucket', () => {
       const workspace = await LocalWorkspace.create({ workDir: join(root, 'project'), pulumiCommand });
       await assertBothChangesKept(await Stack.select(LAB_STACK, workspace), 'prox-ops');
     } finally {
-      process.env = own;
+      restoreVariables();
     }
   });
 

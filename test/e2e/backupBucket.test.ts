@@ -11,13 +11,14 @@ import { freePorts } from '../../lab/kubernetes/ports';
 import { S3_REGION, S3Server } from '../../lab/s3/server';
 import { ensureTools } from '../../tools/index';
 import { emptyProject, SAMPLE, snapshotOf, whole } from '../driver/features/backup/sample';
+import { savedVariables } from '../support/variables';
 
 describe('archives in a real S3 server', function () {
   this.timeout(600_000);
-  const own = { ...process.env };
+  const restoreVariables = savedVariables();
   let server: S3Server;
   afterEach(async () => {
-    process.env = own;
+    restoreVariables();
     await server.stop();
   });
   const project = emptyProject();

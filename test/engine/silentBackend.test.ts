@@ -9,15 +9,16 @@ import { SemVer } from 'semver';
 import { engineCommand } from '../../driver/engine/engineCommand';
 import { ensureTools } from '../../tools/index';
 import { emptyProject } from '../driver/features/backup/sample';
+import { savedVariables } from '../support/variables';
 
 describe('the Pulumi CLI with a bucket that does not answer', () => {
   const project = emptyProject();
 
-  const own = { ...process.env };
+  const restoreVariables = savedVariables();
   const server = createServer((socket) => socket.on('error', () => undefined).resume());
   before(() => once(server.listen(0, '127.0.0.1'), 'listening'));
   after(() => {
-    process.env = own;
+    restoreVariables();
     server.close();
   });
 
@@ -27,7 +28,7 @@ describe('the Pulumi CLI with a bucket that does not answer', () => {
     symlinkSync(pulumi, join(project.directory, 'pulumi'));
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     Object.assign(process.env, {
-      PATH: [project.directory, own.PATH].join(delimiter),
+      PATH: [project.directory, process.env.PATH].join(delimiter),
       PROX_OPS_TALOSCTL: talosctl,
       PULUMI_HOME: join(project.directory, 'home'),
       PULUMI_BACKEND_URL: `s3://states?endpoint=${endpoint}&s3ForcePathStyle=true&region=x`,

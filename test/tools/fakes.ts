@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ToolEvent } from '../../tools/progress';
 import type { ToolSpec } from '../../tools/spec';
+import { savedVariables } from '../support/variables';
 
 /** Creates a folder before each test and deletes it afterwards. Call it inside a `describe`. */
 export function temporaryFolder(): { readonly path: string } {
@@ -18,15 +19,13 @@ export function temporaryFolder(): { readonly path: string } {
 
 /** Restores the environment variables after each test. Call it inside a `describe`. */
 export function restoredEnvironment(): void {
-  let before: NodeJS.ProcessEnv = {};
+  let restore: () => void;
   beforeEach(() => {
-    before = { ...process.env };
+    restore = savedVariables();
     delete process.env['PROX_OPS_TOOLS_FROM_PATH'];
     delete process.env['PROX_OPS_TOOLS_DOWNLOAD'];
   });
-  afterEach(() => {
-    process.env = before;
-  });
+  afterEach(() => restore());
 }
 
 /** A tool that is built from a small Go program in `folder`, which prints the version `says`. */

@@ -9,12 +9,13 @@ import type { Project } from '../../../../driver/engine/project';
 import { savedAccess, savedStacks, trustStackCertificate, useSavedAccess } from '../../../../driver/engine/savedAccess';
 import { saveStack } from '../../../../driver/features/init/save';
 import { Lab, TOKEN } from '../../../lab/proxmox/harness';
+import { savedVariables } from '../../../support/variables';
 
 describe('what prox-ops init saves', () => {
   let directory: string;
   let project: Project;
 
-  const environment = { ...process.env };
+  const restoreVariables = savedVariables();
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'init-'));
@@ -23,7 +24,7 @@ describe('what prox-ops init saves', () => {
   });
   afterEach(() => {
     // The command sets variables for the programs that it starts.
-    process.env = { ...environment };
+    restoreVariables();
     rmSync(directory, { recursive: true });
   });
 

@@ -16,6 +16,8 @@ describe('mistakes in the settings of real Talos nodes', function () {
   before(async function () {
     this.timeout(45 * MINUTE);
     lab = await RealLab.start('test-mistakes', 1, 2);
+    await lab.proxOps('up');
+    // Short limits make a mistake fail soon. The first boot of three nodes on shared cores needs the usual ones.
     lab.set('rollout', { applyTimeout: 30, healthTimeout: 180, nodeReadyTimeout: 120, maxRemediations: 0 });
     await lab.proxOps('up');
   });

@@ -5,6 +5,7 @@ import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
 import * as output from './talosOutput.js';
+import { volumeSettings } from './talosVolumeSettings.js';
 
 export const TALOS_PORT = 50_000;
 
@@ -105,6 +106,7 @@ export class TalosCli {
   /** The volumes that Talos manages: system partitions and user volumes. */
   async volumes(address: string): Promise<output.TalosVolume[]> {
     const found = output.parseVolumes(await this.run(address, ['get', 'volumestatuses', '-o', 'json'], QUICK));
+    await this.addLocksToState(address, found);
     const isDue = ({ id, phase, disk }: output.TalosVolume): boolean =>
       id.startsWith('u-') && phase === 'ready' && disk !== '';
     if (!found.some(isDue)) return answered(found.length > 0 ? found : undefined, address, 'volumes');
@@ -112,6 +114,17 @@ export class TalosCli {
     const mounts = await this.run(address, ['get', 'mountstatuses.block.talos.dev', '-o', 'json'], QUICK);
     const mounted = output.parseMounts(mounts);
     return found.map((one) => (isDue(one) && !mounted.includes(one.id) ? { ...one, unmounted: true } : one));
+  }
+
+  /** Talos 1.11 has `lockToState`, but does not report which key has opened a volume. So any of its keys may have. */
+  private async addLocksToState(address: string, volumes: output.TalosVolume[]): Promise<void> {
+    const unclear = volumes.filter(
+      ({ id, encryption }) => /^[ur]-/.test(id) && encryption?.lockedToState === false && encryption.slot === undefined,
+    );
+    if (unclear.length === 0) return;
+    const settings = volumeSettings(await this.machineConfiguration(address));
+    for (const { id, encryption } of unclear)
+      if (encryption) encryption.lockedToState = settings.get(id)?.keys.some((key) => key.lockedToState) ?? true;
   }
 
   /** See `parseLoopPools`. */
@@ -252,9 +265,13 @@ export class TalosCli {
     );
   }
 
-  /** The current machine configuration (YAML) with secrets. Needs an administrator's talosconfig. */
-  async machineConfiguration(address: string): Promise<string> {
-    const text = await this.run(address, ['get', 'machineconfig', 'v1alpha1', '-o', 'json'], QUICK);
+  /**
+   * The machine configuration (YAML) with secrets. Needs an administrator's talosconfig.
+   * @param which stored: the one for the next boot. Talos lists it only if it was written since the last boot.
+   */
+  async machineConfiguration(address: string, which: 'active' | 'stored' = 'active'): Promise<string> {
+    const id = which === 'active' ? ['v1alpha1'] : [];
+    const text = await this.run(address, ['get', 'machineconfig', ...id, '-o', 'json'], QUICK);
     return answered(output.parseMachineConfiguration(text), address, 'machine configuration');
   }
 

@@ -79,10 +79,14 @@ export interface TalosVolume {
   error?: string;
   /** A user volume that is ready, but that Talos has not mounted. */
   unmounted?: true;
+  /** xfs, ext4 ... */
+  filesystem?: string;
   /** Of an encrypted volume, as it was when Talos opened it. */
   encryption?: {
     /** Kinds of its keys: kms, nodeID, static, tpm. */
     keys: string[];
+    /** The slot of the key that opened it. Talos reports it from 1.12 on. */
+    slot?: number;
     /** The key that opened it needs a secret on the system disk. */
     lockedToState: boolean;
     /** Talos' messages about keys that it could not write to the volume. */
@@ -132,6 +136,8 @@ interface VolumeSpec {
   location?: string;
   parentLocation?: string;
   errorMessage?: string;
+  filesystem?: string;
+  encryptionSlot?: number;
   configuredEncryptionKeys?: string[];
   encryptionLockedToState?: boolean;
   encryptionFailedSyncs?: string[];
@@ -140,10 +146,17 @@ interface VolumeSpec {
 export function parseVolumes(text: string): TalosVolume[] {
   return parseObjects<{ metadata?: { id?: string }; spec?: VolumeSpec }>(text).flatMap(({ metadata, spec = {} }) => {
     if (metadata?.id === undefined) return [];
-    const { phase = '', errorMessage: error, configuredEncryptionKeys: keys = [] } = spec;
+    const {
+      phase = '',
+      errorMessage: error,
+      filesystem,
+      encryptionSlot: slot,
+      configuredEncryptionKeys: keys = [],
+    } = spec;
     const { encryptionLockedToState: lockedToState = false, encryptionFailedSyncs: unwritten = [] } = spec;
-    const encryption = (keys.length > 0 || lockedToState) && { encryption: { keys, lockedToState, unwritten } };
-    return [{ id: metadata.id, phase, disk: diskOf(spec), ...(error && { error }), ...encryption }];
+    const encryption = { keys, lockedToState, unwritten, ...(slot !== undefined && { slot }) };
+    const contents = { ...(filesystem && { filesystem }), ...((keys.length > 0 || lockedToState) && { encryption }) };
+    return [{ id: metadata.id, phase, disk: diskOf(spec), ...(error && { error }), ...contents }];
   });
 }
 
@@ -191,9 +204,10 @@ function diskOf({ type, location = '', parentLocation = '' }: VolumeSpec): strin
   return type === 'disk' ? location : parentLocation;
 }
 
-/** The spec is a YAML string. In older Talos releases, it was an object. */
+/** The spec is a YAML string. In older Talos releases, it was an object. Of several, the stored one counts. */
 export function parseMachineConfiguration(text: string): string | undefined {
-  const [object] = parseObjects<{ spec?: unknown }>(text);
+  const objects = parseObjects<{ metadata?: { id?: string }; spec?: unknown }>(text);
+  const object = objects.find(({ metadata }) => metadata?.id === 'persistent') ?? objects.at(-1);
   if (typeof object?.spec === 'string') return object.spec;
   // JSON is valid YAML.
   return object?.spec === undefined ? undefined : JSON.stringify(object.spec);

@@ -121,6 +121,24 @@ describe('talosctl client', () => {
     ]);
   });
 
+  it('takes lockToState from the configuration if Talos does not report the key in use, like 1.11', async () => {
+    const spec = { phase: 'ready', configuredEncryptionKeys: ['nodeID'] };
+    const volumestatuses = JSON.stringify({ metadata: { id: 'r-data' }, spec });
+    for (const lockToState of [true, false]) {
+      const document = { kind: 'RawVolumeConfig', name: 'data', encryption: { keys: [{ nodeID: {}, lockToState }] } };
+      const machineconfig = JSON.stringify({ spec: JSON.stringify(document) });
+      program(`process.stdout.write(${JSON.stringify({ volumestatuses, machineconfig })}[args[1]]);`);
+      assert.equal((await talos.volumes('10.0.0.1'))[0]?.encryption?.lockedToState, lockToState);
+    }
+  });
+
+  it('takes the active configuration for the stored one, unless another was written since the boot', async () => {
+    for (const ids of [['persistent', 'v1alpha1'], ['v1alpha1']]) {
+      prints(ids.map((id) => JSON.stringify({ metadata: { id }, spec: id })).join('\n'));
+      assert.equal(await talos.machineConfiguration('10.0.0.1', 'stored'), ids[0]);
+    }
+  });
+
   it('reports the loop devices that hold a volume group', async () => {
     const found = { loop0: 'squashfs', loop7: 'lvm2-pv', sdb: 'lvm2-pv' };
     prints(

@@ -38,7 +38,7 @@ for (const [version, { commit, format }] of Object.entries(RELEASES))
 
     it('include a versions.yaml that is valid', () => {
       const { tools } = parsePins(readFileSync(join(checkout, 'versions.yaml'), 'utf8'), 'versions.yaml');
-      assert.equal(tools.pulumi, version === '0.3.0' ? 'v3.277.0' : 'v3.200.0');
+      assert.equal(tools.pulumi, ['0.1.0', '0.2.0'].includes(version) ? 'v3.200.0' : 'v3.277.0');
     });
 
     it('include the lease of a batch, which is read and written again without a loss', () => {

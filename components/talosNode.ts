@@ -19,6 +19,7 @@ import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
+import { permanentSettingsGuard } from './lifecycle/permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
@@ -198,6 +199,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const { nodeReadyTimeout } = this.args.config.rollout;
     const booted = this.vm ? this.args.booted : ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
+    const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);
     return new talos.machine.ConfigurationApply(
       `${node.name}-config`,
       {
@@ -216,8 +218,8 @@ export class TalosNode extends pulumi.ComponentResource {
         ignoreChanges: ignoredOfConfiguration(node),
         dependsOn: [this.vm ?? this.identity],
         hooks: {
-          beforeCreate: [...this.firewall.beforeConfiguration, ...disk, booted],
-          beforeUpdate: [this.settingsGuards.beforeConfiguration],
+          beforeCreate: [...this.firewall.beforeConfiguration, ...disk, booted, permanent],
+          beforeUpdate: [permanent, this.settingsGuards.beforeConfiguration],
         },
       },
     );

@@ -30,7 +30,7 @@ export function settingsGuards(
       const [networkDevices, next] = [oldInputs, newInputs].map((inputs) =>
         withoutDefaults(inputs?.['networkDevices']),
       );
-      if (!isDeepStrictEqual(networkDevices, next)) await queue().beforeVm(await guarded(), { networkDevices });
+      if (!isDeepStrictEqual(networkDevices, next)) await queue().beforeVm(await guarded(), networkDevices, next);
     }),
     afterVm: new pulumi.ResourceHook(`${name}-works-with-nics`, () => oneByOne?.afterVm(name)),
   };
@@ -43,7 +43,7 @@ function queue(): OneByOne {
 }
 
 /** A hook gets a secret as an output, or in a wrapper from older releases of the SDK. */
-function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
+export function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
   const text = pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? '') as pulumi.Input<string>;
   return valueOf(pulumi.output(text));
 }

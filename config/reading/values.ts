@@ -1,22 +1,6 @@
-/** Values of a file whose shape is not checked yet. */
-export type Mapping = Record<string, unknown>;
+import { mapping } from '@prox-ops/operations/runtime/values';
 
-export function isMapping(value: unknown): value is Mapping {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
-}
-
-/** Empty for everything but a mapping. */
-export function mapping(value: unknown): Mapping {
-  return isMapping(value) ? value : {};
-}
-
-export function valueAt(value: unknown, at: readonly PropertyKey[]): unknown {
-  return at.reduce<unknown>(
-    (inner, key) =>
-      inner !== null && typeof inner === 'object' ? (inner as Record<PropertyKey, unknown>)[key] : undefined,
-    value,
-  );
-}
+export { isMapping, mapping, valueAt, type Mapping } from '@prox-ops/operations/runtime/values';
 
 /** A copy with one value set, or removed if it is undefined. */
 export function withValueAt(whole: unknown, [key, ...rest]: readonly string[], value: unknown): unknown {

@@ -11,6 +11,7 @@ const VERBS: Record<PlannedNode['action'], string> = {
   upgrade: 'upgrade',
   kubernetes: 'update Kubernetes on',
   apply: 'apply new settings to',
+  drain: 'drain and reconfigure',
   reboot: 'reboot',
   restart: 'restart',
 };

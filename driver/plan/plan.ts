@@ -3,6 +3,8 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
+import type { SettingChange } from '@prox-ops/operations/methods/settings/differences';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -26,7 +28,7 @@ import { stackConfig } from '../stack/stackFile';
 export interface PlannedSettings {
   method: SettingsMethod;
   /** Settings of its machine configuration, see `riskyChanges`. */
-  configuration: string[];
+  configuration: SettingChange[];
   /** Properties of its VM. */
   vm: string[];
   /** One of its disks gets larger. */
@@ -56,7 +58,7 @@ export interface PlannedNode {
    * - replace: delete the VM and create a new one.
    * - upgrade: install another Talos in place. The VM stays.
    * - kubernetes: update only Kubernetes in place. The machine does not reboot.
-   * - apply, reboot, restart: give it new settings, see `SettingsMethod`.
+   * - apply, drain, reboot, restart: give it new settings, see `SettingsMethod`.
    * - roll back: replace the node by one of its previous release.
    * - finish: continue an interrupted replacement.
    * - add, remove: the node joins or leaves the cluster for good.
@@ -99,6 +101,8 @@ export interface RollPlan {
   prepare: Change[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
   inPlace: Change[];
+  /** Changes that no method can make. */
+  refused?: Finding[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
   removed?: string[];
   /** Nodes whose change of settings was interrupted. The rollout takes that back first. */

@@ -28,7 +28,6 @@ import type { RolloutContext } from './rolloutContext';
 import { keepsVm } from './settings';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
-import { ipFamilyFindings } from './ipFamilies';
 import { clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
 
@@ -58,6 +57,7 @@ const MEASURED_AS: Partial<Record<PlannedNode['action'], MeasuredOutcome>> = {
   upgrade: 'upgraded',
   kubernetes: 'updated',
   apply: 'configured',
+  drain: 'configured',
   reboot: 'rebooted',
   restart: 'restarted',
 };
@@ -83,7 +83,7 @@ export async function preflightReport(
     ...previousReleaseFindings(context.config, plan.nodes),
     ...previousDiskFindings(context.config, plan.nodes),
     ...endpointFindings(request.changes, context.config),
-    ...ipFamilyFindings(context.config, context.state),
+    ...(plan.refused ?? []),
     ...halfMadeFindings(context.halfMade),
     ...findings.filter(({ object }) => !halfMade.some((vmId) => object === `VM ${vmId}`)),
     ...(await admission(stack, request, context)),

@@ -69,7 +69,11 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
 /** All that are drained count as a replacement. `apply` keeps its pods, like an update of Kubernetes. */
 function actionOf({ action }: PlannedNode): NodeChange['action'] {
   if (action === 'apply') return 'kubernetes';
-  return action === 'roll back' || action === 'upgrade' || action === 'reboot' || action === 'restart'
+  return action === 'roll back' ||
+    action === 'upgrade' ||
+    action === 'drain' ||
+    action === 'reboot' ||
+    action === 'restart'
     ? 'replace'
     : action;
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { unplugsNic } from '@prox-ops/operations/vmOptions/vmArguments';
 import { readDescription } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import type { Change } from '../engine/changes';
@@ -55,7 +56,7 @@ export function vmChangeOf(vm: Change | undefined): VmChange {
       return 'replace';
     if (HARMLESS.test(path)) return isReplaced && systemDiskGrowth(vm) < 0 ? 'replace' : undefined;
     if (RESTART.some((pattern) => pattern.test(path))) return 'restart';
-    if (LIVE.test(path)) return 'live';
+    if (LIVE.test(path)) return unplugsNic(before?.networkDevices, after?.networkDevices) ? 'restart' : 'live';
     return isReplaced ? 'replace' : undefined;
   };
   const withNeed = (need: keyof VmChange): string[] => paths.filter((path) => needOf(path) === need);

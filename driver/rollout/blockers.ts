@@ -3,8 +3,7 @@ import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
-import { CONFIGURATION_TYPE, readState } from '../engine/state';
-import { ipFamilyFindings } from '../plan/ipFamilies';
+import { CONFIGURATION_TYPE } from '../engine/state';
 import { machineReport } from '../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
@@ -26,7 +25,7 @@ import { hasProxmox } from '../../config/metal';
  */
 export async function findBlockers(
   { log, stack }: ReplacementOptions,
-  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'inPlace'>,
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'inPlace' | 'refused'>,
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
   const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);
@@ -52,11 +51,6 @@ export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): 
   refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
 }
 
-/** Without a preflight, `up` and `rollback` configure nodes. @throws CommandError if IPv4 and IPv6 would change places. */
-export async function refuseOtherIpFamily(stack: ReplacementOptions['stack'], config: StackConfig): Promise<void> {
-  refuse(ipFamilyFindings(config, await readState(stack)));
-}
-
 /** Without a preflight, `up` configures nodes. @throws CommandError if one would lose a setting that the state lacks. */
 export async function refuseLostSettings(stack: ReplacementOptions['stack'], plan: RollPlan): Promise<void> {
   const isConfigured = plan.inPlace.some(({ type }) => type === CONFIGURATION_TYPE);
@@ -78,7 +72,7 @@ export async function refuseUncreatable(
   refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
 }
 
-function refuse(findings: Finding[], more = ''): void {
+export function refuse(findings: Finding[], more = ''): void {
   if (findings.length === 0) return;
   throw new Blocked(refusalText(findings) + more);
 }

@@ -16,6 +16,7 @@ const SUCCESS: Record<PlannedNode['action'], Outcome> = {
   upgrade: 'upgraded',
   kubernetes: 'updated',
   apply: 'configured',
+  drain: 'configured',
   reboot: 'rebooted',
   restart: 'restarted',
   'roll back': 'rolled back',

@@ -1,3 +1,4 @@
+import { takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
 import type { StateEntry } from '../engine/deployment';
@@ -28,7 +29,22 @@ export function inOrder(
   config: StackConfig,
   options: StrategyOptions & { ownNode?: string | undefined },
 ): PlannedNode[] {
-  return withWatchTimes(ownNodeLast(withStrategy(nodes, config, options), options.ownNode), config);
+  return withWatchTimes(provenOnce(ownNodeLast(withStrategy(nodes, config, options), options.ownNode), config), config);
+}
+
+/** A setting that only a boot can prove costs the first node of each role and variant a reboot, and no other. */
+function provenOnce(nodes: PlannedNode[], config: StackConfig): PlannedNode[] {
+  const proven = new Set<string>();
+  return nodes.map((node) => {
+    const { role, name, action, settings } = node;
+    if (!settings || !changesSettings(node)) return node;
+    const keyOf = (change: { name: string }): string => `${role} ${config.nodes[name]?.variant} ${change.name}`;
+    const left = settings.configuration.filter((change) => !proven.has(keyOf(change)) || change.effect !== 'unproven');
+    for (const change of left) proven.add(keyOf(change));
+    if (action !== 'reboot' || settings.grows || left.some(takesEffect('unproven', 'next boot'))) return node;
+    const method = left.some(takesEffect('new pods')) ? 'drain' : 'apply';
+    return { ...node, action: method, settings: { ...settings, method } };
+  });
 }
 
 /** No checks run for a node that joins for the first time, or leaves for good. */

@@ -9,10 +9,11 @@ import type { Slot } from '../../config/schema';
 import { readState } from '../engine/state';
 import { wantedSchematics } from '../plan/staleness';
 import { planRoll, type PlannedNode } from '../plan/plan';
+import { withSettings } from '../plan/settings';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import { refuseOtherIpFamily, refuseUncreatable } from './blockers';
+import { refuse, refuseUncreatable } from './blockers';
 import { tryReadLease } from './lease';
 import { Replacement } from './methods/replace';
 import { exitCodeOf } from './outcome';
@@ -34,7 +35,6 @@ export async function rollBackOnRequest(
   const options = forRollback(run);
   const { stack } = options;
   const config = await stackConfig(stack);
-  await refuseOtherIpFamily(stack, config);
   const kept = config.nodes[name]?.release;
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
@@ -72,6 +72,8 @@ async function methodFor(
 ): Promise<{ method: Method; from: string }> {
   const { stack, policyPacks } = options;
   const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
+  const known = { config: await stackConfig(stack), state: await readState(stack) };
+  refuse((await withSettings(stack, plan, known, ({ metal }) => metal === true)).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
   if (node?.metal) return inPlace(options, node, slot);
   if (node) {

@@ -184,7 +184,7 @@ async function preflight(planning: Planning): Promise<Agenda | undefined> {
   const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
   planning.estimates = estimates;
-  planning.urgent = urgentConfigurations(previewed, context, options);
+  planning.urgent = plan.refused?.length ? [] : urgentConfigurations(previewed, context, options);
   if (blocked === undefined) return undefined;
   return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
 }

@@ -83,7 +83,9 @@ function inPlaceEntries({ settings, ...node }: PlannedNode, choice: string[]): P
 /** A mistake costs less on a worker. But workers follow the control planes in what concerns the whole cluster. */
 function settingsOrder(entries: PlannedNode[]): PlannedNode[] {
   const workers = entries.filter(({ role }) => role === 'worker');
-  const isOfCluster = workers.some(({ settings }) => settings?.configuration.includes('cluster.controlPlane'));
+  const isOfCluster = workers.some(({ settings }) =>
+    settings?.configuration.some(({ name }) => name === 'cluster.controlPlane.endpoint'),
+  );
   return isOfCluster ? entries : [...workers, ...entries.filter(({ role }) => role !== 'worker')];
 }
 

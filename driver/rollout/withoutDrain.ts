@@ -1,6 +1,6 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { openStep } from '@prox-ops/operations/step/step';
-import { needsReboot } from '@prox-ops/operations/methods/settings/differences';
+import { takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -9,7 +9,7 @@ import { readState } from '../engine/state';
 import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../plan/plan';
 import { Blocked, CommandError, ExitCode } from '../run/exit';
 import { groupedBy } from '../run/format';
-import { refuseLostSettings, refuseOtherIpFamily } from './blockers';
+import { refuse, refuseLostSettings } from './blockers';
 import { changeBatch } from './changeBatch';
 import { tryReadLease } from './lease';
 import { completePlan, withWatchTimes } from './nodeOrder';
@@ -31,6 +31,7 @@ const OF_ROLLOUT: Partial<Record<PlannedNode['action'], string>> = {
   kubernetes: 'change Kubernetes of',
   restart: 'restart',
   reboot: 'reboot',
+  drain: 'drain',
 };
 
 /** @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
@@ -50,8 +51,8 @@ export async function planUp(
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
-  await refuseOtherIpFamily(stack, config);
   const plan = await completePlan(stack, current, { config, state: await readState(stack) }, {});
+  refuse(plan.refused ?? []);
   const nodes = withStrategy(plan.nodes, config, { approveMajor: true }).map(withoutReboot);
   refuseRollout(nodes);
   await refuseLostSettings(stack, { ...plan, nodes });
@@ -60,7 +61,7 @@ export async function planUp(
 
 /** A disk can grow now, and the node can boot later. */
 function withoutReboot(node: PlannedNode): PlannedNode {
-  const isForDisk = node.action === 'reboot' && node.settings?.configuration.some(needsReboot) === false;
+  const isForDisk = node.action === 'reboot' && node.settings?.configuration.every(takesEffect('at once')) === true;
   return isForDisk ? { ...node, action: 'apply' } : node;
 }
 

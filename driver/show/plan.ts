@@ -162,6 +162,7 @@ const VERBS: Record<PlannedNode['action'], string> = {
   upgrade: 'upgrade',
   kubernetes: 'change Kubernetes of',
   apply: 'apply new settings to',
+  drain: 'drain and reconfigure',
   reboot: 'reboot',
   restart: 'restart',
 };

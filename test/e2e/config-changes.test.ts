@@ -148,7 +148,7 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
 
   it('applies settings one node at a time while all machines run', async () => {
     const groups = groupsWith(/^(applied to|at once on|no node changes)/);
-    assert.ok(groups.flat().length >= 23, `expected at least 23 changes, found ${groups.flat().length}`);
+    assert.ok(groups.flat().length >= 20, `expected at least 20 changes, found ${groups.flat().length}`);
     for (const group of groups) {
       change(...group);
       await undisturbed(async () => {

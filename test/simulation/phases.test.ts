@@ -40,6 +40,17 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
     // Its first requests in the last phase are those of the checks, which are repeated.
     { preflight: 'refused', change: 'restored', configure: 'restored', health: 'configured' },
   ],
+  'a patch that only new pods see': [
+    { nodes: ['w1'], method: 'drain', keepsDisks: true },
+    {
+      preflight: 'refused',
+      ...DRAINS,
+      'etcd quorum': 'restored',
+      change: 'restored',
+      configure: 'restored',
+      ...TAKEN_BACK,
+    },
+  ],
   'a restart': [
     { nodes: ['w1'], method: 'restart', keepsDisks: true },
     { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'restored', ...TAKEN_BACK },

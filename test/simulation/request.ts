@@ -1,5 +1,8 @@
-/** apply: flags of the kubelet and of the API server. staged: the same, and a patch that needs a reboot. restart: more memory. */
-export const SETTINGS = ['apply', 'staged', 'restart'] as const;
+/**
+ * apply: flags of the kubelet and of the API server. drain, staged: the same, and a patch that only new pods see, or that
+ * needs a reboot. restart: more memory.
+ */
+export const SETTINGS = ['apply', 'drain', 'staged', 'restart'] as const;
 export type SettingsMethod = (typeof SETTINGS)[number];
 
 export function changesSettings(method: string | undefined): method is SettingsMethod {

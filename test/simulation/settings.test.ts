@@ -56,6 +56,50 @@ describe('a mistake in the settings', () => {
   });
 });
 
+describe('the table of settings', () => {
+  const nodes = ['c1', 'w1', 'w2'];
+
+  /** @returns the nodes that have booted. */
+  async function rollOut(site: Scenario, exitCode = 0): Promise<string[]> {
+    const bootOf = (node: string) => site.world.machines.of(node)?.bootId;
+    const boots = nodes.map(bootOf);
+    await site.expect(exitCode, site.change());
+    site.assertHealthy();
+    return nodes.filter((node, index) => bootOf(node) !== boots[index]);
+  }
+
+  it('drains each node for what only new pods see, and reboots none', async () => {
+    const site = await Scenario.start({ nodes, method: 'drain', keepsDisks: true });
+    assert.deepEqual(await rollOut(site), []);
+    assert.ok(nodes.every((node) => site.phasesOf(node).includes('drain')));
+  });
+
+  it('proves an unknown setting by a boot of the first node of each role', async () => {
+    const site = await Scenario.start({ nodes, method: 'drain', keepsDisks: true });
+    site.file.edit('searchDomains', 'notKnown');
+    assert.deepEqual(await rollOut(site), ['c1', 'w1']);
+    assert.deepEqual([site.outcomeOf('w2'), site.phasesOf('w2').includes('drain')], ['configured', false]);
+  });
+
+  it('changes no node if one would get other subnets', async () => {
+    const site = await Scenario.start({ nodes, method: 'apply' });
+    site.file.edit('{ apiServer:', '{ network: { podSubnets: [10.99.0.0/16] }, apiServer:');
+    await rollOut(site, 2);
+    assert.match(site.message, /cluster\.network\.podSubnets/);
+    assert.deepEqual(site.world.settings.changed(), []);
+  });
+
+  it('gives a node a new VM for an encrypted system disk', async () => {
+    const site = await Scenario.start({ nodes: ['w1'], method: 'staged', keepsDisks: true });
+    site.file.edit(
+      'env: { TZ: UTC }',
+      'systemDiskEncryption: { state: { provider: luks2, keys: [{ slot: 0, nodeID: {} }] } }',
+    );
+    await rollOut(site);
+    assert.equal(site.outcomeOf('w1'), 'replaced');
+  });
+});
+
 describe('more memory', () => {
   const request: RollRequest = { nodes: ['w1'], method: 'restart', keepsDisks: true };
   const vmOf = (site: Scenario) => site.world.machines.of('w1') ?? assert.fail();

@@ -52,7 +52,8 @@ export class StackFile {
 
   changeSettings(method: SettingsMethod): void {
     if (method === 'restart') return this.edit(/memory: \d+, disk/g, 'memory: 12288, disk');
-    const env = method === 'staged' ? 'cluster: [{ machine: { env: { TZ: UTC } } }], ' : '';
+    const machine = { apply: '', drain: 'network: { searchDomains: [home.arpa] }', staged: 'env: { TZ: UTC }' }[method];
+    const env = machine && `cluster: [{ machine: { ${machine} } }], `;
     const patches = `{ ${env}controlplane: [{ cluster: { apiServer: { extraArgs: { v: '2' } } } }] }`;
     this.edit('  prox-ops:talos:\n', `$&    kubelet: { extraArgs: { max-pods: '200' } }\n    patches: ${patches}\n`);
   }

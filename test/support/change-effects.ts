@@ -33,6 +33,7 @@ const SHARED: [type: RegExp, name: string][] = [
 const REFUSALS: [message: RegExp, why: string][] = [
   [/because it is protected/, 'the Talos secrets are protected'],
   [/cannot shrink/, 'disks cannot shrink'],
+  [/cannot change on the running node/, 'see [Talos settings](#talos-settings)'],
 ];
 
 /** @throws Error when the plan failed for a reason that the page does not explain. */

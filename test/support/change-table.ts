@@ -10,6 +10,7 @@ export interface Row {
 
 const VERBS: Record<string, string> = {
   apply: 'applied to',
+  drain: 'drains',
   reboot: 'reboots',
   restart: 'restarts',
   upgrade: 'upgrades',

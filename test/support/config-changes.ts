@@ -177,6 +177,7 @@ function machine(): ConfigChange[] {
       talos('extensions', 'standard'),
       ['siderolabs/qemu-guest-agent', 'siderolabs/drbd'],
     ]),
+    change('cluster.serviceSubnets', 'another subnet', [['prox-ops:cluster', 'serviceSubnets'], ['10.53.0.0/16']]),
     change('cluster.cni', 'another CNI', [['prox-ops:cluster', 'cni'], 'flannel']),
   ];
 }

@@ -7,7 +7,7 @@ function beginOf(script: string): string {
 /** The part of a page that an npm script generates. @throws Error when the page has no such part */
 export function generatedPart(page: string, script: string): string {
   const begin = beginOf(script);
-  const [start, end] = [page.indexOf(begin), page.indexOf(END)];
+  const [start, end] = [page.indexOf(begin), page.indexOf(END, page.indexOf(begin))];
   if (start < 0 || end < start)
     throw new Error(`expected ${begin} followed by ${END}, found one missing or the order reversed`);
   return page.slice(start + begin.length, end).trim();
@@ -16,7 +16,7 @@ export function generatedPart(page: string, script: string): string {
 /** The page with a new generated part. */
 export function withGeneratedPart(page: string, script: string, part: string): string {
   const begin = beginOf(script);
-  return `${page.slice(0, page.indexOf(begin) + begin.length)}\n\n${part}\n\n${page.slice(page.indexOf(END))}`;
+  return `${page.slice(0, page.indexOf(begin) + begin.length)}\n\n${part}\n\n${page.slice(page.indexOf(END, page.indexOf(begin)))}`;
 }
 
 /** A table, aligned as prettier does it. */

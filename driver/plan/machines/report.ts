@@ -33,7 +33,7 @@ export interface MachineReport {
   findings: Finding[];
 }
 
-export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'inPlace'>>;
+export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'inPlace' | 'refused'>>;
 
 const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   replace: 'vm',
@@ -41,6 +41,7 @@ const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   upgrade: 'image',
   kubernetes: 'configuration',
   apply: 'configuration',
+  drain: 'configuration',
   reboot: 'configuration',
   restart: 'configuration',
 };

@@ -9,6 +9,11 @@ const PREFIXES: Record<string, string> = {
   SwapVolumeConfig: 's-',
 };
 
+/** `UserVolumeConfig data` -> `u-data` */
+export function volumeIdOf(document: string): string {
+  return document.replace(/^(\w+) /, (_, kind: string) => PREFIXES[kind] ?? kind);
+}
+
 /** Two equal keys open the same slot of a volume. */
 export interface VolumeKey {
   slot: number;

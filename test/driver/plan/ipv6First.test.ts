@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { apiServersOf } from '@prox-ops/operations/clients/apiServers';
 import { talosAddress, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import { needsReboot, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { riskyChanges, takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { memberFindings } from '@prox-ops/operations/preflight/etcd';
 import { validate } from '../../../config/validate';
-import { CONFIGURATION_TYPE } from '../../../driver/engine/state';
 import { endpointFindings } from '../../../driver/plan/endpoint';
-import { ipFamilyFindings } from '../../../driver/plan/ipFamilies';
 import { twoHosts, type Edits } from '../../support/two-hosts';
 
 const [V4, V6] = ['10.43.0.0/16', 'fd00:43::/112'];
@@ -27,42 +25,9 @@ const NODE = {
 } as Node;
 
 describe('a cluster with IPv6 first', () => {
-  describe('the order of the families', () => {
-    /** @param running the service subnets of each control plane. */
-    function blockers(edits: Edits, ...running: string[][]): string[] {
-      const state = {
-        isBootstrapped: () => running.length > 0,
-        joinedNodes: () => running.map((_, index) => ({ name: String(index), role: 'controlplane' })),
-        ofNode: (name: string) => [
-          {
-            type: CONFIGURATION_TYPE,
-            inputs: { machineConfigurationInput: configuration(running[Number(name)] ?? []) },
-          },
-        ],
-      } as unknown as Parameters<typeof ipFamilyFindings>[1];
-      return ipFamilyFindings(dualStack(edits), state).map(({ severity, found }) => `${severity}: ${found}`);
-    }
-    const first = { 'cluster.ipv6.first': true };
-    const patched = { 'talos.patches.cluster': [{ cluster: { network: { serviceSubnets: [V6, V4] } } }] };
-
-    it('cannot change in a running cluster, by the key or by a patch', () => {
-      assert.deepEqual(blockers(first, [V4, V6]), ['blocker: IPv6 first']);
-      assert.deepEqual(blockers(patched, [V4]), ['blocker: IPv6 first']);
-      assert.deepEqual(blockers({}, [V6, V4]), ['blocker: IPv4 first']);
-    });
-
-    it('is free before the first build, and may move from a patch to the key', () => {
-      assert.deepEqual([blockers(first), blockers(first, [V6, V4]), blockers(patched, [V6, V4])], [[], [], []]);
-    });
-
-    it('allows IPv6 as the second family, and the repair of one control plane', () => {
-      assert.deepEqual([blockers({}, [V4]), blockers({}, [V6, V4], [V4, V6])], [[], []]);
-    });
-  });
-
   it('reboots a node for another IPv6 address, which IPv4 first does not need', () => {
     const reboots = (order: string[]): boolean =>
-      riskyChanges(configuration(order), configuration(order, 'fd00:1::1')).some(needsReboot);
+      riskyChanges(configuration(order), configuration(order, 'fd00:1::1')).some(takesEffect('next boot'));
     assert.deepEqual([reboots([V6, V4]), reboots([V4, V6])], [true, false]);
     assert.deepEqual(riskyChanges(configuration([V6, V4]), configuration([V6, V4])), []);
   });

@@ -47,6 +47,18 @@ describe('what it takes to change a VM', () => {
     assert.deepEqual([needs('startup.downDelay'), needs('startup.downDelay', {}, adopted)], [[], []]);
   });
 
+  it('is a restart if a further NIC loses its slot or its MAC', () => {
+    const nics = (...macs: string[]) => ({ ...before, networkDevices: macs.map((macAddress) => ({ macAddress })) });
+    const needOf = (...macs: string[]) =>
+      needs('networkDevices[1]', nics(...macs), { before: nics('A', 'B'), ops: ['update'] });
+    assert.deepEqual([needOf('A', 'C'), needOf('A', 'C', 'B'), needOf('A'), needOf('A', 'b', 'C')].flat(), [
+      'restart',
+      'restart',
+      'restart',
+      'live',
+    ]);
+  });
+
   it('is a health gate for a further NIC, and nothing for a tag or a larger disk', () => {
     assert.deepEqual(needs('networkDevices[1].vlanId'), ['live']);
     assert.deepEqual([needs('tags[2]'), needs('disks[0].size', { disks: [{ size: 30 }] })], [[], []]);

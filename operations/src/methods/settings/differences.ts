@@ -1,50 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseAllDocuments, visit, type Document } from 'yaml';
+import { isMapping, mapping, valueAt, type Mapping } from '../../runtime/values.js';
+import type { Documents } from './conditions.js';
+import { isStaged, rowsBelow, rowsOf, TABLE, type Effect, type Row } from './table.js';
 
-type Mapping = Record<string, unknown>;
-
-/**
- * Settings that Talos applies without a reboot (`CanApplyImmediate`, v1.13). All others need one, except documents of other
- * kinds than v1alpha1.
- */
-export const WITHOUT_REBOOT = {
-  document: ['version', 'debug', 'persist', 'cluster'],
-  machine: [
-    'acceptedCAs',
-    'ca',
-    'certSANs',
-    'controlPlane',
-    'install',
-    'kernel',
-    'kubelet',
-    'logging',
-    'network',
-    'nodeAnnotations',
-    'nodeLabels',
-    'nodeTaints',
-    'pods',
-    'registries',
-    'seccompProfiles',
-    'sysctls',
-    'sysfs',
-    'time',
-  ],
-  features: ['hostDNS', 'imageCache', 'kubePrism', 'kubernetesTalosAPIAccess', 'nodeAddressSortAlgorithm'],
-};
-
-/** Talos accepts these on a running machine, but reads them only at the next boot. A mistake would wait for a power cut. */
-const READ_AT_BOOT = /^(cluster\.etcd|EnvironmentConfig|machine\.network\.interfaces\.addresses)\b/;
-
-/** These have no effect on what a machine runs. */
-const HARMLESS =
-  /^(version|persist|machine\.(install|nodeAnnotations|nodeLabels|nodeTaints|kubelet\.extraConfig\.registerWithTaints))$/;
-
-/** Settings below `cluster` that no static pod reads. */
-const NOT_FOR_PODS =
-  /^cluster\.(adminKubeconfig|allowSchedulingOnControlPlanes|coreDNS|discovery|etcd|extraManifests|inlineManifests|proxy)$/;
-
-/** Sections whose keys are compared one by one. */
-const SECTIONS = ['', 'machine', 'machine.features', 'machine.kubelet', 'machine.kubelet.extraConfig', 'cluster'];
+/** A setting that differs between two machine configurations. It has no secret. */
+export interface SettingChange extends Pick<Row, 'effect' | 'because' | 'staticPods'> {
+  /** Like `machine.sysctls`, or `UserVolumeConfig data` for a field of that document. */
+  name: string;
+  /** Its path, if a running Talos refuses it. */
+  staged?: string[];
+  instead?: string;
+}
 
 /** The documents of a machine configuration. They have secrets. */
 export function documentsOf(configuration: string): Mapping[] {
@@ -62,115 +29,103 @@ export function documentsOf(configuration: string): Mapping[] {
     .filter(isMapping);
 }
 
-/**
- * Names of the settings that differ between two machine configurations and can hurt the node, like `machine.sysctls` or
- * `UserVolumeConfig data`. The names have no secrets.
- */
-export function riskyChanges(before: string, after: string): string[] {
-  const [old, next] = [settingsOf(before), settingsOf(after)];
-  // This taint evicts running pods.
-  const isRisky = (name: string): boolean =>
-    !HARMLESS.test(name) || (name === 'machine.nodeTaints' && JSON.stringify([next.get(name)]).includes('NoExecute'));
-  const names = [...new Set([...old.keys(), ...next.keys()])];
-  const changed = names.filter((name) => !isDeepStrictEqual(old.get(name), next.get(name)) && isRisky(name));
-  return losesFirstAddress(old, next) ? [...changed, 'machine.network.interfaces.addresses'] : changed;
+/** The settings that differ and can hurt the node, each with what the table says about it. */
+export function riskyChanges(before: string, after: string): SettingChange[] {
+  if (before === after) return [];
+  const [old, next] = [byName(before), byName(after)];
+  const changes = [...new Set([...old.keys(), ...next.keys()])].flatMap((document) => {
+    const kind = document.split(' ', 1).filter(Boolean);
+    const fields = differingFields(kind, old.get(document), next.get(document));
+    // A document without fields says something, too: DHCPv4Config turns DHCP on.
+    if (fields.length === 0 && old.has(document) !== next.has(document)) fields.push({ path: kind });
+    return fields.map(({ path, before: was, after: is }): SettingChange => {
+      const values = { before: was, after: is, document, old, next };
+      const rows = (path === kind ? rowsBelow : rowsOf)(path.join('.'));
+      const staged = document === '' && isStaged(path);
+      const row: Row = rows.find(({ when }) => when?.holds(values) ?? true) ?? TABLE[staged ? 'bootTasks' : 'unknown'];
+      const { effect, because, staticPods, instead } = row;
+      const more = { ...(staged && { staged: path }), ...(instead && { instead: instead(values) }) };
+      return { name: document || path.join('.'), effect, because, ...(staticPods && { staticPods }), ...more };
+    });
+  });
+  const risky = changes.filter(({ effect }) => effect !== 'cannot hurt');
+  return [...new Map(risky.map((change) => [`${change.name} ${change.effect}`, change])).values()];
 }
 
-/**
- * With IPv6 first, the API server, etcd and the pods on the host's network keep the IPv6 address that they started with.
- * A node that gets another IPv4 address is replaced instead.
- */
-function losesFirstAddress(old: Map<string, unknown>, next: Map<string, unknown>): boolean {
-  if (firstFamily([{ cluster: { network: old.get('cluster.network') } }]) === 4) return false;
-  const { interfaces } = (old.get('machine.network') ?? {}) as {
-    interfaces?: { addresses?: string[]; routes?: object[]; dhcp?: boolean }[];
-  };
-  // Patches may list other links before the first NIC, which has the default route.
-  const nic = interfaces?.find(({ routes = [], dhcp }) => routes.length > 0 || dhcp === true);
-  const address = nic?.addresses?.find((one) => one.includes(':'));
-  return address !== undefined && !JSON.stringify([...next.values()]).includes(`"${address.split('/')[0]}/`);
+export function takesEffect(...effects: Effect[]): (change: SettingChange) => boolean {
+  return ({ effect }) => effects.includes(effect);
 }
 
-/** The IP family that Kubernetes puts first. @param documents of a machine configuration, or its patches in their order. */
-export function firstFamily(documents: object[]): 4 | 6 {
-  const lists = (documents as { cluster?: { network?: { serviceSubnets?: unknown } } }[]).map(
-    ({ cluster }) => cluster?.network?.serviceSubnets,
-  );
-  const last = lists.findLast((list) => list !== undefined);
-  return Array.isArray(last) && String(last[0]).includes(':') ? 6 : 4;
+/** Goes as deep as the table does. A key that has no row belongs to the nearest parent that has one. */
+function differingFields(
+  path: string[],
+  before: unknown,
+  after: unknown,
+): { path: string[]; before?: unknown; after?: unknown }[] {
+  const name = path.join('.');
+  if (isDeepStrictEqual(before, after) || (isEmpty(before) && isEmpty(after))) return [];
+  if (name !== '' && rowsBelow(name).length === 0) return [{ path, before, after }];
+  return Object.keys({ ...mapping(before), ...mapping(after) })
+    .flatMap((key) => differingFields([...path, key], mapping(before)[key], mapping(after)[key]))
+    .map((field) =>
+      rowsOf(field.path.join('.')).length === 0 && rowsOf(name).length > 0 ? { path, before, after } : field,
+    );
 }
 
-/** Why a running cluster cannot get this family first. */
-export function otherFamilyText(wanted: 4 | 6): { why: string; remedy: string } {
-  return {
-    why: `The API servers would not start with IPv${wanted} first, because Kubernetes cannot change the order of IPv4 and IPv6 in a running cluster`,
-    remedy: 'restore cluster.ipv6.first and the subnets in the stack file, or build a new cluster with the new order',
-  };
+/** Talos' defaults, so that it is no change to write one down. */
+const NETWORK = {
+  dnsDomain: 'cluster.local',
+  podSubnets: ['10.244.0.0/16'],
+  serviceSubnets: ['10.96.0.0/12'],
+  cni: { name: 'flannel' },
+};
+
+function byName(configuration: string): Documents {
+  const documents: Documents = new Map();
+  for (const { kind, name, ...fields } of documentsOf(configuration))
+    documents.set([kind, name].filter(Boolean).join(' '), { ...fields, apiVersion: undefined });
+  const { cluster, ...main } = documents.get('') ?? {};
+  const network = { ...NETWORK, ...mapping(valueAt(cluster, ['network'])) };
+  documents.set('', { ...main, cluster: { ...mapping(cluster), network } });
+  // These volumes exist without a document, and the main one has the older form of their encryption.
+  for (const volume of ['state', 'ephemeral']) {
+    const name = `VolumeConfig ${volume.toUpperCase()}`;
+    const encryption = valueAt(main, ['machine', 'systemDiskEncryption', volume]);
+    documents.set(name, { encryption, ...documents.get(name) });
+  }
+  return documents;
 }
 
-/** Whether a setting of `riskyChanges` takes effect only when the machine boots. */
-export function needsReboot(setting: string): boolean {
-  return READ_AT_BOOT.test(setting) || isRefusedWhileRunning(setting);
-}
-
-/** Whether Talos may restart the API server of a control plane for a setting of `riskyChanges`. */
-export function restartsStaticPods(setting: string): boolean {
-  return setting.startsWith('Kube') || (setting.startsWith('cluster.') && !NOT_FOR_PODS.test(setting));
+function isEmpty(value: unknown): boolean {
+  return value === undefined || value === null || (typeof value === 'object' && Object.keys(value).length === 0);
 }
 
 /** The part of a change that a running machine accepts: `after`, with the boot settings of `before`. */
 export function withoutBootChanges(before: string, after: string): string {
-  const refused = riskyChanges(before, after).filter(isRefusedWhileRunning);
+  const refused = riskyChanges(before, after).flatMap(({ staged }) => (staged ? [staged] : []));
   if (refused.length === 0) return after;
+  // The encryption may move to or from a document. A mix would have it twice, or not at all.
+  if (refused.some(([, key]) => key === 'systemDiskEncryption')) return before;
   const documents = parseAllDocuments(after);
   const [old, next] = [mainOf(parseAllDocuments(before)), mainOf(documents)];
-  for (const path of refused.map((name) => name.split('.'))) {
+  for (const path of refused) {
     if (old?.hasIn(path)) next?.setIn(path, old.getIn(path, true));
     else next?.deleteIn(path);
   }
   return documents.map(String).join('');
 }
 
-/** The images of Kubernetes in a machine configuration, with the containerd namespace that Talos runs each in. */
-export function kubernetesImages(configuration: string): { image: string; namespace: 'system' | 'cri' }[] {
-  const settings = settingsOf(configuration);
-  const parts = settings.get('machine.type') === 'worker' ? [] : ['apiServer', 'controllerManager', 'scheduler'];
-  const images = [
-    [settings.get('machine.kubelet.image'), 'system'] as const,
-    ...parts.map((part) => [(settings.get(`cluster.${part}`) as Mapping | undefined)?.['image'], 'cri'] as const),
-  ];
-  return images.flatMap(([image, namespace]) => (typeof image === 'string' ? [{ image, namespace }] : []));
-}
-
-function isRefusedWhileRunning(setting: string): boolean {
-  const [section = '', key = '', feature = ''] = setting.split('.');
-  if (/^[A-Z]/.test(section)) return false;
-  if (section !== 'machine') return !WITHOUT_REBOOT.document.includes(section);
-  return key === 'features' ? !WITHOUT_REBOOT.features.includes(feature) : !WITHOUT_REBOOT.machine.includes(key);
-}
-
 function mainOf(documents: Document[]): Document | undefined {
   return documents.find((document) => !document.has('kind'));
 }
 
-function settingsOf(configuration: string): Map<string, unknown> {
-  return new Map(
-    documentsOf(configuration).flatMap((document): [string, unknown][] => {
-      const { kind, name } = document as { kind?: string; name?: string };
-      return kind === undefined ? entriesOf('', document) : [[name === undefined ? kind : `${kind} ${name}`, document]];
-    }),
-  );
-}
-
-function entriesOf(name: string, value: unknown): [string, unknown][] {
-  if (!isMapping(value) || !SECTIONS.includes(name)) return isEmpty(value) ? [] : [[name, value]];
-  return Object.entries(value).flatMap(([key, part]) => entriesOf(name === '' ? key : `${name}.${key}`, part));
-}
-
-function isEmpty(value: unknown): boolean {
-  return value === null || (typeof value === 'object' && Object.keys(value).length === 0);
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+/** The images of Kubernetes in a machine configuration, with the containerd namespace that Talos runs each in. */
+export function kubernetesImages(configuration: string): { image: string; namespace: 'system' | 'cri' }[] {
+  const { machine, cluster } = byName(configuration).get('') ?? {};
+  const parts = valueAt(machine, ['type']) === 'worker' ? [] : ['apiServer', 'controllerManager', 'scheduler'];
+  const images = [
+    [valueAt(machine, ['kubelet', 'image']), 'system'] as const,
+    ...parts.map((part) => [valueAt(cluster, [part, 'image']), 'cri'] as const),
+  ];
+  return images.flatMap(([image, namespace]) => (typeof image === 'string' ? [{ image, namespace }] : []));
 }

@@ -3,7 +3,8 @@ import { readRolloutLease } from '../../lease/rolloutLease.js';
 import type { StepContext } from '../../runtime/contract.js';
 import { openStep, OWN_RUN, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
-import { documentsOf, firstFamily, needsReboot, otherFamilyText, riskyChanges } from './differences.js';
+import { unplugsNic } from '../../vmOptions/vmArguments.js';
+import { riskyChanges, takesEffect } from './differences.js';
 import { conditionOf } from './machine.js';
 import { SettingsChange, type NewSettings } from './settingsChange.js';
 import { named } from '../../runtime/words.js';
@@ -47,30 +48,30 @@ export class OneByOne {
     });
     const changes = live === undefined ? undefined : riskyChanges(live, configuration);
     if (changes?.length === 0 || !(await this.needsGate(step))) return;
-    const family = firstFamily(documentsOf(configuration));
-    if (live !== undefined && firstFamily(documentsOf(live)) !== family) {
-      const { why, remedy } = otherFamilyText(family);
-      throw new Error(`${why}. ${step.node.name} keeps its configuration: ${remedy}.`);
-    }
-    const atBoot = changes?.filter(needsReboot) ?? [];
-    if (atBoot.length > 0)
-      throw new Error(
-        `${step.node.name} keeps its configuration, because a change of ${named(atBoot)} takes effect only after a reboot.\n` +
-          `To reboot the nodes one by one, run ${proxOps('roll')}`,
+    const later = changes?.filter(takesEffect('new pods', 'unproven', 'next boot')).map(({ name }) => name) ?? [];
+    if (later.length > 0)
+      throw needsRollout(
+        `${step.node.name} keeps its configuration, because a change of ${named(later)} needs a drain or a reboot.`,
       );
     await this.inTurn(node, { configuration, updateVm: () => Promise.resolve() });
   }
 
-  /** Call before the engine changes a running VM. @param previousVm see `NewSettings`. @throws Error if it must not. */
-  async beforeVm(node: GuardedNode, previousVm: Record<string, unknown>): Promise<void> {
+  /** Call before the engine changes the NICs of a running VM. @throws Error if it must not. */
+  async beforeVm(node: GuardedNode, networkDevices: unknown, next: unknown): Promise<void> {
     const step = await this.open(node);
     if (!(await this.needsGate(step))) return;
+    if (unplugsNic(networkDevices, next))
+      throw needsRollout(`${step.node.name} keeps its NICs, because Proxmox would unplug one under running pods.`);
     await new Promise<void>((letEngineWork, refuse) => {
       const updateVm = (kept?: object): Promise<void> => {
         if (kept) return Promise.reject(new Error('A Pulumi update cannot take back a change of the VM.'));
         return new Promise((updated, giveUp) => {
           const timer = new AbortController();
-          this.updating.set(step.node.name, () => (timer.abort(), updated(), changed));
+          this.updating.set(step.node.name, () => {
+            timer.abort();
+            updated();
+            return changed;
+          });
           step.ctx.clock.delay(UPDATED_WITHIN, timer.signal).then(
             () => giveUp(new Error('Pulumi did not update its VM.')),
             () => undefined,
@@ -78,7 +79,7 @@ export class OneByOne {
           letEngineWork();
         });
       };
-      const changed = this.inTurn(node, { previousVm, updateVm });
+      const changed = this.inTurn(node, { previousVm: { networkDevices }, updateVm });
       changed.catch(refuse);
     });
   }
@@ -126,6 +127,10 @@ export class OneByOne {
     });
     if (ending !== 'changed') throw new Error([failure, ...afterwards(ending)].join('\n'));
   }
+}
+
+function needsRollout(why: string): Error {
+  return new Error(`${why}\nTo change the nodes one by one, run ${proxOps('roll')}`);
 }
 
 function afterwards(ending: Ending): string[] {

@@ -8,7 +8,9 @@ import type { Step, StepInputs } from '../../step/step.js';
 import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runtime/errors.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
-import { needsReboot, riskyChanges, withoutBootChanges } from './differences.js';
+import { riskyChanges, takesEffect, withoutBootChanges, type SettingChange } from './differences.js';
+import { changesOn, refusals } from './permanent.js';
+import { refuseBlockers } from '../../runtime/finding.js';
 import { checkBeforeRestart, rebootWith, restartVm, takesPendingChanges, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, takeBack } from './takeBack.js';
@@ -18,8 +20,8 @@ import { stepsFor } from '../../runtime/table.js';
 import { proxOps } from '../../runtime/remedy.js';
 import { named } from '../../runtime/words.js';
 
-/** From the gentlest on. apply: the node keeps its pods. reboot, restart: it is drained. A restart also stops its VM. */
-export type SettingsMethod = 'apply' | 'reboot' | 'restart';
+/** From the gentlest on. apply: the node keeps its pods. All others drain it first. A restart also stops its VM. */
+export type SettingsMethod = 'apply' | 'drain' | 'reboot' | 'restart';
 
 export interface NewSettings {
   method: SettingsMethod;
@@ -42,6 +44,7 @@ export interface NewSettings {
 /** What the node had and could do before the change. */
 interface Before {
   configuration: string;
+  changes: SettingChange[];
   machine: MachineChecks;
   failures: NewFailures;
   /** Only without a drain. */
@@ -87,7 +90,8 @@ export class SettingsChange extends InPlace {
     const { method, configuration, previousVm, grows = false } = settings;
     const restarts = method === 'restart';
     const changesVm = previousVm !== undefined || grows;
-    const changes = configuration === undefined ? [] : riskyChanges(before.configuration, configuration);
+    const { changes } = before;
+    const proves = method !== 'apply' && method !== 'drain' && changes.some(takesEffect('unproven'));
     return this.explained(async () => {
       await steps.phase('change', async () => {
         await this.begin({
@@ -105,10 +109,10 @@ export class SettingsChange extends InPlace {
       if (restarts && changes.length > 0) await this.awaitBoot(before);
       if (configuration !== undefined && changes.length > 0)
         await steps.phase('configure', () => this.step((step) => this.configure(step, before, configuration)));
-      if (changes.some(needsReboot) || (grows && !restarts))
+      if (proves || changes.some(takesEffect('next boot')) || (grows && !restarts))
         await steps.phase('change', async () => {
           // The trial may have taken minutes.
-          if (changes.some((one) => !needsReboot(one))) await steps.underLease('etcd', checkBeforeStop);
+          if (changes.some(({ staged }) => !staged)) await steps.underLease('etcd', checkBeforeStop);
           await this.step((step) => rebootWith(step, configuration));
         });
     });
@@ -178,23 +182,30 @@ export class SettingsChange extends InPlace {
     const { session, node, inputs, settings } = step;
     const configuration = await session.talos.machineConfiguration(node.address);
     const next = this.settings.configuration ?? configuration;
-    const changes = riskyChanges(configuration, next);
-    if (!this.isDrained && changes.some(needsReboot))
+    const { controlPlanes } = inputs.access;
+    const changes = await changesOn(
+      { talos: session.talos, address: node.address, controlPlanes },
+      configuration,
+      next,
+    );
+    refuseBlockers(refusals(node.name, changes, node.metal ? 'never' : 'possible'));
+    const later = changes.filter(takesEffect('new pods', 'next boot')).map(({ name }) => name);
+    if (!this.isDrained && later.length > 0)
       throw new PreconditionFailed({
-        message: `A change of ${named(changes.filter(needsReboot))} needs a reboot, which this run has not planned.`,
+        message: `A change of ${named(later)} needs a drain, which this run has not planned.`,
         remedy: { fix: 'if the machine was changed with talosctl, add that change to the stack file' },
       });
     if (restartsApiServer(step, configuration, next)) {
-      const etcd = await readEtcd(session.talos, inputs.access.controlPlanes);
+      const etcd = await readEtcd(session.talos, controlPlanes);
       await handOverApi(step, etcd, { timeout: settings.healthTimeout });
     }
-    const pullsImage = changes.some((name) => /registr/i.test(name));
+    const pullsImage = changes.some(({ name }) => /registr[yi]/i.test(name));
     const [machine, failures, cluster] = await Promise.all([
       MachineChecks.record(step),
       NewFailures.fromNow(step),
       this.isDrained ? undefined : ClusterChecks.record(step, pullsImage),
     ]);
-    this.before = { configuration, machine, failures, ...(cluster && { cluster }) };
+    this.before = { configuration, changes, machine, failures, ...(cluster && { cluster }) };
   }
 
   /** Pulumi takes many seconds for an update, so that runs while the node still serves. */

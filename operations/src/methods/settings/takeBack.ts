@@ -7,7 +7,8 @@ import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
 import type { NodeInProgress, Undo } from '../../lease/leaseRecord.js';
 import { releaseLease } from '../../lease/rolloutLease.js';
 import type { Step } from '../../step/step.js';
-import { needsReboot, riskyChanges } from './differences.js';
+import { bootProblems } from '../../node/nextBoot.js';
+import { riskyChanges, takesEffect } from './differences.js';
 import { awaitConfiguration, hasTakenApiDown, rebootWith, restartVm, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { stepsFor } from '../../runtime/table.js';
@@ -76,23 +77,36 @@ async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }:
   });
 }
 
-async function restoreConfiguration(steps: NodeSteps, undo: Undo, configuration: string | undefined): Promise<void> {
+async function restoreConfiguration(steps: NodeSteps, undo: Undo, previous: string | undefined): Promise<void> {
   // A machine that is cut off answers again when its trial has ended.
   const live = await steps.withoutLease(NAME, (step) =>
     awaitConfiguration(step, step.settings.nodeReadyTimeout + step.settings.healthTimeout),
   );
-  const differences = configuration === undefined ? [] : riskyChanges(live, configuration);
+  const configuration = previous && (await steps.withoutLease(NAME, (step) => bootable(step, previous, live)));
+  // In the direction of the change: a kernel module that it has added may stay loaded.
+  const differences = configuration === undefined ? [] : riskyChanges(configuration, live);
+  const mayHaveBooted = undo.drained === true && differences.some(takesEffect('unproven', 'next boot', 'new cluster'));
   // A disk cannot shrink again, and Talos uses its new space only after a boot.
-  if (differences.some(needsReboot) || (undo.grown && !undo.restarts)) {
+  if (mayHaveBooted || differences.some(({ staged }) => staged) || (undo.grown && !undo.restarts)) {
     await drainAgain(steps);
     return steps.withoutLease(NAME, (step) => rebootWith(step, configuration));
   }
   if (configuration === undefined) return;
+  if (undo.drained && differences.some(takesEffect('new pods'))) await drainAgain(steps);
   // Also without a difference: this ends a trial, and replaces a configuration that was staged for the next boot.
   await steps.withoutLease(NAME, async (step) => {
     await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'no-reboot'));
     step.report('it has its previous configuration again');
   });
+}
+
+/** The previous configuration, unless the machine could not open its volumes with that. */
+async function bootable({ session, node, report }: Step, previous: string, live: string): Promise<string> {
+  if (!riskyChanges(previous, live).some(({ name }) => name.includes('VolumeConfig'))) return previous;
+  const [problem] = await bootProblems(session.talos, node.address, previous);
+  if (problem)
+    report(`it keeps its new configuration, because the way back would fail at the next boot: ${problem.message}`);
+  return problem ? live : previous;
 }
 
 /** A node that has failed the health checks has pods again. One that is not Ready could not end them. */

@@ -1,6 +1,6 @@
 import { awaitApiServer } from '../../node/apiServer.js';
 import type { Step } from '../../step/step.js';
-import { restartsStaticPods, riskyChanges } from './differences.js';
+import { riskyChanges } from './differences.js';
 import { whileHeld } from './machine.js';
 import type { MachineChecks } from './machineChecks.js';
 import type { NewFailures } from './talosLogs.js';
@@ -20,7 +20,7 @@ export interface Trial {
 
 /** Whether the change restarts the API server of the step's node. */
 export function restartsApiServer({ node }: Step, before: string, after: string): boolean {
-  return node.role === 'controlplane' && riskyChanges(before, after).some(restartsStaticPods);
+  return node.role === 'controlplane' && riskyChanges(before, after).some(({ staticPods }) => staticPods);
 }
 
 /**

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import {
   documentsOf,
   kubernetesImages,
-  needsReboot,
-  restartsStaticPods,
   riskyChanges,
   withoutBootChanges,
 } from '../../../../operations/src/methods/settings/differences';
 
 describe('the differences of two machine configurations', () => {
-  const changes = (after: string, before = 'machine: {type: worker}') => riskyChanges(before, after);
+  const changes = (after: string, before = 'machine: {type: worker}') =>
+    riskyChanges(before, after).map(({ name }) => name);
+  const changeTo = (after: string) => riskyChanges('machine: {}', after)[0];
 
   it('name each setting and each other document that can hurt', () => {
     const after = `machine: {type: worker, sysctls: {a: "1"}, kubelet: {extraArgs: {b: c}}}
@@ -19,7 +19,7 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
     assert.deepEqual(changes(after), [
       'machine.sysctls',
       'machine.kubelet.extraArgs',
-      'cluster.apiServer',
+      'cluster.apiServer.extraArgs',
       'UserVolumeConfig data',
     ]);
     assert.deepEqual(changes('machine: {type: worker}', after), changes(after));
@@ -37,15 +37,46 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
   });
 
   it('need a reboot for what Talos refuses while it runs, and for what it reads only at boot', () => {
-    const atBoot = ['machine.env', 'machine.features.diskQuotaSupport', 'cluster.etcd', 'EnvironmentConfig'];
-    const running = ['machine.sysctls', 'machine.features.hostDNS', 'machine.kubelet.image', 'ResolverConfig'];
-    assert.deepEqual([...atBoot, ...running].filter(needsReboot), atBoot);
+    const atBoot = [
+      'machine: {env: {A: b}}',
+      'machine: {features: {diskQuotaSupport: true}}',
+      'cluster: {etcd: {image: a}}',
+      '{kind: EnvironmentConfig, variables: {A: b}}',
+      '{kind: RegistryAuthConfig, name: a, auth: b}',
+      'machine: {notKnown: 1}',
+    ];
+    for (const text of atBoot) assert.equal(changeTo(text)?.effect, 'next boot', text);
+  });
+
+  it('stay gentle for ordinary settings', () => {
+    const running = [
+      'machine: {sysctls: {a: b}}',
+      'machine: {kubelet: {image: a}}',
+      'machine: {kubelet: {extraConfig: {maxPods: 200}}}',
+      'machine: {kernel: {modules: [{name: nbd}]}}',
+      'machine: {registries: {config: {a: {tls: {ca: b}}}}}',
+      '{kind: DHCPv4Config, name: eth1}',
+    ];
+    for (const text of running) assert.equal(changeTo(text)?.effect, 'at once', text);
+  });
+
+  it('must be proven if the table has no row for them', () => {
+    for (const text of [
+      '{kind: NewConfig, a: b}',
+      '{kind: NewConfig}',
+      '{kind: LinkConfig, new: 1}',
+      'cluster: {new: 1}',
+      'machine: {kubelet: {new: 1}}',
+    ])
+      assert.equal(changeTo(text)?.effect, 'unproven', text);
   });
 
   it('restart the static pods only for their settings', () => {
-    assert.deepEqual(['cluster.etcd', 'cluster.apiServer', 'machine.sysctls'].filter(restartsStaticPods), [
-      'cluster.apiServer',
-    ]);
+    const texts = ['cluster: {etcd: {image: a}}', 'cluster: {apiServer: {image: a}}', 'machine: {sysctls: {a: b}}'];
+    assert.deepEqual(
+      texts.map((text) => changeTo(text)?.staticPods),
+      [undefined, true, undefined],
+    );
   });
 
   it('can be tried without the settings that need a reboot', () => {

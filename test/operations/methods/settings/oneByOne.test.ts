@@ -38,8 +38,14 @@ describe('new settings in an update of all nodes', () => {
   it('gives no running node another order of IPv4 and IPv6', async () => {
     const ipv6First = `${OLD}\ncluster: {network: {serviceSubnets: ['fd00:43::/112', 10.43.0.0/16]}}`;
     const errors = await update(['c1', 'w1'], ipv6First);
-    assert.equal(errors.filter((error) => error.includes('would not start with IPv6 first')).length, 2);
+    assert.equal(errors.length, 2);
+    assert.match(errors.join(), /cluster\.network\.serviceSubnets cannot change/);
     assert.deepEqual(world.talos.writes, []);
+  });
+
+  it('unplugs no NIC of a running node', async () => {
+    const errors = await errorsOf([guard.beforeVm(guarded('w1'), [{ macAddress: 'A' }], [{ macAddress: 'B' }])]);
+    assert.match(errors.join(), /w1 keeps its NICs/);
   });
 
   async function assertStopsAtFirst(why: RegExp, nodes = WORKERS, text = KUBELET): Promise<void> {
@@ -139,7 +145,7 @@ describe('new settings in an update of all nodes', () => {
 
   it('are refused if they would take effect only at the next boot', async () => {
     const errors = await update(CONTROL_PLANES, `${OLD}\ncluster: {etcd: {extraArgs: {typo: "1"}}}`);
-    assert.equal(errors.filter((error) => /cluster\.etcd takes effect only after a reboot/.test(error)).length, 3);
+    assert.equal(errors.filter((error) => /cluster\.etcd\.\w+ needs a drain or a reboot/.test(error)).length, 3);
     assert.deepEqual(world.talos.writes, []);
   });
 
@@ -147,7 +153,7 @@ describe('new settings in an update of all nodes', () => {
     const changed: string[] = [];
     const errors = await errorsOf(
       WORKERS.map(async (name) => {
-        await guard.beforeVm(guarded(name), { networkDevices: [] });
+        await guard.beforeVm(guarded(name), [], [{}]);
         changed.push(name);
         world.ready(name, false);
         await guard.afterVm(name);
@@ -159,7 +165,7 @@ describe('new settings in an update of all nodes', () => {
 
   it('wait two minutes for the engine to change a VM, and then reach no other one', async () => {
     const changeAfter = async (name: string, seconds: number) => {
-      await guard.beforeVm(guarded(name), { networkDevices: [] });
+      await guard.beforeVm(guarded(name), [], [{}]);
       await world.clock.delay(seconds * 1000);
       await guard.afterVm(name);
     };

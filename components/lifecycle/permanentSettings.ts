@@ -1,0 +1,39 @@
+import { TalosCli } from '@prox-ops/operations/clients/talos';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { changesOn, isPermanent, refusals } from '@prox-ops/operations/methods/settings/permanent';
+import { adviceOf } from '@prox-ops/operations/runtime/finding';
+import { runContext } from '@prox-ops/operations/runtime/runContext';
+import * as pulumi from '@pulumi/pulumi';
+import type { NodePlan } from '../../config/plan';
+import type { StackConfig } from '../../config/schema';
+import { textIn, valueOf } from './settingsGuards';
+
+/**
+ * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a
+ * replacement, the engine passes no old inputs, so the machine is asked.
+ */
+export function permanentSettingsGuard(
+  { nodes }: StackConfig,
+  { name, address, metal }: NodePlan,
+  configuration: pulumi.Output<string>,
+  talosconfig: pulumi.Output<string>,
+): pulumi.ResourceHook {
+  // The hook would wait forever for a value that the preview does not know.
+  let isKnown = false;
+  pulumi.all([configuration, talosconfig]).apply(() => (isKnown = true));
+  const check = async ({ oldInputs, newInputs }: pulumi.ResourceHookArgs): Promise<void> => {
+    const isPreview = pulumi.runtime.isDryRun();
+    // The plan of a command reports the same as blockers.
+    if (isPreview && (!isKnown || Object.keys(runContext()).length > 0)) return;
+    const [stored, next] = await Promise.all([textIn(oldInputs), textIn(newInputs)]);
+    if (next === '' || (stored !== '' && !riskyChanges(stored, next).some(isPermanent))) return;
+    const talos = new TalosCli(await valueOf(talosconfig));
+    const before = await talos.machineConfiguration(address).catch(() => stored);
+    if (before === '') return;
+    const controlPlanes = Object.values(nodes).flatMap((node) => (node.role === 'controlplane' ? node.address : []));
+    const changes = await changesOn({ talos, address, controlPlanes }, before, next);
+    const found = refusals(name, changes, metal ? 'never' : isPreview && stored === '' ? 'now' : 'possible');
+    if (found.length > 0) throw new Error(found.map((one) => `${one.message} ${adviceOf(one)}`).join('\n'));
+  };
+  return new pulumi.ResourceHook(`${name}-keeps-permanent-settings`, check, { onDryRun: true });
+}

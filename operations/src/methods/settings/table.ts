@@ -1,0 +1,350 @@
+import * as is from './conditions.js';
+
+/** When a changed setting takes effect, from the gentlest on, and what a running node therefore needs. */
+export const METHODS = {
+  'cannot hurt': 'none',
+  'at once': 'apply',
+  'new pods': 'drain',
+  unproven: 'reboot',
+  'next boot': 'reboot',
+  'new disk': 'replace',
+  'new volume': 'refuse',
+  'new cluster': 'refuse',
+} as const;
+
+export type Effect = keyof typeof METHODS;
+
+export interface Row {
+  effect: Effect;
+  /** Names of fields, by their parent. A document's kind is the parent of its fields. A field includes what is below it. */
+  settings: Record<string, string>;
+  /** The row holds only for such a change. */
+  when?: is.Condition;
+  /** A clause for messages and the manual. */
+  because: string;
+  /** For a refusal: what to do instead. */
+  instead?: (values: is.Values) => string;
+  /**
+   * Talos up to 1.13 refuses it while it runs (`CanApplyImmediate`). Never add this to a setting or take it away: it is
+   * part of `bootConfiguration`, and existing nodes would get another digest.
+   */
+  staged?: true;
+  /** Talos may restart the API server of a control plane for it. */
+  staticPods?: true;
+}
+
+const each = (parents: string, fields: string): Row['settings'] =>
+  Object.fromEntries(parents.split(' ').map((parent) => [parent, fields]));
+
+const VOLUMES = 'UserVolumeConfig RawVolumeConfig SwapVolumeConfig';
+const LAYOUT = 'provisioning encryption';
+const OF_DATA = { ...each(VOLUMES, LAYOUT), UserVolumeConfig: `${LAYOUT} volumeType filesystem` };
+const OF_MOUNTS = { ExistingVolumeConfig: 'discovery mount', ExternalVolumeConfig: 'filesystemType mount' };
+const ALL_OF_DATA = { ...OF_DATA, ...OF_MOUNTS, UserVolumeConfig: `${OF_DATA.UserVolumeConfig} mount` };
+const LINK = 'up mtu addresses routes multicast';
+const POD = 'image extraArgs extraVolumes env resources';
+const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
+const FIREWALL = { NetworkDefaultActionConfig: 'ingress', NetworkRuleConfig: 'portSelector ingress' };
+
+const anotherVolume = (): string => 'add a volume with another name, and move the data there';
+
+/**
+ * Every setting of Talos 1.10 to 1.13, whose form later releases read, too. The facts are from Talos' controllers and
+ * its guide "Edit Machine Configuration". The first row that has a changed setting, and whose condition holds, decides.
+ */
+export const TABLE = {
+  subnets: {
+    effect: 'new cluster',
+    because: 'pods, Services and certificates keep the subnets and the domain that they were created with',
+    settings: {
+      'cluster.network': 'podSubnets serviceSubnets dnsDomain',
+      'cluster.apiServer.extraArgs': 'service-cluster-ip-range',
+      'cluster.controllerManager.extraArgs':
+        'service-cluster-ip-range cluster-cidr node-cidr-mask-size node-cidr-mask-size-ipv4 node-cidr-mask-size-ipv6',
+      'machine.kubelet.extraArgs': 'cluster-domain',
+      'machine.kubelet.extraConfig': 'clusterDomain',
+    },
+  },
+  cni: {
+    effect: 'new cluster',
+    when: is.otherPodNetwork,
+    because: 'running pods stay in the network of the CNI that has started them',
+    settings: { 'cluster.network.cni': 'name' },
+  },
+  identity: {
+    effect: 'new cluster',
+    when: is.replacedValue,
+    because: 'certificates, tokens and the Secrets in etcd depend on it',
+    settings: {
+      machine: 'token ca',
+      cluster: 'id secret token ca aggregatorCA serviceAccount aescbcEncryptionSecret secretboxEncryptionSecret',
+      'cluster.etcd': 'ca',
+    },
+  },
+  storedObjects: {
+    effect: 'new cluster',
+    because: 'the API server could no longer find or decrypt what it has stored',
+    settings: { 'cluster.apiServer.extraArgs': 'etcd-prefix etcd-servers encryption-provider-config' },
+  },
+  issuer: {
+    effect: 'new cluster',
+    when: is.lostIssuer,
+    because: 'the API server would refuse the tokens of running pods, which name its endpoint',
+    instead: ({ old }) =>
+      `keep their issuer with this patch in talos.patches.controlplane: ${JSON.stringify({ cluster: { apiServer: { extraArgs: is.tokenFlags(old) } } })}`,
+    settings: {
+      'cluster.controlPlane': 'endpoint',
+      'cluster.apiServer.extraArgs': 'service-account-issuer api-audiences',
+    },
+  },
+  role: {
+    effect: 'new volume',
+    when: is.otherRole,
+    because: 'a node keeps its role',
+    instead: () => 'remove the node, and add it again',
+    settings: { machine: 'type' },
+    staged: true,
+  },
+  otherVolumes: {
+    effect: 'at once',
+    when: is.otherDocument,
+    because: 'Talos mounts a new volume, and leaves the data of a removed one on the disk',
+    settings: ALL_OF_DATA,
+  },
+  dataVolume: {
+    effect: 'new volume',
+    when: is.otherVolume,
+    because: 'Talos does not convert an existing volume, and may not mount it after the next boot',
+    instead: anotherVolume,
+    settings: OF_DATA,
+  },
+  partitions: {
+    effect: 'new volume',
+    when: is.otherPartitions,
+    because: 'Talos partitions only an empty disk',
+    instead: anotherVolume,
+    settings: { machine: 'disks' },
+    staged: true,
+  },
+  movedSystemVolume: {
+    effect: 'new volume',
+    when: is.otherVolumeOnFurtherDisk,
+    because: 'Talos does not convert an existing volume, and its disk may outlive the VM',
+    instead: () => 'remove the node, and add it again with empty disks',
+    settings: { VolumeConfig: LAYOUT },
+  },
+  systemVolume: {
+    effect: 'new disk',
+    when: is.otherVolume,
+    because: 'Talos encrypts and lays out a volume only when it creates it',
+    settings: { VolumeConfig: LAYOUT },
+  },
+  openVolume: {
+    effect: 'next boot',
+    because: 'Talos writes keys, grows a volume and sets its options only when it opens it',
+    settings: { ...ALL_OF_DATA, VolumeConfig: `${LAYOUT} mount` },
+  },
+  bootTasks: {
+    effect: 'next boot',
+    because: 'Talos reads it when it boots',
+    settings: {
+      machine: 'files env udev disks systemDiskEncryption baseRuntimeSpecOverrides',
+      'machine.features': 'rbac stableHostname apidCheckExtKeyUsage diskQuotaSupport',
+    },
+    staged: true,
+  },
+  services: {
+    effect: 'next boot',
+    because: 'running services and pods keep what they have started with',
+    settings: {
+      '': 'debug',
+      'cluster.etcd': 'image extraArgs advertisedSubnets listenSubnets subnet',
+      'machine.features': 'kubePrism imageCache',
+      'machine.kubelet': 'nodeIP',
+      EnvironmentConfig: 'variables',
+      TrustedRootsConfig: 'certificates',
+      PCIDriverRebindConfig: 'targetDriver',
+      RegistryAuthConfig: 'username password auth identityToken',
+    },
+  },
+  logins: {
+    effect: 'next boot',
+    when: is.otherLogin,
+    because: 'containerd reads logins when it starts',
+    settings: { 'machine.registries': 'config' },
+  },
+  loadedModules: {
+    effect: 'next boot',
+    when: is.otherLoadedModule,
+    because: 'Talos neither unloads a module nor loads it again',
+    settings: { 'machine.kernel': 'modules' },
+  },
+  firstAddress: {
+    effect: 'next boot',
+    when: is.lostFirstAddress,
+    because: "etcd and the pods on the host's network keep the address that they have started with",
+    settings: { 'machine.network': 'interfaces' },
+  },
+  registration: {
+    effect: 'unproven',
+    because: 'only a boot shows whether the node still finds its links and images, and joins',
+    settings: {
+      'machine.kubelet': 'registerWithFQDN skipNodeRegistration',
+      LinkAliasConfig: 'selector',
+      ImageVerificationConfig: 'rules',
+    },
+  },
+  firewall: {
+    effect: 'unproven',
+    when: is.ofControlPlane,
+    because: 'the open connections of etcd hide a closed port until the next boot',
+    settings: FIREWALL,
+  },
+  extension: {
+    effect: 'unproven',
+    when: is.removed,
+    because: 'a boot does not end while an extension waits for its configuration',
+    settings: { ExtensionServiceConfig: 'configFiles environment' },
+  },
+  upstreams: {
+    effect: 'new pods',
+    when: is.withoutHostDns,
+    because: 'CoreDNS keeps the name servers that it has started with',
+    settings: NAME_SERVERS,
+  },
+  pods: {
+    effect: 'new pods',
+    because: 'running pods keep what they have started with',
+    settings: {
+      'machine.features.hostDNS': 'enabled forwardKubeDNSToHost',
+      'machine.network': 'searchDomains disableSearchDomain',
+      'machine.kubelet': 'clusterDNS defaultRuntimeSeccompProfileEnabled',
+      'machine.kubelet.extraArgs': 'cluster-dns resolv-conf cpu-manager-policy memory-manager-policy',
+      'machine.kubelet.extraConfig': 'clusterDNS resolvConf cpuManagerPolicy memoryManagerPolicy',
+      ResolverConfig: 'searchDomains',
+    },
+  },
+  evictingTaints: {
+    effect: 'at once',
+    when: is.evicting,
+    because: 'Kubernetes evicts running pods',
+    settings: { machine: 'nodeTaints' },
+  },
+  labels: {
+    effect: 'cannot hurt',
+    because: 'nothing that runs on the node reads it',
+    settings: {
+      '': 'version persist',
+      machine: 'nodeLabels nodeAnnotations nodeTaints',
+      'machine.install':
+        'disk diskSelector image wipe bootloader extensions extraKernelArgs legacyBIOSSupport grubUseUKICmdline',
+      'machine.kubelet.extraConfig': 'registerWithTaints',
+    },
+  },
+  controlPlane: {
+    effect: 'at once',
+    because: 'Talos restarts the pods of the control plane',
+    settings: {
+      cluster: 'clusterName acceptedCAs',
+      'cluster.controlPlane': 'endpoint localAPIServerPort',
+      'cluster.apiServer': `${POD} certSANs disablePodSecurityPolicy admissionControl auditPolicy authorizationConfig`,
+      'cluster.apiServer.extraArgs': 'service-account-issuer api-audiences',
+      'cluster.controllerManager': POD,
+      'cluster.scheduler': `${POD} config`,
+      'cluster.externalCloudProvider': 'enabled manifests',
+    },
+    staticPods: true,
+  },
+  manifests: {
+    effect: 'at once',
+    because: 'Talos creates the objects that are missing in Kubernetes',
+    settings: {
+      cluster: 'extraManifests extraManifestHeaders inlineManifests',
+      'cluster.network.cni': 'name urls flannel',
+      'cluster.proxy': 'disabled image mode extraArgs',
+      'cluster.coreDNS': 'disabled image',
+    },
+  },
+  network: {
+    effect: 'at once',
+    because: 'Talos changes the network while it runs',
+    settings: {
+      ...NAME_SERVERS,
+      ...FIREWALL,
+      'machine.network': 'hostname interfaces nameservers extraHostEntries kubespan',
+      'machine.features.hostDNS': 'resolveMemberNames',
+      ...each('DHCPv4Config DHCPv6Config', 'routeMetric ignoreHostname clientIdentifier duidRaw'),
+      LinkConfig: LINK,
+      DummyLinkConfig: `${LINK} hardwareAddr`,
+      VLANConfig: `${LINK} vlanID vlanMode parent`,
+      BridgeConfig: `${LINK} hardwareAddr links stp vlan`,
+      VRFConfig: `${LINK} hardwareAddr links table`,
+      WireguardConfig: `${LINK} privateKey listenPort firewallMark peers`,
+      BondConfig: `${LINK} hardwareAddr links bondMode miimon updelay downdelay useCarrier xmitHashPolicy arpInterval
+        arpIpTargets nsIp6Targets arpValidate arpAllTargets lacpRate failOverMac adSelect adActorSysPrio adUserPortKey
+        adLACPActive primaryReselect resendIGMP minLinks lpInterval packetsPerSlave numPeerNotif tlbLogicalLb
+        allSlavesActive peerNotifDelay missedMax`,
+      EthernetConfig: 'features rings channels wakeOnLan',
+      Layer2VIPConfig: 'link',
+      HCloudVIPConfig: 'link apiToken',
+      BlackholeRouteConfig: 'metric',
+      RoutingRuleConfig: 'src dst table action iifName oifName fwMark fwMask',
+      TCPProbeConfig: 'interval failureThreshold endpoint timeout',
+      HostnameConfig: 'auto hostname',
+      StaticHostConfig: 'hostnames',
+      KubeSpanConfig: 'enabled advertiseKubernetesNetworks allowDownPeerBypass harvestExtraEndpoints mtu filters',
+      // Talos' schema has the shorter name.
+      ...each('KubeSpanEndpointsConfig KubeSpanEndpoints', 'extraAnnouncedEndpoints'),
+      SideroLinkConfig: 'apiUrl uniqueToken',
+    },
+  },
+  machine: {
+    effect: 'at once',
+    because: 'Talos sets it, or restarts the service that reads it',
+    settings: {
+      machine: 'acceptedCAs certSANs pods sysctls sysfs seccompProfiles time',
+      'machine.controlPlane': 'controllerManager scheduler',
+      'machine.kubelet': 'image extraArgs extraMounts extraConfig credentialProviderConfig disableManifestsDirectory',
+      'machine.features': 'kubernetesTalosAPIAccess nodeAddressSortAlgorithm',
+      'machine.registries': 'mirrors config',
+      'machine.kernel': 'modules',
+      'machine.logging': 'destinations',
+      cluster: 'allowSchedulingOnControlPlanes allowSchedulingOnMasters',
+      'cluster.discovery': 'enabled registries',
+      'cluster.adminKubeconfig': 'certLifetime',
+      RegistryMirrorConfig: 'endpoints skipFallback',
+      RegistryTLSConfig: 'clientIdentity ca insecureSkipVerify',
+      TimeSyncConfig: 'enabled bootTimeout ntp ptp',
+      ExtensionServiceConfig: 'configFiles environment',
+      EventSinkConfig: 'endpoint',
+      KmsgLogConfig: 'url',
+      WatchdogTimerConfig: 'device timeout',
+      OOMConfig: 'triggerExpression cgroupRankingExpression strictCgroupClassOrdering sampleInterval',
+      ZswapConfig: 'maxPoolPercent shrinkerEnabled',
+    },
+  },
+  unknown: { effect: 'unproven', because: 'prox-ops does not know when it takes effect', settings: {} },
+} satisfies Record<string, Row>;
+
+/** Like `machine.kubelet.image` and `VolumeConfig.encryption`. */
+export function settingsIn({ settings }: Row): string[] {
+  return Object.entries(settings).flatMap(([parent, fields]) =>
+    fields.split(/\s+/).map((field) => (parent === '' ? field : `${parent}.${field}`)),
+  );
+}
+
+const ROWS = Object.values<Row>(TABLE).flatMap((row) => settingsIn(row).map((setting) => ({ setting, row })));
+
+export function rowsOf(name: string): Row[] {
+  return ROWS.filter(({ setting }) => setting === name).map(({ row }) => row);
+}
+
+export function rowsBelow(name: string): Row[] {
+  return ROWS.filter(({ setting }) => setting.startsWith(`${name}.`)).map(({ row }) => row);
+}
+
+/** Whether a running Talos refuses a change at this path of its main document. It refuses what it does not know as safe. */
+export function isStaged(path: string[]): boolean {
+  const name = path.slice(0, path[0] !== 'machine' ? 1 : path[1] === 'features' ? 3 : 2).join('.');
+  return [...rowsOf(name), ...rowsBelow(name)].every(({ staged }) => staged);
+}

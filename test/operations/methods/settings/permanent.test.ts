@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import type { Talos } from '../../../../operations/src/clients/talos';
+import { riskyChanges } from '../../../../operations/src/methods/settings/differences';
+import { changesOn, refusals } from '../../../../operations/src/methods/settings/permanent';
+import { ENCRYPTION } from '../../../support/setting-samples';
+
+const text = (main: object, ...documents: object[]) =>
+  [{ machine: { type: 'controlplane' }, ...main }, ...documents].map((one) => JSON.stringify(one)).join('\n---\n');
+const effects = (before: string, after: string) => riskyChanges(before, after).map(({ effect }) => effect);
+
+const PLAIN = text({});
+const state = (encryption: object) => text({}, { kind: 'VolumeConfig', name: 'STATE', encryption });
+const OLDER_FORM = text({ machine: { type: 'controlplane', systemDiskEncryption: { state: ENCRYPTION } } });
+const data = (fields: object) => text({}, { kind: 'UserVolumeConfig', name: 'data', ...fields });
+const subnets = (...serviceSubnets: string[]) => text({ cluster: { network: { serviceSubnets } } });
+const [V4, V6] = ['10.43.0.0/16', 'fd00:43::/112'];
+
+describe('what a cluster or a disk keeps from its first day', () => {
+  it('includes the encryption of a system volume, in both forms and both directions', () => {
+    for (const encrypted of [state(ENCRYPTION), OLDER_FORM]) {
+      assert.ok(effects(PLAIN, encrypted).includes('new disk'));
+      assert.ok(effects(encrypted, PLAIN).includes('new disk'));
+    }
+    assert.deepEqual(effects(OLDER_FORM, state(ENCRYPTION)), ['next boot']);
+  });
+
+  it('lets keys change only while an old one stays', () => {
+    const key = { slot: 1, static: { passphrase: 'secret' } };
+    const withKeys = (...keys: object[]) => riskyChanges(state(ENCRYPTION), state({ ...ENCRYPTION, keys }));
+    assert.deepEqual(
+      [withKeys(key), withKeys(...ENCRYPTION.keys, key)].flat().map(({ effect }) => effect),
+      ['new disk', 'next boot'],
+    );
+    assert.doesNotMatch(JSON.stringify(withKeys(key)), /secret/);
+  });
+
+  it('lets a volume grow, but not shrink or move', () => {
+    const change = (before: object, after: object) =>
+      effects(data({ provisioning: before }), data({ provisioning: after })).join();
+    const on = (match: string) => ({ diskSelector: { match } });
+    assert.equal(change({ maxSize: '10GB' }, { maxSize: '20GiB', grow: true }), 'next boot');
+    assert.equal(change({ maxSize: '10GB' }, { maxSize: '20GiB' }), 'new volume');
+    assert.equal(change({ maxSize: '10GB' }, { maxSize: '5GB', grow: true }), 'new volume');
+    assert.equal(change(on('system_disk'), on('!system_disk')), 'new volume');
+    assert.equal(change(on("disk.dev_path == '/dev/sdb'"), on('!system_disk')), 'next boot');
+  });
+
+  it('includes the subnets and their order, but not whether a default is written down', () => {
+    for (const next of [subnets(V6, V4), subnets(V4)])
+      assert.deepEqual(effects(subnets(V4, V6), next), ['new cluster']);
+    assert.deepEqual(effects(PLAIN, subnets('10.96.0.0/12')), []);
+  });
+
+  it('allows another endpoint with the patch that its refusal shows', () => {
+    const at = (host: string, more = {}) =>
+      text({ cluster: { controlPlane: { endpoint: `https://${host}:6443` }, ...more } });
+    const [refusal] = refusals('c1', riskyChanges(at('a'), at('b')), 'now');
+    const { cluster } = JSON.parse(/\{.*/.exec(refusal?.remedy ?? '')?.[0] ?? '') as { cluster: object };
+    assert.deepEqual(new Set(effects(at('a'), at('b', cluster))), new Set(['at once']));
+  });
+
+  it('is refused unless the node gets the disk that it needs', () => {
+    const changes = riskyChanges(PLAIN, state(ENCRYPTION));
+    assert.deepEqual(
+      (['now', 'possible', 'never'] as const).map((disk) => refusals('w1', changes, disk).length),
+      [0, 1, 1],
+    );
+  });
+
+  describe('on a running machine', () => {
+    async function effectOn(live: Record<string, string>, volume: object, before: string, after: string) {
+      const talos = {
+        machineConfiguration: (address: string) =>
+          live[address] ? Promise.resolve(live[address]) : Promise.reject(new Error('silent')),
+        volumes: () => Promise.resolve([{ id: 'STATE', phase: 'ready', disk: 'sda', ...volume }]),
+      } as unknown as Talos;
+      return (await changesOn({ talos, address: 'own', controlPlanes: ['other'] }, before, after)).at(-1)?.effect;
+    }
+    const encrypted = state(ENCRYPTION);
+
+    it('may return to what the volume really is', async () => {
+      assert.equal(await effectOn({ own: encrypted }, {}, encrypted, PLAIN), 'at once');
+      const encryption = { keys: ['nodeID'], lockedToState: false };
+      assert.equal(await effectOn({ own: encrypted }, { encryption }, encrypted, PLAIN), 'new disk');
+    });
+
+    it('needs a new disk if the way back cannot boot, or the machine is silent', async () => {
+      assert.equal(await effectOn({ own: OLDER_FORM }, {}, OLDER_FORM, PLAIN), 'new disk');
+      assert.equal(await effectOn({ own: encrypted }, {}, PLAIN, encrypted), 'new disk');
+      assert.equal(await effectOn({}, {}, encrypted, PLAIN), 'new disk');
+    });
+
+    it('may be corrected for a volume that has failed', async () => {
+      const [own, next] = [data({}), data({ filesystem: { type: 'ext4' } })];
+      assert.equal(await effectOn({ own }, { id: 'u-data', phase: 'failed' }, own, next), 'at once');
+      assert.equal(await effectOn({ own }, { id: 'u-data' }, own, next), 'new volume');
+    });
+
+    it('may follow the subnets of a control plane', async () => {
+      const [own, next] = [subnets(V6, V4), subnets(V4, V6)];
+      assert.equal(await effectOn({ own, other: next }, {}, own, next), 'next boot');
+      assert.equal(await effectOn({ own, other: own }, {}, own, next), 'new cluster');
+      assert.equal(await effectOn({}, {}, own, next), 'new cluster');
+    });
+  });
+});

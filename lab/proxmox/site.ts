@@ -49,6 +49,9 @@ export class Site {
   readonly memberships = new Memberships();
   readonly firewalls = new Firewalls();
   readonly ceph = {
+    osdsPerHost: 1,
+    /** Its only pool, with the steps of its CRUSH rule. */
+    pool: { size: 3, steps: ['take default', 'chooseleaf firstn 0 type host', 'emit'] },
     failedOsds: new Set<number>(),
     /** Further health checks, by their code. */
     checks: new Map<string, { message: string; severity?: 'HEALTH_ERR'; muted?: boolean }>(),

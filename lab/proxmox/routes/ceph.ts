@@ -3,7 +3,7 @@ import type { Schema } from '../http/params.js';
 import type { Call, Route } from '../http/router.js';
 import type { Site } from '../site.js';
 
-/** Pools have three copies on different hosts, and stop with fewer than two. */
+/** The pool stops with fewer copies. */
 const MIN_COPIES = 2;
 
 interface Daemons {
@@ -14,7 +14,9 @@ interface Daemons {
 function daemonsOf({ world, hosts, ceph }: Site): Daemons {
   const names = world.inventory.ceph ?? [];
   return {
-    osds: names.map((host, id) => ({ id, host, isUp: !hosts.offline(host) && !ceph.failedOsds.has(id) })),
+    osds: names
+      .flatMap((host) => Array<string>(ceph.osdsPerHost).fill(host))
+      .map((host, id) => ({ id, host, isUp: !hosts.offline(host) && !ceph.failedOsds.has(id) })),
     monitors: names.slice(0, 3).map((name) => ({ name, isUp: !hosts.offline(name) })),
   };
 }
@@ -53,11 +55,21 @@ function status({ osds, monitors }: Daemons, { site }: Call): unknown {
 }
 
 function tree({ osds }: Daemons): unknown {
-  const children = osds.map(({ id, host, isUp }) => ({
-    id: -2 - id,
+  const children = [...new Set(osds.map(({ host }) => host))].map((host, index) => ({
+    id: -2 - index,
     name: host,
     type: 'host',
-    children: [{ id, name: `osd.${id}`, type: 'osd', host, status: isUp ? 'up' : 'down', in: 1, leaf: 1 }],
+    children: osds
+      .filter((osd) => osd.host === host)
+      .map(({ id, isUp }) => ({
+        id,
+        name: `osd.${id}`,
+        type: 'osd',
+        host,
+        status: isUp ? 'up' : 'down',
+        in: 1,
+        leaf: 1,
+      })),
   }));
   return { root: { leaf: 0, children: [{ id: -1, name: 'default', type: 'root', children }] } };
 }
@@ -68,10 +80,23 @@ function safety({ osds }: Daemons, { params }: Call): unknown {
   return { safe: false, status: 'unsafe to stop osd(s) at this time (33 PGs are or would become offline)' };
 }
 
+function pools(_: Daemons, { site }: Call): unknown {
+  const { size } = site.ceph.pool;
+  return [{ pool: 1, pool_name: 'vms', size, min_size: MIN_COPIES, crush_rule: 0, crush_rule_name: 'replicated_rule' }];
+}
+
+/** Of the text that `crushtool -d` prints, only the rules. */
+function crushMap(_: Daemons, { site }: Call): string {
+  const steps = site.ceph.pool.steps.map((step) => `\tstep ${step}\n`).join('');
+  return `# rules\nrule replicated_rule {\n\tid 0\n\ttype replicated\n${steps}}\n\n# end crush map\n`;
+}
+
 /** The Ceph of `Inventory.ceph`. It only reports: the disks on it keep working. */
 export const cephRoutes: Route[] = [
   route('status', status),
   route('osd', tree),
+  route('pool', pools),
+  route('crush', crushMap),
   route('mon', ({ monitors }) => monitors.map(({ name, isUp }) => ({ name, host: name, quorum: Number(isUp) }))),
   route('cmd-safety', safety, { service: 'string', id: 'string', action: 'string' }),
 ];

@@ -17,6 +17,8 @@ type Accepted = Pick<Settings, 'acceptedCephWarnings'>;
 const OBJECT = 'Ceph on the Proxmox hosts';
 /** The code with which `acceptedCephWarnings` accepts a Ceph that does not answer. */
 const NO_STATUS = 'NO_STATUS';
+/** The same for pools whose CRUSH rule does not separate hosts. */
+const COPIES_ON_ONE_HOST = 'COPIES_ON_ONE_HOST';
 const REPAIR = 'wait until Ceph has recovered, or repair it (ceph health detail)';
 
 /** A VM that will be deleted. */
@@ -74,7 +76,13 @@ export async function cephBeforeHostDrain(proxmox: Source, host: string, setting
     return [
       refuse(refusal, 'all disks on Ceph would hang without it', needed, `add copies or monitors elsewhere. ${orStop}`),
     ];
-  const rebuilds = own.some(({ kind, isUp }) => kind === 'osd' && isUp) && !hasNoout(ceph, host);
+  const osds = own.filter(({ kind, isUp }) => kind === 'osd' && isUp).map(({ id }) => id);
+  if (ceph.crowdedPools?.length && !settings.acceptedCephWarnings?.includes(COPIES_ON_ONE_HOST)) {
+    const why = 'the disks in pools that allow several copies on one host may hang without it';
+    const remedy = `give these pools a CRUSH rule with the failure domain host. If ceph osd ok-to-stop ${osds.join(' ')} agrees, you can add ${COPIES_ON_ONE_HOST} to rollout.acceptedCephWarnings instead. ${orStop}`;
+    return [refuse(refusal, why, ceph.crowdedPools, remedy)];
+  }
+  const rebuilds = osds.length > 0 && !hasNoout(ceph, host);
   return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
 }
 

@@ -29,6 +29,7 @@ describe('Ceph on the Proxmox hosts', () => {
     // The host that answers the API, baldar, has no Ceph.
     lab.world.inventory.ceph = ['heimdall', 'odin', 'thor'];
     proxmox = proxmoxOf(lab);
+    ceph().osdsPerHost = 1;
     ceph().failedOsds.clear();
     ceph().checks.clear();
   });
@@ -60,6 +61,20 @@ describe('Ceph on the Proxmox hosts', () => {
     lab.world.inventory.ceph = ['odin', 'thor'];
     assert.match(await drain('odin'), /^blocker: .*1 of 2 monitors left; osd\.0: unsafe to stop.*prox-ops shutdown/);
   });
+
+  for (const [size, rule, blocks] of [
+    [3, 'chooseleaf firstn 0 type host', false],
+    [3, 'choose firstn 0 type osd', true],
+    [3, 'choose firstn 0 type host, choose firstn 1 type osd', false],
+    [3, 'choose firstn 2 type host, chooseleaf firstn 2 type osd', true],
+    [4, 'choose firstn 2 type host, chooseleaf firstn 2 type osd', false],
+    [3, 'chooseleaf firstn 1 type host, emit, take default class hdd, chooseleaf firstn -1 type host', true],
+  ] as const)
+    it(`${blocks ? 'needs' : 'can spare'} a host with three OSDs if ${size} copies follow '${rule}'`, async () => {
+      Object.assign(ceph(), { osdsPerHost: 3, pool: { size, steps: ['take default', ...rule.split(', '), 'emit'] } });
+      assert.match(await drain('odin'), blocks ? /^blocker: odin must stay up.*: vms.*ok-to-stop 3 4 5 / : /^warning/);
+      assert.doesNotMatch(await drain('odin', ['COPIES_ON_ONE_HOST']), /blocker/);
+    });
 
   it('only warns of missing copies before a VM is deleted', async () => {
     ceph().failedOsds.add(1);

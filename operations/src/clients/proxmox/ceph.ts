@@ -13,6 +13,8 @@ export interface HostCeph {
   daemons: CephDaemon[];
   /** Why Ceph cannot do without OSDs of that host. */
   needed: string[];
+  /** Pools that may have more copies on that host than they can spare. Proxmox asks Ceph about only one OSD at a time. */
+  crowdedPools?: string[];
 }
 
 export interface CephCheck {
@@ -49,6 +51,13 @@ interface Branch {
   host?: string;
   status?: string;
   children?: Branch[];
+}
+
+interface Pool {
+  pool_name: string;
+  size: number;
+  min_size: number;
+  crush_rule_name?: string;
 }
 
 const NO_CEPH = /binary not installed|not initialized/;
@@ -101,7 +110,8 @@ async function readFrom(api: Reader, path: string, host?: string): Promise<Omit<
   });
   const osds = osdsIn(root);
   const needed: string[] = [];
-  for (const { id } of osds.filter((osd) => osd.host === host && osd.isUp)) {
+  const own = osds.filter((osd) => osd.host === host && osd.isUp);
+  for (const { id } of own) {
     const question = `${path}/cmd-safety?service=osd&id=${id}&action=stop`;
     const { safe, status: why = 'no reason given' } = await read<{ safe: boolean | number; status?: string }>(
       api,
@@ -109,7 +119,31 @@ async function readFrom(api: Reader, path: string, host?: string): Promise<Omit<
     );
     if (!safe) needed.push(`osd.${id}: ${why}`);
   }
-  return { checks, daemons: [...monitors, ...osds], needed };
+  const crowdedPools = own.length > 1 ? await readCrowdedPools(api, path, own.length) : [];
+  return { checks, daemons: [...monitors, ...osds], needed, crowdedPools };
+}
+
+async function readCrowdedPools(api: Reader, path: string, osds: number): Promise<string[]> {
+  const pools = await read<Pool[]>(api, `${path}/pool`);
+  const map = await read<string>(api, `${path}/crush`);
+  const rules = new Map([...map.matchAll(/^rule (\S+) \{([^}]*)\}/gm)].map(([, name, steps]) => [name, steps]));
+  return pools.flatMap(({ pool_name: name, size, min_size: fewest, crush_rule_name: rule }) => {
+    const copies = Math.min(osds, size, copiesPerHost(rules.get(rule) ?? ''));
+    return copies > 1 && size - copies < fewest ? [name] : [];
+  });
+}
+
+/** The most copies that a CRUSH rule puts on one host. Each `take` chooses without regard to the others. */
+function copiesPerHost(rule: string): number {
+  const counts = rule
+    .split('step take')
+    .slice(1)
+    .map((steps) => {
+      const [, count, type = 'osd'] = [...steps.matchAll(/step choose.* (-?\d+) type (\S+)/g)].at(-1) ?? [];
+      if (type !== 'osd') return 1;
+      return Number(count) > 0 ? Number(count) : Infinity;
+    });
+  return counts.length > 0 ? counts.reduce((sum, count) => sum + count) : Infinity;
 }
 
 function osdsIn({ id, type, host = '', status, children = [] }: Branch): CephDaemon[] {

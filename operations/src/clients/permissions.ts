@@ -99,10 +99,13 @@ const TABLE = [
   // Verify: addresses that must be reachable from outside.
   ['everywhere', '/apis/networking.k8s.io/v1', 'ingresses', 'list'],
   ['everywhere', '/apis/gateway.networking.k8s.io/v1', 'gateways', 'list'],
-  // Plan: servers in the cluster that a machine needs to boot; addresses that Cilium announces.
+  // Plan: servers in the cluster that a machine needs to boot; addresses that Cilium or MetalLB announces.
   ['everywhere', '/api/v1', 'services', 'list'],
   ['everywhere', '/apis/gateway.networking.k8s.io/v1', 'httproutes', 'list'],
   ['cluster', '/apis/cilium.io/v2alpha1', 'ciliuml2announcementpolicies', 'list'],
+  ['everywhere', '/apis/metallb.io/v1beta1', 'ipaddresspools', 'list'],
+  ['everywhere', '/apis/metallb.io/v1beta1', 'l2advertisements', 'list'],
+  ['everywhere', '/apis/metallb.io/v1beta1', 'bgpadvertisements', 'list'],
   // Health: whether a new kubelet has its serving certificate.
   ['cluster', '/apis/certificates.k8s.io/v1', 'certificatesigningrequests', 'list'],
   // Health: devices that nodes offer through resource claims. Before Kubernetes 1.34, the API is beta.

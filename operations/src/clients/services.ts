@@ -9,8 +9,16 @@ type Route = KubeObject<{ hostnames?: string[]; rules?: { backendRefs?: { namesp
 /** A CiliumL2AnnouncementPolicy. */
 type Announcement = KubeObject<{
   loadBalancerIPs?: boolean;
+  externalIPs?: boolean;
   serviceSelector?: V1LabelSelector;
   nodeSelector?: V1LabelSelector;
+}>;
+/** An L2Advertisement or a BGPAdvertisement of MetalLB. */
+type Advertisement = KubeObject<{
+  ipAddressPools?: string[];
+  ipAddressPoolSelectors?: V1LabelSelector[];
+  serviceSelectors?: V1LabelSelector[];
+  nodeSelectors?: V1LabelSelector[];
 }>;
 
 /** The objects that give pods a name or an address outside the cluster. */
@@ -19,16 +27,20 @@ export interface Exposed {
   ingresses: Ingress[];
   routes: Route[];
   announcements: Announcement[];
+  metalLb: { pools: KubeObject[]; advertisements: Advertisement[] };
 }
 
 export async function readExposed(kubernetes: Kubernetes): Promise<Exposed> {
-  const [services, ingresses, routes, announcements] = await Promise.all([
+  const [services, ingresses, routes, announcements, pools, l2, bgp] = await Promise.all([
     listIfAllowed<Service>(kubernetes, '/api/v1/services'),
     listIfAllowed<Ingress>(kubernetes, '/apis/networking.k8s.io/v1/ingresses'),
     listIfAllowed<Route>(kubernetes, '/apis/gateway.networking.k8s.io/v1/httproutes'),
     listIfAllowed<Announcement>(kubernetes, '/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies'),
+    listIfAllowed<KubeObject>(kubernetes, '/apis/metallb.io/v1beta1/ipaddresspools'),
+    listIfAllowed<Advertisement>(kubernetes, '/apis/metallb.io/v1beta1/l2advertisements'),
+    listIfAllowed<Advertisement>(kubernetes, '/apis/metallb.io/v1beta1/bgpadvertisements'),
   ]);
-  return { services, ingresses, routes, announcements };
+  return { services, ingresses, routes, announcements, metalLb: { pools, advertisements: [...l2, ...bgp] } };
 }
 
 /** Undefined for a Service without a selector: its endpoints may be anywhere. */

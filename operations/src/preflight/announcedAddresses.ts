@@ -1,9 +1,10 @@
-import { fullName, type Pod } from '../clients/kubernetesObjects.js';
+import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { podsBehind } from '../clients/services.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
 import type { Drain } from './pods.js';
-import { selects } from '../scheduler/selectors.js';
+import { named } from '../runtime/words.js';
+import { addressOf, ciliumAnnouncers, metalLbAnnouncers } from './announcers.js';
 import type { KubernetesState } from './snapshot.js';
 
 const { warning } = findingsAbout('scheduling');
@@ -11,25 +12,44 @@ const { warning } = findingsAbout('scheduling');
 /** From this release on, only a node with a pod of the Service announces its address. */
 const FOLLOWS_PODS = '1.20.2';
 
+/** Addresses of Services that stop answering because of a drain. */
+export function announcedAddressFindings(drains: Drain[], state: KubernetesState): Finding[] {
+  return [...withoutAnnouncer(drains, state), ...announcedWithoutPod(drains, state)];
+}
+
+function withoutAnnouncer(drains: Drain[], state: KubernetesState): Finding[] {
+  const addresses = (state.exposed?.services ?? []).filter(addressOf).map((service) => ({
+    text: `${addressOf(service)} (${fullName(service)})`,
+    announcers: [...ciliumAnnouncers(service, state), ...metalLbAnnouncers(service, state)]
+      .filter((node) => holds(node, 'Ready'))
+      .map((node) => node.metadata.name),
+  }));
+  return drains.flatMap(({ node, together }): Found => {
+    const silent = addresses.filter(
+      ({ announcers }) => announcers[0] === node && announcers.every((one) => together.includes(one)),
+    );
+    if (silent.length === 0) return [];
+    const found = `${named(silent.map(({ text }) => text))} will not answer until ${node} is back, because no remaining node announces ${silent.length > 1 ? 'these addresses' : 'this address'}`;
+    return warning({
+      node,
+      object: 'addresses of Services',
+      expected: 'another node that announces them',
+      found,
+      message: `${found}.`,
+      remedy:
+        "to avoid this, allow a second node in Cilium's announcement policy, or for MetalLB's speakers and advertisement",
+    });
+  });
+}
+
 /** Addresses that Cilium may announce from a node that drops their traffic, because it has no pod of the Service. */
-export function announcedAddressFindings(drains: Drain[], { exposed, nodes, pods }: KubernetesState): Finding[] {
+function announcedWithoutPod(drains: Drain[], state: KubernetesState): Finding[] {
+  const { exposed, pods } = state;
   if (!exposed?.announcements.length || followsPods(pods)) return [];
   return exposed.services.flatMap((service): Found => {
-    const { metadata, spec, status } = service;
-    const address = status?.loadBalancer?.ingress?.[0]?.ip;
-    const isCiliums = spec?.loadBalancerClass === undefined || spec.loadBalancerClass === 'io.cilium/l2-announcer';
-    if (spec?.externalTrafficPolicy !== 'Local' || address === undefined || !isCiliums) return [];
-    const labels = {
-      ...metadata.labels,
-      'io.kubernetes.service.namespace': metadata.namespace ?? '',
-      'io.kubernetes.service.name': metadata.name,
-    };
-    const policies = exposed.announcements.filter(
-      (policy) => policy.spec?.loadBalancerIPs === true && selects(policy.spec.serviceSelector ?? {}, labels),
-    );
-    const announcers = nodes
-      .filter((node) => policies.some((policy) => selects(policy.spec?.nodeSelector ?? {}, node.metadata.labels)))
-      .map((node) => node.metadata.name);
+    const address = addressOf(service);
+    if (service.spec?.externalTrafficPolicy !== 'Local' || address === undefined) return [];
+    const announcers = ciliumAnnouncers(service, state).map((node) => node.metadata.name);
     const serving = (podsBehind(service, pods) ?? []).filter(isServing);
     const serves = (node: string): boolean => serving.some((pod) => pod.spec?.nodeName === node);
     const isAtRisk = ({ node, evict }: Drain): boolean =>

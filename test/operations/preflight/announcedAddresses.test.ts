@@ -47,3 +47,57 @@ describe('an address that Cilium announces, with externalTrafficPolicy: Local', 
       assert.equal(await plan(), '');
     });
 });
+
+describe('the only node that announces an address', () => {
+  const METALLB = '/apis/metallb.io/v1beta1/namespaces/default';
+  const SILENT = /^10.0.2.80 \(default\/proxy\) will not answer until w1 is back/;
+  const dmz = { matchLabels: { zone: 'dmz' } };
+  let world: World;
+
+  const label = (node: string, labels: object): void => {
+    const { metadata } = world.kubernetes.at(`/api/v1/nodes/${node}`);
+    metadata.labels = { ...metadata.labels, ...labels };
+  };
+  const plan = async (): Promise<string> =>
+    (await preflight(world, [change(world, 'w1')])).map(({ message }) => message).join('\n');
+  const speaker = (node: string, args: string[] = []): void =>
+    void world.pod(`speaker-${node}`, node, {
+      metadata: of('DaemonSet', 'speaker', { component: 'speaker' }),
+      spec: { containers: [{ args }] },
+    });
+
+  beforeEach(() => {
+    world = cluster();
+    label('w1', dmz.matchLabels);
+    world.kubernetes.put(`${METALLB}/ipaddresspools/lan`, { metadata: { namespace: 'default' } });
+    world.kubernetes.put(SERVICE, {
+      metadata: { namespace: 'default', annotations: { 'metallb.io/ip-allocated-from-pool': 'lan' } },
+      status: { loadBalancer: { ingress: [{ ip: '10.0.2.80' }] } },
+    });
+  });
+
+  it("gets a warning until Cilium's policy selects a second node", async () => {
+    world.kubernetes.put(POLICY, { spec: { loadBalancerIPs: true, nodeSelector: dmz } });
+    assert.match(await plan(), SILENT);
+    label('w2', dmz.matchLabels);
+    assert.equal(await plan(), '');
+  });
+
+  it('gets a warning until MetalLB advertises the same pool from a second node', async () => {
+    for (const node of NODES) speaker(node);
+    world.kubernetes.put(`${METALLB}/l2advertisements/dmz`, { spec: { nodeSelectors: [dmz] } });
+    world.kubernetes.put(`${METALLB}/l2advertisements/other`, { spec: { ipAddressPools: ['other'] } });
+    assert.match(await plan(), SILENT);
+    world.kubernetes.put(`${METALLB}/bgpadvertisements/all`, { spec: { ipAddressPools: ['lan'] } });
+    assert.equal(await plan(), '');
+  });
+
+  it("gets a warning if MetalLB's other speaker is on a node that is excluded from load balancers", async () => {
+    for (const node of ['w1', 'c1']) speaker(node);
+    label('c1', { 'node.kubernetes.io/exclude-from-external-load-balancers': '' });
+    world.kubernetes.put(`${METALLB}/l2advertisements/all`, {});
+    assert.match(await plan(), SILENT);
+    speaker('c1', ['--ignore-exclude-lb']);
+    assert.equal(await plan(), '');
+  });
+});

@@ -108,7 +108,7 @@ class Eviction {
       return { done: undefined };
     }
     await this.checkPower();
-    this.held = await this.order.held();
+    this.held = await this.order.held(left);
     const due = left.filter(
       (pod) => !isTerminating(pod) && !this.accepted.has(podId(pod)) && !this.held.has(podId(pod)),
     );

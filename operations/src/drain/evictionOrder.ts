@@ -9,6 +9,8 @@ import { membersOf } from '../workloads/members.js';
 import { notReadyFor, STARTS_WITHIN, whyNotReady } from '../workloads/podState.js';
 import { boundClaims, podId } from '../workloads/replicas.js';
 import { readNode } from '../node/cordon.js';
+import type { ServedMount } from '../preflight/volumeServers.js';
+import { heldServers, mountsAmong } from './clientsFirst.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import type { NextAction } from '../runtime/remedy.js';
@@ -28,13 +30,14 @@ export class EvictionOrder {
     private readonly claims: Claim[],
     private readonly guarded: Set<LastReplicas>,
     private members: MemberOrder[],
+    private readonly mounts: ServedMount[],
   ) {
     this.began = step.ctx.clock.elapsed();
   }
 
   /** @param evict the pods to evict, read after the cordon. */
   static async of(step: Step, evict: Pod[]): Promise<EvictionOrder> {
-    if (evict.length === 0) return new EvictionOrder(step, [], [], new Set(), []);
+    if (evict.length === 0) return new EvictionOrder(step, [], [], new Set(), [], []);
     const { kubernetes } = step.session;
     const [pods = [], budgets = [], claims = []] = await Promise.all([
       kubernetes.list<Pod>('/api/v1/pods'),
@@ -49,7 +52,14 @@ export class EvictionOrder {
     const before = mayWait ? (await requireLease(step)).progress.served?.workloads : undefined;
     const guarded = found.map((last) => ({ ...last, required: last.required || (before?.[last.workload] ?? 0) > 1 }));
     const members = MemberOrder.on(step.node.name, cluster, before ?? {}).filter(counts);
-    return new EvictionOrder(step, evict, claims, new Set(guarded), members);
+    return new EvictionOrder(
+      step,
+      evict,
+      claims,
+      new Set(guarded),
+      members,
+      await mountsAmong(kubernetes, evict, claims),
+    );
   }
 
   /** Successors become Ready on other nodes, which a watch of this node's pods does not show. */
@@ -70,8 +80,8 @@ export class EvictionOrder {
     return found.length > 0 && (await readNode(this.step))?.spec?.unschedulable === true ? found : [];
   }
 
-  /** The ids of the pods that keep their workload available for now, each with the reason. */
-  async held(): Promise<Map<string, string>> {
+  /** The ids of the pods that must stay for now, each with the reason. @param left the pods that have yet to leave. */
+  async held(left: Pod[]): Promise<Map<string, string>> {
     const { kubernetes } = this.step.session;
     const lists = this.namespaces().map((namespace) => kubernetes.list<Pod>(`/api/v1/namespaces/${namespace}/pods`));
     const pods = (await Promise.all(lists)).flatMap((list) => list ?? []);
@@ -79,7 +89,7 @@ export class EvictionOrder {
     const holds = new Map(this.members.map((one) => [one, one.held(pods, elapsed, this.successorWithin)]));
     // Its last pod on the node is evicted now.
     this.members = this.members.filter((one) => holds.get(one)?.length !== 0);
-    const held = new Map([...holds.values()].flat());
+    const held = new Map([...holds.values(), heldServers(this.mounts, left)].flat());
     for (const last of this.guarded) {
       const { workload, ready } = last;
       const own = pods.filter((pod) => workloadOf(pod) === workload);

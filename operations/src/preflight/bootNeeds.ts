@@ -83,7 +83,7 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
   });
 }
 
-function ownServer({ host, port }: BootNeed['servers'][number], cluster: Cluster): OwnServer | undefined {
+export function ownServer({ host, port }: BootNeed['servers'][number], cluster: Cluster): OwnServer | undefined {
   const node = cluster.nodes.find(({ status }) => status?.addresses?.some(({ address }) => address === host));
   const { exposed } = cluster;
   if (!exposed) return undefined;
@@ -104,6 +104,7 @@ function isAt({ metadata, spec, status }: Service, host: string): boolean {
     ...(status?.loadBalancer?.ingress ?? []).flatMap(({ ip, hostname }) => [ip, hostname]),
     ...(spec?.externalIPs ?? []),
     ...(spec?.clusterIPs ?? []),
+    `${metadata.name}.${metadata.namespace}`,
     ...(metadata.annotations?.['external-dns.alpha.kubernetes.io/hostname']?.split(/\s*,\s*/) ?? []),
   ];
   return names.includes(host) || `${host}.`.startsWith(`${metadata.name}.${metadata.namespace}.svc.`);

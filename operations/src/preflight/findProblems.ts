@@ -5,6 +5,7 @@ import { holds } from '../clients/kubernetesObjects.js';
 import type { ClusterAccess } from '../runtime/contract.js';
 import { realProcesses, type Processes } from '../runtime/processes.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
+import { volumeServerFindings } from './volumeServers.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
 import { drainWaitFindings } from './drainWaits.js';
 import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
@@ -142,6 +143,7 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
     change,
     drain: drainOf(change.name, scene, settings, state.controllers),
   }));
+  const all = drains.map(({ drain }) => drain);
   const now = snapshot.at;
   return [
     ...versionFindings(changes, state, request.kubeletArgs),
@@ -158,11 +160,9 @@ function workloadFindings(state: KubernetesState, snapshot: Snapshot, request: P
       const hasImages = keepsVm === true && from === release?.talos;
       return bootFindings(name, needsOf(name, settings, hasImages), [drain], state);
     }),
-    ...podWarnings(drains.map(({ drain }) => drain)),
-    ...announcedAddressFindings(
-      drains.map(({ drain }) => drain),
-      state,
-    ),
+    ...podWarnings(all),
+    ...announcedAddressFindings(all, state),
+    ...volumeServerFindings(all, state),
     ...drains.flatMap(({ change, drain }) =>
       nodeStorageFindings(change, snapshot, request, movingPods(drain), workloadsDown(drain)),
     ),

@@ -17,6 +17,7 @@ import { ownCheckFindings } from './ownChecks.js';
 import { crowding, drainOf, movingPods, podFindings, type Drain } from './pods.js';
 import { podWarnings, workloadsDown } from './podWarnings.js';
 import { preconditions } from './preconditions.js';
+import { servedMounts, volumeServerFindings } from './volumeServers.js';
 import { Scene } from '../scheduler/scene.js';
 import type { KubernetesState, Snapshot } from './snapshot.js';
 import type { Change } from './change.js';
@@ -93,11 +94,13 @@ function nodesOn({ guests }: ProxmoxSite, { host, nodes }: HostRequest): NodeTar
 /** A node that is out of service, broken or cordoned would block those before it. Control planes serve until the end. */
 function inOrder(nodes: NodeTarget[], state: KubernetesState): NodeTarget[] {
   const out = state.lease?.inProgress.map(({ node }) => node) ?? [];
+  // A pod cannot unmount a volume whose server has left with an earlier node.
+  const servers = servedMounts(state).flatMap((mount) => mount.servers.map(({ spec }) => spec?.nodeName));
   const rank = ({ name, role }: NodeTarget): number => {
     if (out.includes(name)) return out.indexOf(name) - out.length;
     const node = state.nodes.find(({ metadata }) => metadata.name === name);
     if (!node || !holds(node, 'Ready') || node.spec?.unschedulable === true) return 0;
-    return role === 'worker' ? 1 : 2;
+    return (role === 'worker' ? 1 : 3) + (servers.includes(name) ? 1 : 0);
   };
   return nodes.toSorted((a, b) => rank(a) - rank(b));
 }
@@ -193,5 +196,6 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, message, remedy })]),
     ...podWarnings(drains),
     ...announcedAddressFindings(drains, state),
+    ...volumeServerFindings(drains, state),
   ];
 }

@@ -1,3 +1,4 @@
+import type { Resolver } from './probe/manifest.js';
 import { NetworkProbe } from './probe/networkProbe.js';
 import type { Session } from '../clients/session.js';
 import type { ClusterAccess } from '../runtime/contract.js';
@@ -6,12 +7,13 @@ import { ownNodes } from '../step/ownCluster.js';
 import { fenced } from '../lease/rolloutLease.js';
 
 /** Probes the network from the node that has just joined, while its lease is held. */
-export function probeDuringJoin(step: Step, pullsImage = false): NetworkProbe {
+export function probeDuringJoin(step: Step, pullsImage = false, resolver?: Resolver): NetworkProbe {
   return new NetworkProbe({
     node: step.node.name,
     write: (act) => fenced(step, act),
     signal: step.ctx.signal,
     pullsImage,
+    ...(resolver && { resolver }),
   });
 }
 

@@ -40,6 +40,8 @@ export interface NodeInProgress {
   before?: Baseline;
   /** What must be back before the lease is released. Absent in a lease of an earlier release. */
   served?: Served;
+  /** How its pods resolved outside names before the change. Absent in a lease of an earlier release. */
+  namePaths?: NamePath[];
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
   memberships?: Memberships;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
@@ -53,6 +55,9 @@ export interface NodeInProgress {
   /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
   fault?: string;
 }
+
+/** Through the cluster's DNS, or through the name servers that the node gives to a new CoreDNS pod. */
+export type NamePath = 'cluster' | 'node';
 
 /** What a change of settings does to a node. The state has its previous machine configuration. */
 export interface Undo {
@@ -102,6 +107,7 @@ const PARTS = [
   ['prox-ops.io/before', 'before'],
   ['prox-ops.io/saved-boot', 'savedBoot'],
   ['prox-ops.io/served', 'served'],
+  ['prox-ops.io/name-paths', 'namePaths'],
   ['prox-ops.io/memberships', 'memberships'],
   ['prox-ops.io/undo', 'undo'],
   ['prox-ops.io/install-boot', 'installBoot'],

@@ -7,6 +7,7 @@ import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { alwaysEvacuates, keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
+import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
@@ -33,6 +34,7 @@ const STORAGE_ANSWERS = 10;
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
   const { session, ctx } = step;
   // First, because these may take long: everything else must be true right before the drain.
+  if (lease.wasInService) await recordNamePaths(step);
   if (!ctx.keepsRunning) await waitForVmLock(step);
   if (lease.wasInService) await ownChecksBefore(step);
   const failedFlux = await waitForFlux(step, lease);

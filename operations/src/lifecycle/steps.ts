@@ -21,7 +21,7 @@ import { ofPresentDisk, restoreDataDisk, saveDataDisk, waitForData } from '../st
 import { ownChecksAfter } from '../checks/own/steps.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { renewDisks } from '../storageSteps/longhornDisks.js';
-import { probeDuringJoin } from '../checks/networkProbes.js';
+import { probeAfterChange } from '../checks/outsideNames.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
 import { forgetRemembered, type Remembered } from './forgetOrphan.js';
 import { forgetNode } from './removeNode.js';
@@ -358,10 +358,10 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   await restoreSettings(step);
   const { session, settings, ctx } = step;
   const { access } = step.inputs;
-  const probe = probeDuringJoin(step);
+  const { before: baseline, namePaths } = (await ownRecord(step)) ?? {};
+  const probe = probeAfterChange(step, namePaths);
   const away = await otherMembersOut(step);
   const context = { session, settings, access, clock: ctx.clock, probe, away, excused: await excusedNodes(step) };
-  const baseline = (await ownRecord(step))?.before;
   const checks = afterChange(CHECKS, await expectedBack(step));
   const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };

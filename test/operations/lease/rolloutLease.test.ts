@@ -326,16 +326,21 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
 
       it('runs once on the replaced node, although the checks must pass twice', async () => {
         await leaveTurn('w1');
+        jobs.made.length = 0;
         const found = await world.clock.run(join('turn', world.inputs('w1'), run.ctx, run.deps));
         assert.deepEqual(found, { checks: '5/5' });
         assert.deepEqual(
-          jobs.made.map((job) => job.spec.template.spec.nodeName),
-          ['w1'],
+          jobs.made
+            .map((job) => job.spec.template.spec)
+            .map((pod) => `${pod.nodeName} ${pod.containers[0].name}`)
+            .sort(),
+          ['w1 cluster-dns', 'w1 outside-name', 'w1 outside-name'],
         );
       });
 
       it('does not run after the run has lost its lease', async () => {
         await leaveTurn('w1');
+        jobs.made.length = 0;
         const began = world.clock.now();
         const list = world.kubernetes.list.bind(world.kubernetes);
         world.kubernetes.list = (path, query) => {

@@ -6,7 +6,10 @@ export const PROBE_LABEL = 'prox-ops.io/probe';
 export const NETWORK_PROBE = 'network';
 
 /** The containers of the probe's pod, one for each connection that is tested. They run in parallel. */
-export type ProbePart = 'cluster-dns' | 'service-network' | 'pod-network';
+export type ProbePart = 'cluster-dns' | 'service-network' | 'pod-network' | 'outside-name';
+
+/** Whom a pod asks for names: the cluster's DNS, the name servers that its node gives to CoreDNS, or one address. */
+export type Resolver = 'cluster' | 'node' | { address: string };
 
 /** Resolved with the pod's search path, so it works with any cluster domain. */
 export const API_NAME = 'kubernetes.default.svc';
@@ -32,6 +35,8 @@ export interface ProbeSpec {
   peer?: Peer;
   /** The node must ask the registry for the image, also if it has it. */
   pullsImage?: boolean | undefined;
+  /** The pod tests no connections, and only asks this resolver for a name outside the cluster. */
+  resolver?: Resolver;
 }
 
 export type ProbeJob = KubeObject<{ activeDeadlineSeconds?: number }>;
@@ -67,13 +72,7 @@ function podOf(spec: ProbeSpec, nodeName: string): object {
     terminationGracePeriodSeconds: 1,
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // A resolver tries four names. With its default of 5 s for each of two attempts, it would outlast the probe.
-    dnsConfig: {
-      options: [
-        { name: 'timeout', value: '1' },
-        { name: 'attempts', value: '2' },
-      ],
-    },
+    ...dnsOf(spec),
     securityContext: {
       runAsNonRoot: true,
       runAsUser: USER,
@@ -84,7 +83,20 @@ function podOf(spec: ProbeSpec, nodeName: string): object {
   };
 }
 
-function targetsOf({ peer }: ProbeSpec): [part: ProbePart, target: string][] {
+function dnsOf({ resolver }: ProbeSpec): object {
+  // A resolver tries four names, or three servers. With its default of 5 s for each attempt, it would outlast the probe.
+  const options = [
+    { name: 'timeout', value: resolver ? '3' : '1' },
+    { name: 'attempts', value: '2' },
+  ];
+  if (typeof resolver === 'object')
+    return { dnsPolicy: 'None', dnsConfig: { options, nameservers: [resolver.address] } };
+  return { ...(resolver === 'node' && { dnsPolicy: 'Default' }), dnsConfig: { options } };
+}
+
+function targetsOf({ name, peer, resolver }: ProbeSpec): [part: ProbePart, target: string][] {
+  // The Job's name is random, so no cache has the answer. The last dot turns the search path off.
+  if (resolver) return [['outside-name', `${name}.invalid.:443`]];
   return [
     ['cluster-dns', `${API_NAME}:443`],
     ['service-network', API_ADDRESS],

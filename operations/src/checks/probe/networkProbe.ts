@@ -3,8 +3,8 @@ import { KubernetesError } from '../../clients/kubernetes.js';
 import type { Event, Pod } from '../../clients/kubernetesObjects.js';
 import { messageOf } from '../../runtime/errors.js';
 import { until, type Watcher } from '../../runtime/waiting.js';
-import { fail, pass, skipped, type CheckContext, type CheckResult, type Probe } from '../../cluster/check.js';
-import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec } from './manifest.js';
+import { fail, pass, skipped, verdict, type CheckContext, type CheckResult, type Probe } from '../../cluster/check.js';
+import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec, type Resolver } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';
 import { ended } from '../../runtime/words.js';
@@ -17,6 +17,7 @@ export interface ProbeOptions {
   signal: AbortSignal;
   /** See `ProbeSpec`. */
   pullsImage?: boolean;
+  resolver?: Resolver;
 }
 
 type Jobs = `/apis/batch/v1/namespaces/${string}/jobs`;
@@ -62,12 +63,12 @@ export class NetworkProbe implements Probe {
         'no Ready node to run the probe on',
         'The network cannot be tested, because no node is Ready.',
       );
-    const peer = await peerOf(session.kubernetes, node);
+    const { pullsImage, resolver } = this.options;
+    const peer = resolver ? undefined : await peerOf(session.kubernetes, node);
     const seconds = Math.max(1, Math.floor(settings.healthCheckTimeout * SHARE));
     const name = `prox-ops-probe-${randomBytes(5).toString('hex')}`;
-    const { pullsImage } = this.options;
     const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, ...(peer && { peer }) };
-    return new OneProbe(ctx, this.options, spec).run();
+    return new OneProbe(ctx, this.options, { ...spec, ...(resolver && { resolver }) }).run();
   }
 }
 
@@ -187,7 +188,8 @@ class OneProbe {
   }
 
   private failed(why: string, isolated = false): CheckResult {
-    const { node } = this.spec;
+    const { node, resolver } = this.spec;
+    if (resolver && isolated) return unresolved(node, resolver, why);
     const text = `probe on ${node}: ${why}`;
     const message = isolated
       ? `A test pod on ${node} cannot connect through ${ended(why)}`
@@ -195,6 +197,13 @@ class OneProbe {
     const result = fail(EXPECTED, text, message);
     return isolated ? { ...result, problems: [{ key: node, text, message, node }] } : result;
   }
+}
+
+function unresolved(node: string, resolver: Resolver, why: string): CheckResult {
+  const subjects = { cluster: `Pods on ${node}`, node: `A new CoreDNS pod on ${node}` };
+  const who = typeof resolver === 'object' ? `The DNS pod ${resolver.address} on ${node}` : subjects[resolver];
+  const text = `${who} can no longer resolve names outside the cluster (${why})`;
+  return verdict([{ key: `${node} outside names`, text }], 'an answer for a name outside the cluster', '');
 }
 
 /** Whether a Job is older than its time limit, by the API server's clock. Then the run that created it was killed. */

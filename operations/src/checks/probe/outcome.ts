@@ -28,12 +28,17 @@ export function outcomeOf(pod: Pod | undefined, events: Event[], image: string, 
     return { kind: 'failed', why: `its pod could not be created: ${shortened(refused.message)}` };
   }
   const statuses = pod.status?.containerStatuses ?? [];
-  if (pod.status?.phase === 'Succeeded') return { kind: 'passed' };
+  if (pod.status?.phase === 'Succeeded' || statuses.some(hasAnswer)) return { kind: 'passed' };
   if (pod.status?.phase === 'Failed') {
     const ran = statuses.some(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
     return { kind: 'failed', why: failureOf(pod, statuses, peer), ...(ran && { isolated: true as const }) };
   }
   return unstarted(statuses, image) ?? { kind: 'running', at: stateOf(statuses) };
+}
+
+/** "No such host" is an answer. So is an address that a name server makes up, to which agnhost then cannot connect. */
+function hasAnswer({ name, state }: ContainerStatus): boolean {
+  return name === 'outside-name' && /no such host|^(TIMEOUT|REFUSED|OTHER)/m.test(state?.terminated?.message ?? '');
 }
 
 function unstarted(statuses: ContainerStatus[], image: string): ProbeOutcome | undefined {
@@ -52,7 +57,9 @@ function failureOf({ status }: Pod, statuses: ContainerStatus[], peer: Peer | un
   const failed = statuses.flatMap(({ name, state }) => {
     const ended = state?.terminated;
     if (!ended || ended.exitCode === 0) return [];
-    return [`${nameOf(name as ProbePart, peer)}: ${shortened(ended.message) || `exit code ${ended.exitCode}`}`];
+    const part = name as ProbePart;
+    const why = shortened(ended.message) || `exit code ${ended.exitCode}`;
+    return [part === 'outside-name' ? why : `${nameOf(part, peer)}: ${why}`];
   });
   if (failed.length > 0) return failed.join('; ');
   const why = [status?.reason, shortened(status?.message)].filter((part) => part !== undefined && part !== '');
@@ -67,8 +74,8 @@ function stateOf(statuses: ContainerStatus[]): string {
     .join(', ');
 }
 
-function nameOf(part: ProbePart, peer: Peer | undefined): string {
-  const names: Record<ProbePart, string> = {
+function nameOf(part: Exclude<ProbePart, 'outside-name'>, peer: Peer | undefined): string {
+  const names: Record<typeof part, string> = {
     'cluster-dns': `cluster DNS (${API_NAME})`,
     'service-network': "service network (the API's address)",
     'pod-network': `pod network (${peer?.address ?? 'a pod'} on ${peer?.node ?? 'another node'})`,

@@ -13,9 +13,14 @@ const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 
 /** A CoreDNS pod on another node: every cluster has them, and they accept TCP connections. */
 export async function peerOf(kubernetes: Kubernetes, node: string): Promise<Peer | undefined> {
+  return (await dnsPods(kubernetes)).find((peer) => peer.node !== node);
+}
+
+/** The Ready pods behind the cluster's DNS address. */
+export async function dnsPods(kubernetes: Kubernetes): Promise<Peer[]> {
   const query = { labelSelector: 'kubernetes.io/service-name=kube-dns' };
   const slices = (await kubernetes.list<EndpointSlice>(SLICES, query)) ?? [];
-  return slices.flatMap(peersIn).find((peer) => peer.node !== node);
+  return slices.flatMap(peersIn);
 }
 
 function peersIn({ endpoints = [], ports = [] }: EndpointSlice): Peer[] {

@@ -1,6 +1,6 @@
 import { baselineOf, type Baseline } from '../../cluster/baseline.js';
 import type { Check, CheckContext } from '../../cluster/check.js';
-import { probeDuringJoin } from '../../checks/networkProbes.js';
+import { probeAfterChange, workingNamePaths } from '../../checks/outsideNames.js';
 import { ownChecks } from '../../checks/own/ownChecks.js';
 import { ownChecksAfter } from '../../checks/own/steps.js';
 import { podsBeforeCheck, podsCheck } from '../../checks/pods.js';
@@ -8,6 +8,7 @@ import { CHECKS, runChecks, healthText, passedText } from '../../checks/runner.j
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
 import type { Pod } from '../../clients/kubernetesObjects.js';
+import type { NamePath } from '../../lease/leaseRecord.js';
 import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract.js';
@@ -23,6 +24,7 @@ export class ClusterChecks {
     private readonly baseline: Baseline,
     private readonly hasOwnChecks: boolean,
     private readonly pullsImage: boolean,
+    private readonly namePaths: NamePath[],
   ) {}
 
   /** Call before the change, with the lease. @param pullsImage whether the network probe must get its image from the registry. */
@@ -46,21 +48,33 @@ export class ClusterChecks {
       step.report(`The health checks will ignore what already fails before this change. ${healthText(health)}`);
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
-    return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage);
+    return new ClusterChecks(
+      afterChange(checks, served),
+      baselineOf(usable),
+      own.ok,
+      pullsImage,
+      await workingNamePaths(step),
+    );
   }
 
   /** @throws Error with the checks that fail. */
   async awaitHealthy(step: Step, watch?: Watch): Promise<void> {
     const { checks, baseline } = this;
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
-    const health = await awaitLastingHealth(contextOf(step, this.pullsImage), options);
+    const health = await awaitLastingHealth(contextOf(step, this.pullsImage, this.namePaths), options);
     if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}`);
     step.report(passedText(health));
     if (this.hasOwnChecks) await ownChecksAfter(step);
   }
 }
 
-function contextOf(step: Step, pullsImage: boolean): CheckContext {
+function contextOf(step: Step, pullsImage: boolean, namePaths?: NamePath[]): CheckContext {
   const { session, settings, inputs, ctx } = step;
-  return { session, settings, access: inputs.access, clock: ctx.clock, probe: probeDuringJoin(step, pullsImage) };
+  return {
+    session,
+    settings,
+    access: inputs.access,
+    clock: ctx.clock,
+    probe: probeAfterChange(step, namePaths, pullsImage),
+  };
 }

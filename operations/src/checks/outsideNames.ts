@@ -1,0 +1,105 @@
+import { holds } from '../clients/kubernetesObjects.js';
+import { verdict, type CheckContext, type CheckResult, type Probe } from '../cluster/check.js';
+import type { NamePath } from '../lease/leaseRecord.js';
+import { recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { readNode } from '../node/cordon.js';
+import type { Step } from '../step/step.js';
+import { isAccepted, subjectOn } from '../workloads/accepted.js';
+import { probeDuringJoin } from './networkProbes.js';
+import type { Resolver } from './probe/manifest.js';
+import { dnsPods } from './probe/place.js';
+
+type Failure = Extract<CheckResult, { outcome: 'fail' }>;
+
+const PATHS: NamePath[] = ['cluster', 'node'];
+/** The only port that a pod's resolver can ask. */
+const DNS_PORT = 53;
+
+/** Keeps `workingNamePaths` in the lease. The first record stays, because a resumed run would record the damage. */
+export async function recordNamePaths(step: Step): Promise<void> {
+  if (!isWanted(step) || (await requireLease(step)).progress.namePaths) return;
+  await recordProgress(step, { namePaths: await workingNamePaths(step) });
+}
+
+/** The paths on which pods of the node get an answer for an outside name now. An air-gapped cluster has none. */
+export async function workingNamePaths(step: Step): Promise<NamePath[]> {
+  const node = isWanted(step) ? await readNode(step) : undefined;
+  if (!node || !holds(node, 'Ready')) return [];
+  const { session, settings, inputs, ctx } = step;
+  const context = { session, settings, access: inputs.access, clock: ctx.clock };
+  const lookups = new Lookups(step);
+  const ask = (): Promise<Failure[][]> => Promise.all(PATHS.map((path) => lookups.failures(context, path)));
+  let failures = await ask();
+  // The first pull of the image may take all of a probe's time.
+  if (failures.flat().some(hasNotRun)) failures = await ask();
+  const unknown = failures.flat().find(hasNotRun);
+  if (unknown) step.report(`The health checks may not notice if pods lose outside names. ${unknown.message}`);
+  return PATHS.filter((_, index) => failures[index]?.length === 0);
+}
+
+/** The network probe after a change. Pods must also resolve outside names on each path that worked before it. */
+export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pullsImage = false): Probe {
+  const network = probeDuringJoin(step, pullsImage);
+  if (!isWanted(step)) return network;
+  let lookups = new Lookups(step);
+  return {
+    forget: (): void => {
+      network.forget();
+      lookups = new Lookups(step);
+    },
+    look: async (ctx): Promise<CheckResult> => {
+      // CoreDNS may forward to a pod that waits for another node of the batch.
+      const due = paths.filter((path) => path === 'node' || !ctx.away?.length);
+      const [result, ...failures] = await Promise.all([
+        network.look(ctx),
+        ...due.map((path) => lookups.failures(ctx, path)),
+      ]);
+      const [first] = failures.flat();
+      if (!first || hasNotRun(result)) return result;
+      // If no path works, the name server itself may be down, and a rollback of the node would not help.
+      const blame = failures.some((ofPath) => ofPath.length === 0) && { node: step.node.name };
+      const lost = failures.flat().flatMap(({ problems = [] }) => problems);
+      if (lost.length === 0) return result.outcome === 'fail' ? result : first;
+      const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
+      return verdict(
+        [...others, ...lost.map((one) => ({ ...one, ...blame, subject: subjectOf(step) }))],
+        first.expected,
+        '',
+      );
+    },
+  };
+}
+
+/** One probe for each resolver. A probe that has passed does not run again. */
+class Lookups {
+  private readonly probes = new Map<string, Probe>();
+
+  constructor(private readonly step: Step) {}
+
+  async failures(ctx: CheckContext, path: NamePath): Promise<Failure[]> {
+    // A DNS pod keeps the name servers that it started with. Behind the Service, the other pods would hide that.
+    const pods = path === 'cluster' ? await dnsPods(ctx.session.kubernetes) : [];
+    const own = pods.filter(({ node, port }) => node === this.step.node.name && port === DNS_PORT);
+    const results = await Promise.all([path, ...own].map((resolver) => this.probeOf(resolver).look(ctx)));
+    return results.filter((result) => result.outcome === 'fail');
+  }
+
+  private probeOf(resolver: Resolver): Probe {
+    const key = JSON.stringify(resolver);
+    const probe = this.probes.get(key) ?? probeDuringJoin(this.step, false, resolver);
+    this.probes.set(key, probe);
+    return probe;
+  }
+}
+
+function hasNotRun(result: CheckResult): boolean {
+  return result.outcome === 'fail' && result.problems === undefined;
+}
+
+function isWanted(step: Step): boolean {
+  return step.settings.probeImage !== undefined && !isAccepted(subjectOf(step), step.settings);
+}
+
+function subjectOf({ node }: Step): string {
+  return subjectOn(node.name, 'outside-names');
+}

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import type { V1NodeList } from '@kubernetes/client-node';
+import type { V1NodeList, V1PodList, V1PodSpec } from '@kubernetes/client-node';
+import { pinnedImage } from '../../../config/pins';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
 import { testComeBack } from './comeBack';
@@ -100,6 +101,40 @@ describe('mistakes in the settings of real Talos nodes', function () {
     );
     assert.match(await lab.proxOps('plan'), /Nothing to do/);
   });
+
+  it('leaves pods with outside names when CoreDNS no longer forwards to the host', async () => {
+    const patches = [{ machine: { features: { hostDNS: { enabled: true, forwardKubeDNSToHost: false } } } }];
+    const boots = async (): Promise<unknown[]> =>
+      (await lab.get<V1NodeList>('nodes')).items.map(({ status }) => status?.nodeInfo?.bootID);
+    const before = await boots();
+    assert.match(await lookUp('before', { dnsPolicy: 'Default' }), /on 169\.254\.116\.108:53: no such host/);
+    lab.set('talos.patches.worker', patches);
+    lab.set('nodes.lab-ctrl-1.patches', patches);
+    assert.doesNotMatch(await lab.proxOps('roll', '--yes'), /may not notice/);
+    assert.deepEqual(await boots(), before);
+    assert.match(await lookUp('after', { dnsPolicy: 'Default' }), new RegExp(`on ${GATEWAY}:53: no such host`));
+    assert.match(await lookUp('service', {}), /no such host/);
+    const { items } = await lab.get<V1PodList>('pods', '--namespace=kube-system', '--selector=k8s-app=kube-dns');
+    assert.equal(items.length, 2);
+    for (const { metadata, status } of items)
+      assert.match(
+        await lookUp(metadata!.name!, { dnsPolicy: 'None', dnsConfig: { nameservers: [status!.podIP!] } }),
+        /no such host/,
+      );
+  });
+
+  /** The answer that a new pod gets for an outside name. The lab's name server answers every question with "no such host". */
+  async function lookUp(name: string, dns: Partial<V1PodSpec>): Promise<string> {
+    const containers = [{ name: 'lookup', image: pinnedImage('agnhost'), args: ['connect', `${name}.example.:443`] }];
+    await lab.apply({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name },
+      spec: { containers, restartPolicy: 'Never', ...dns },
+    });
+    await lab.kubectl('wait', `pod/${name}`, '--for=jsonpath={.status.phase}=Failed', '--timeout=3m');
+    return lab.kubectl('logs', name).finally(() => lab.kubectl('delete', 'pod', name));
+  }
 
   // Mocha runs a nested suite after all tests above.
   describe('an application that does not come back', function () {

@@ -1,5 +1,6 @@
 import { awaitApiServer, handOverApi } from '../../node/apiServer.js';
 import { readEtcd } from '../../cluster/etcdView.js';
+import { renewDnsPods } from '../../drain/stayingPods.js';
 import { checkBeforeStop, InPlace } from '../inPlace/inPlace.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Undo } from '../../lease/leaseRecord.js';
@@ -115,6 +116,7 @@ export class SettingsChange extends InPlace {
           if (changes.some(({ staged }) => !staged)) await steps.underLease('etcd', checkBeforeStop);
           await this.step((step) => rebootWith(step, configuration));
         });
+      else if (changes.some(takesEffect('new pods'))) await steps.phase('configure', () => this.step(renewDnsPods));
     });
   }
 

@@ -2,6 +2,7 @@ import { awaitApiServer } from '../../node/apiServer.js';
 import { cordonedByUs } from '../../cluster/nodes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import { readNode } from '../../node/cordon.js';
+import { renewDnsPods } from '../../drain/stayingPods.js';
 import { checkBeforeStop } from '../inPlace/inPlace.js';
 import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
 import type { NodeInProgress, Undo } from '../../lease/leaseRecord.js';
@@ -92,11 +93,15 @@ async function restoreConfiguration(steps: NodeSteps, undo: Undo, previous: stri
     return steps.withoutLease(NAME, (step) => rebootWith(step, configuration));
   }
   if (configuration === undefined) return;
-  if (undo.drained && differences.some(takesEffect('new pods'))) await drainAgain(steps);
+  const needsNewPods = undo.drained === true && differences.some(takesEffect('new pods'));
+  if (needsNewPods) await drainAgain(steps);
   // Also without a difference: this ends a trial, and replaces a configuration that was staged for the next boot.
   await steps.withoutLease(NAME, async (step) => {
     await whileHeld(step, () => step.session.talos.applyConfiguration(step.node.address, configuration, 'no-reboot'));
     step.report('it has its previous configuration again');
+    if (!needsNewPods) return;
+    await awaitStaticPods(step);
+    await renewDnsPods(step);
   });
 }
 

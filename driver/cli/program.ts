@@ -144,6 +144,7 @@ function rollouts(program: Command): void {
       'how long to wait until the node is Ready (default: rollout.nodeReadyTimeout)',
       seconds,
     )
+    .option('--set <key=value>', 'override a setting, as for roll; can be repeated', repeated)
     .action(run(async () => (await import('./commands/reboot.js')).rebootCommand));
   neverAsks(common(program.command('pause')))
     .description('stop a rollout on any machine after its current node, and keep unattended ones from starting')

@@ -4,11 +4,13 @@ import { runningNode } from '../../rollout/runningNode';
 import { refuseOwnNode } from '../../rollout/ownNode';
 import { openToChange } from '../../engine/project';
 import { type RebootOptions, rebootNode } from '../../rollout/reboot';
+import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
 export interface RebootCommandOptions extends RunOptions, RebootOptions {
   yes?: boolean;
+  set?: string[];
 }
 
 /** `prox-ops reboot NODE`: drains and reboots a node through Talos, with the same guards as a replacement. */
@@ -16,6 +18,7 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   refuseOwnNode(name, 'reboot');
   const project = projectFrom(options);
   const stack = await openToChange(project);
+  if (options.set) overrideSettings(stack, settingsFrom(options.set));
   const node = await runningNode(stack, name);
   if (!(await confirmed(`Drain ${name}, reboot it and uncordon it?`, 'yes', options.yes === true)))
     return ExitCode.interrupted;

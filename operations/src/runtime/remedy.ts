@@ -24,7 +24,11 @@ export const FIX = 'fix the problem';
 const RESUMING = ['upgrade', 'reboot', 'abort', 'host drain', 'host resume', 'shutdown', 'start', 'destroy', 'orphans'];
 
 /** Those of them after which a way out helps and is not refused. After `roll`, all are possible. */
-const WAYS_OUT = { abort: ['upgrade', 'reboot'], 'roll back': ['upgrade'], '--set': ['host drain', 'host resume'] };
+const WAYS_OUT = {
+  abort: ['upgrade', 'reboot'],
+  'roll back': ['upgrade'],
+  '--set': ['reboot', 'host drain', 'host resume'],
+};
 
 const resumes = ({ name = '' }: RunningCommand): boolean => RESUMING.includes(name);
 const offers = (command: RunningCommand, way: keyof typeof WAYS_OUT): boolean =>

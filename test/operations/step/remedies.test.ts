@@ -28,11 +28,14 @@ describe('a remedy', () => {
       ]);
   });
 
-  it('offers no rollback after a reboot, and not --set, which reboot does not have', () =>
+  it('offers --set after a reboot, but no rollback', () =>
     assert.deepEqual(texts({ name: 'reboot' }), [
       `fix it, then ${AGAIN}${OR_ABORT}`,
-      `${AGAIN}\nTo continue: set ${SETTING} in the stack file`,
+      `${AGAIN}\nTo continue: the same command with --set ${SETTING}`,
     ]));
+
+  it('names the stack file after a command without --set', () =>
+    assert.ok(texts({ name: 'upgrade' }).join().endsWith(`set ${SETTING} in the stack file`)));
 
   it('names no command of a rollout for a host or a shutdown', () => {
     for (const name of ['host drain', 'host resume'])

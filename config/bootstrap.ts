@@ -45,7 +45,8 @@ export function readEntry(
   if (file === undefined) return { ...content, problems: [], undecrypted: [] };
   const found = problemsOfFile(['bootstrap', index, manifest === undefined ? 'values' : 'manifest'], file, () => {
     const stored = readPatchFile(directory, file, 'a file');
-    const documents = JSON.parse(patchJson(documentsIn(decryptedText(stored, file, directory)))) as unknown[];
+    const text = decryptedText(stored, file, directory);
+    const documents = JSON.parse(patchJson(documentsIn(text, 'Kubernetes'))) as unknown[];
     if (manifest === undefined) content.values = valuesIn(documents);
     else content.objects = objectsIn(documents);
     content.isEncrypted = isSopsText(stored);

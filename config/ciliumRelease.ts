@@ -5,6 +5,7 @@ import { parseNetwork } from './ip';
 import { ConfigError, Problem } from './problem';
 import type { StackConfig } from './schema';
 import { isMapping } from './reading/values';
+import { readOldBooleans, yamlErrorText } from './reading/yaml';
 
 type Values = Record<string, unknown>;
 
@@ -91,6 +92,11 @@ export function ciliumFileProblems(config: StackConfig, directory: string): Prob
   return inspectFiles(config, directory).problems;
 }
 
+/** Undefined if prox-ops does not install Cilium, or cannot read its values. */
+export function ciliumValues(config: StackConfig, directory: string): Values | undefined {
+  return inspectFiles(config, directory).values;
+}
+
 function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { values?: Values; problems: Problem[] } {
   if (cluster.cni !== 'cilium' || !cilium) return { problems: [] };
   const missing = isPath(cilium.chart) && !existsSync(resolve(directory, cilium.chart));
@@ -117,7 +123,8 @@ function inspectValues(file: string, directory: string, needed: Needed[]): { val
   const document = parseDocument(text);
   const [error] = document.errors;
   // The rest of the message quotes the file.
-  if (error) return wrong('YAML', `${file}: ${error.message.replace(/:?\n[^]*/, '')}`);
+  if (error) return wrong('YAML', `${file}: ${yamlErrorText(error).replace(/:?\n[^]*/, '')}`);
+  readOldBooleans(document);
   const values: unknown = document.toJS();
   if (!isMapping(values)) return wrong('Helm values', `${file} without any`);
   return { values, problems: needed.flatMap((one) => missingValue(one, values, file)) };

@@ -70,8 +70,11 @@ export function meantKey(key: string, known: string[]): string | undefined {
   return distance(key, best) <= Math.max(2, key.length / 3) ? best : undefined;
 }
 
+const NO_RNG = 'Leave this key out. Talos needs no VirtIO random device, because Linux gathers its own entropy.';
+
 /** @param at of the mapping that has the key. */
 export function unknownKeyAt(at: PropertyKey[], key: string, known: string[]): Problem {
+  if (at.at(-1) === 'vm' && /^rng[s0]?$/.test(key)) return new Problem([...at, key], 'no such key', `'${key}'`, NO_RNG);
   const meant = meantKey(key, known);
   if (meant === undefined) return new Problem([...at, key], `one of the keys ${known.join(', ')}`, `'${key}'`);
   const sentence = `There is no key '${key}'. Did you mean '${meant}'?`;

@@ -2,7 +2,7 @@ import { parseAllDocuments, stringify, visit, type ScalarTag } from 'yaml';
 import { plainValue } from '../reading/plainScalar';
 import { Unreadable } from '../reading/textFile';
 import { mapping } from '../reading/values';
-import { contentOf, hasImpliedType } from '../reading/yaml';
+import { contentOf, hasImpliedType, readOldBooleans, yamlErrorText } from '../reading/yaml';
 
 /*
  * Talos reads `0644` or `1.10` as a number or as text, whichever the setting needs. So such a value in the text of a patch
@@ -36,12 +36,12 @@ export function patchJson(patch: unknown): string {
 }
 
 /** The documents in the text of a patch, without empty ones. @throws Unreadable */
-export function documentsIn(text: string): unknown[] {
+export function documentsIn(text: string, reader: 'Talos' | 'Kubernetes' = 'Talos'): unknown[] {
   return parseAllDocuments(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', merge: true })
     .map((document) => {
       const [error] = document.errors;
       // The rest of the message repeats text of the patch.
-      if (error) throw new Unreadable('YAML', error.message.replace(/, column [^]*/, ''));
+      if (error) throw new Unreadable('YAML', yamlErrorText(error).replace(/, column [^]*/, ''));
       visit(document, {
         Scalar: (place, node) => {
           if (!hasImpliedType(node)) return;
@@ -51,6 +51,7 @@ export function documentsIn(text: string): unknown[] {
           else node.value = typeof value === 'number' && String(value) !== typed ? { $plain: typed } : value;
         },
       });
+      if (reader === 'Kubernetes') readOldBooleans(document);
       try {
         return contentOf(document);
       } catch {

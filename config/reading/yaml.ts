@@ -1,5 +1,5 @@
 import { isMap, isPair, isScalar, isSeq, parseDocument, visit } from 'yaml';
-import type { Document, LineCounter, Pair, Scalar } from 'yaml';
+import type { Document, LineCounter, Pair, Scalar, YAMLError } from 'yaml';
 import { plainValue, type Plain } from './plainScalar';
 import { wordAmong } from './typed';
 
@@ -51,6 +51,22 @@ export function readYaml(text: string, lineCounter?: LineCounter): { document: D
 /** Whether the text of a scalar decides what it is. The key `<<` is a symbol. */
 export function hasImpliedType({ tag = '!', type, value }: Scalar): boolean {
   return typeof value !== 'symbol' && (tag === '!' ? type === 'PLAIN' : /:(int|float|timestamp)$/.test(tag));
+}
+
+/** Helm and kubectl read YAML 1.1, where `no` and `off` without quotes are false. As text, a chart would take them for true. */
+export function readOldBooleans(document: Document): void {
+  visit(document, {
+    Scalar: (place, node) => {
+      if (place === 'key' || !hasImpliedType(node)) return;
+      if (/^([yY]|[yY]es|YES|[oO]n|ON)$/.test(node.source ?? '')) node.value = true;
+      if (/^([nN]|[nN]o|NO|[oO]ff|OFF)$/.test(node.source ?? '')) node.value = false;
+    },
+  });
+}
+
+/** The parser's own message for a full stack does not name the cause. */
+export function yamlErrorText({ code, message }: Pick<YAMLError, 'code' | 'message'>): string {
+  return code === 'RESOURCE_EXHAUSTION' ? 'It is nested too deeply' : message;
 }
 
 function pathOf(nodes: unknown[]): string[] {

@@ -5,7 +5,7 @@ import { ciliumFileProblems } from '../../config/ciliumRelease';
 import { meantKey, unknownKeyAt } from '../../config/issues';
 import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
-import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
+import { contentOf, pairOf, readYaml, yamlErrorText } from '../../config/reading/yaml';
 import type { StackConfig } from '../../config/schema';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { withoutSecret } from '../../config/secretShapes';
@@ -126,7 +126,7 @@ function syntaxProblems(document: Document, text: string, lines: LineCounter): F
   return shown.map(({ code, message: reason, pos }) => {
     const line = lines.linePos(pos[0]).line;
     // The rest of the message repeats text of the file.
-    const description = withoutSecret(reason.replace(/ at line [^]*/, ''));
+    const description = withoutSecret(yamlErrorText({ code, message: reason }).replace(/ at line [^]*/, ''));
     if (code !== 'DUPLICATE_KEY')
       return {
         line,

@@ -32,6 +32,11 @@ describe('prox-ops:bootstrap', () => {
       assert.match(problemsIn(listing(entries)), message);
     });
 
+  it('reads no and on without quotes as Helm does', () => {
+    const directory = folder({ 'a.yaml': 'a: no\nb: [On, "off", nope]' });
+    assert.deepEqual(readEntry({ values: 'a.yaml' }, 0, directory).values, { a: false, b: [true, 'off', 'nope'] });
+  });
+
   it('reads manifests as Kubernetes does, and decrypts values', () => {
     const manifest = 'apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nmode: 0644\n---\n';
     const directory = folder({ 'a.yaml': manifest, 'b.yaml': encrypted('token: valueOfTheChart') });

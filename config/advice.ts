@@ -2,7 +2,6 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { installedAutomation } from './automation/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from './driverHosts';
-import { unconfiguredExtensions } from './patches/extensionSettings';
 import { appendedLists } from './patches/appended';
 import { missingDns } from './patches/clusterDns';
 import { repeatedInterfaces } from './patches/interfaces';
@@ -31,7 +30,6 @@ export function adviceFor(config: StackConfig): Problem[] {
     ...loadBalancerLabel(config),
     ...missingDns(config),
     ...tooFewDriverHosts(config),
-    ...unconfiguredExtensions(config),
     ...volumesWithoutDisk(onlyVms(config)),
   ];
 }

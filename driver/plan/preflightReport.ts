@@ -12,6 +12,7 @@ import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
+import { failureFindings } from './failures';
 import { firewallNeeds } from './firewall';
 import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
 import { leftDiskFindings } from './leftDisks';
@@ -78,6 +79,7 @@ export async function preflightReport(
     ...context.locks,
     ...(await staleState(stack, context, machines.findings)),
     ...(await unknownReleases(plan, context.config, planPorts(stack).factoryList)),
+    ...(await failureFindings(stack, context, plan.nodes)),
     ...missingFor(plan, context),
     ...etcdPath(plan, context),
     ...previousReleaseFindings(context.config, plan.nodes),

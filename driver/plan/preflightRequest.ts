@@ -22,7 +22,6 @@ export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, conf
     })),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
     settings,
-    kubeletArgs: config.talos.kubelet.extraArgs,
     ...(linstor && { linstorController: { namespace: linstor.namespace, selector: linstor.controllerSelector } }),
   };
 }

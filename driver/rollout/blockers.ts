@@ -3,13 +3,14 @@ import { creationProblems } from '@prox-ops/operations/preflight/creatable';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../config/schema';
-import { CONFIGURATION_TYPE } from '../engine/state';
+import { CONFIGURATION_TYPE, readState } from '../engine/state';
 import { machineReport } from '../plan/machines/report';
 import { preflightReport, type PreflightReport } from '../plan/preflightReport';
 import { preflightRequest } from '../plan/preflightRequest';
 import { missingPrivileges, neededPrivileges, readTokenAccess } from '../plan/privileges';
 import { readRolloutContext, type RolloutContext } from '../plan/rolloutContext';
 import type { PlannedNode, RollPlan } from '../plan/plan';
+import { failureFindings } from '../plan/failures';
 import { usedAddresses } from '../plan/usedAddresses';
 import { Blocked, type CommandError } from '../run/exit';
 import type { ReplacementOptions } from './update';
@@ -34,6 +35,12 @@ export async function findBlockers(
   if (blocking.length === 0) return { expected, replicas };
   const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
   return { blocked, expected, replicas };
+}
+
+/** Without a preflight, `up` and `rebuild` configure nodes. @throws CommandError if one is certain to fail. */
+export async function refuseFailures(stack: ReplacementOptions['stack'], config: StackConfig): Promise<void> {
+  const findings = await failureFindings(stack, { config, state: await readState(stack) });
+  refuse(findings.filter(({ severity }) => severity === 'blocker'));
 }
 
 /** @throws CommandError with every privilege that the API token lacks. Call it before the first change. */

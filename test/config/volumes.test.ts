@@ -61,10 +61,4 @@ describe('volumes in patches', () => {
     assert.match(adviceOn(sized('1GB')), /of work-1, because there is no data disk for the volume data/);
     assert.doesNotMatch(adviceOn({ ...sized('1GB'), ...DATA_DISK }), /dataDisk/);
   });
-
-  it('warns about an extension that would wait for its configuration', () => {
-    const edits = { 'talos.extensions.standard': ['siderolabs/tailscale'] };
-    const configured = patched({ kind: 'ExtensionServiceConfig', name: 'tailscale' });
-    assert.match(adviceOn({ ...edits, ...configured }), /boot on ctrl-1, .* ExtensionServiceConfig named tailscale/);
-  });
 });

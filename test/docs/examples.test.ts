@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { adviceFor } from '../../config/advice';
+import { failuresOf } from '../../config/failures/index';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { MachineConfigs } from '../support/machine-config';
@@ -31,6 +32,7 @@ describe('the stack files in docs/examples', () => {
         adviceFor(example(name)).map(({ path, message }) => `${path}: ${message}`),
         [],
       );
+      assert.deepEqual(failuresOf(example(name), REPOSITORY), []);
     });
 
     it(`${name} gives each kind of node a configuration that talosctl accepts`, async () => {

@@ -1,6 +1,7 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { adviceFor } from '../../../config/advice';
+import { failuresOf, problemOf } from '../../../config/failures/index';
 import { stackFileSchema } from '../../../config/jsonSchema';
 import { patchPaths } from '../../../config/patches/expand';
 import { pinsSchema } from '../../../config/pins';
@@ -25,9 +26,8 @@ import { projectFrom, type CommonOptions } from './options';
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
   const project = projectFrom(options);
   const { stackFile } = project;
-  const checked = await withPatchesChecked(
-    withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project),
-  );
+  const read = withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project);
+  const checked = withFailures(await withPatchesChecked(read), project);
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
@@ -68,6 +68,22 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
   }
 }
 
+/** Adds what Talos accepts, and what then fails. A patch that cannot be read here may be the cure. */
+function withFailures(checked: CheckedStack, { directory }: Project): CheckedStack {
+  const { config, problems, warnings, undecrypted, locate } = checked;
+  if (!config || problems.length > 0) return checked;
+  const isComplete = undecrypted.length === 0 && ![...patchPaths(config).keys()].some((patch) => 'secure' in patch);
+  // The settings of an extension are usually what an encrypted patch has.
+  const failures = failuresOf(config, directory).filter(({ certain }) => isComplete || certain !== 'on a new disk');
+  const refused = failures.filter(({ certain }) => isComplete && certain === 'always');
+  const others = failures.filter((failure) => !refused.includes(failure));
+  return {
+    ...checked,
+    problems: refused.map(problemOf).map(locate),
+    warnings: [...warnings, ...others.map(problemOf).map(locate)],
+  };
+}
+
 /** From the environment if set: a stack that was never built has no token in its state. */
 async function tokenOf(project: Project): Promise<string> {
   const fromEnvironment = process.env.PROXMOX_VE_API_TOKEN ?? '';
@@ -84,11 +100,9 @@ export function configSchemaCommand(of: keyof typeof SCHEMAS): ExitCode {
   return ExitCode.ok;
 }
 
-function adviceOf({ config, problems, warnings, undecrypted, locate }: CheckedStack): FileProblem[] {
+function adviceOf({ config, problems, warnings, locate }: CheckedStack): FileProblem[] {
   if (!config || problems.length > 0) return [];
-  // The settings of an extension are usually what an encrypted patch has.
-  const isCertain = ({ path }: Problem): boolean => undecrypted.length === 0 || path !== 'talos.extensions';
-  return [...warnings, ...adviceFor(config).filter(isCertain).map(locate)];
+  return [...warnings, ...adviceFor(config).map(locate)];
 }
 
 function checkText(file: string, checked: CheckedStack): string {

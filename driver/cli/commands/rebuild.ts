@@ -13,6 +13,7 @@ import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { inSession } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
+import { refuseFailures } from '../../rollout/blockers';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { fingerprint } from '../../features/secrets/bundle';
@@ -49,6 +50,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
+  await refuseFailures(stack, config);
   const { name } = config.cluster;
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =

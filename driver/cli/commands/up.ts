@@ -18,7 +18,7 @@ import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
-import { refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
+import { refuseFailures, refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
@@ -43,6 +43,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const isNew = !(await readState(stack)).isBootstrapped();
     const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
     if (isNew) requireBootstrapFiles(config, project.directory);
+    await refuseFailures(stack, config);
     await refuseMissingPrivileges(token, config);
     if (isNew && hasProxmox(config)) await refuseOldProxmox(new ProxmoxClient(config.proxmox.endpoint, token));
     await reconcileFirst(stack, session, options.yes);

@@ -113,8 +113,10 @@ const TABLE = [
   ['cluster', '/apis/resource.k8s.io/v1beta1', 'resourceslices', 'list'],
   // Health, verify: network links that pods use (Multus).
   ['everywhere', '/apis/k8s.cni.cncf.io/v1', 'network-attachment-definitions', 'list'],
-  // Plan: objects that Kubernetes 1.32 no longer serves.
+  // Plan: objects that Kubernetes 1.32 and 1.37 no longer serve.
   ['everywhere', '/apis/resource.k8s.io/v1alpha3', 'podschedulingcontexts', 'list'],
+  ['everywhere', '/apis/scheduling.k8s.io/v1alpha2', 'workloads', 'list'],
+  ['everywhere', '/apis/scheduling.k8s.io/v1alpha2', 'podgroups', 'list'],
   // Health of CoreDNS; directories of workloads that are scaled to zero, which would be lost with a node.
   ['everywhere', '/apis/apps/v1', 'deployments', 'list'],
   ['everywhere', '/apis/apps/v1', 'statefulsets', 'list'],

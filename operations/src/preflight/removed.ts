@@ -1,129 +1,31 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { parseApiPath } from '../clients/apiPath.js';
+import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ApiPath } from '../clients/permissions.js';
 import { findingsAbout, type Found } from '../runtime/finding.js';
 import { listed } from '../runtime/errors.js';
 import { named } from '../runtime/words.js';
+import { optionText, refusedOptions, type Started } from './kubernetesOptions.js';
 
 const { blocker } = findingsAbout('version');
 
-/** What a minor release removed: its components do not start with these settings, or the API has lost these kinds. */
-interface Removed {
-  featureGates?: readonly string[];
-  /** Flags by component. */
-  flags?: Readonly<Record<string, readonly string[]>>;
-  admissionPlugins?: readonly string[];
-  /** Kinds whose last version was removed. Their objects stay in etcd, but can no longer be read or deleted. */
-  kinds?: readonly ApiPath<'list'>[];
-}
-
-/**
- * Removals by minor release, from the changelogs of Kubernetes. `talosctl upgrade-k8s` checks the same. Feature gates
- * apply to all components.
- */
-export const REMOVED: Readonly<Record<number, Removed>> = {
-  30: {
-    featureGates: [
-      'ExpandedDNSConfig',
-      'ExperimentalHostUserNamespaceDefaultingGate',
-      'IPTablesOwnershipCleanup',
-      'KubeletPodResources',
-      'KubeletPodResourcesGetAllocatable',
-      'MinimizeIPTablesRestore',
-      'ProxyTerminatingEndpoints',
-      'RemoveSelfLink',
-    ],
-    admissionPlugins: ['SecurityContextDeny'],
-  },
-  31: {
-    featureGates: [
-      'APIPriorityAndFairness',
-      'CSINodeExpandSecret',
-      'ConsistentHTTPGetHandlers',
-      'DefaultHostNetworkHostPortsInPodTemplates',
-      'ServiceNodePortStaticSubrange',
-      'SkipReadOnlyValidationGCE',
-    ],
-    flags: {
-      kubelet: ['keep-terminated-pod-volumes', 'iptables-masquerade-bit', 'iptables-drop-bit'],
-      'kube-controller-manager': [
-        'volume-host-cidr-denylist',
-        'volume-host-allow-local-loopback',
-        'horizontal-pod-autoscaler-upscale-delay',
-        'horizontal-pod-autoscaler-downscale-delay',
-      ],
-    },
-  },
-  32: {
-    featureGates: [
-      'AllowServiceLBStatusOnNonLB',
-      'CloudDualStackNodeIPs',
-      'DRAControlPlaneController',
-      'HPAContainerMetrics',
-      'KMSv2',
-      'KMSv2KDF',
-      'LegacyServiceAccountTokenCleanUp',
-      'MinDomainsInPodTopologySpread',
-      'NewVolumeManagerReconstruction',
-      'NodeOutOfServiceVolumeDetach',
-      'ServerSideApply',
-      'ServerSideFieldValidation',
-      'StableLoadBalancerNodeSet',
-      'ValidatingAdmissionPolicy',
-      'ZeroLimitedNominalConcurrencyShares',
-    ],
-    kinds: ['/apis/resource.k8s.io/v1alpha3/podschedulingcontexts'],
-  },
-  33: {
-    featureGates: [
-      'AppArmor',
-      'AppArmorFields',
-      'CPUManager',
-      'DisableCloudProviders',
-      'DisableKubeletCloudCredentialProviders',
-      'JobPodFailurePolicy',
-      'KubeProxyDrainingTerminatingNodes',
-      'PDBUnhealthyPodEvictionPolicy',
-      'PersistentVolumeLastPhaseTransitionTime',
-      'VolumeCapacityPriority',
-    ],
-    flags: { 'kube-apiserver': ['cloud-config'] },
-  },
-  34: {
-    featureGates: ['DevicePluginCDIDevices', 'LegacySidecarContainers', 'PodDisruptionConditions'],
-    flags: { kubelet: ['cloud-config'] },
-  },
-  35: {
-    featureGates: ['SizeMemoryBackedVolumes', 'UserNamespacesHostNetworkSupport'],
-    flags: { kubelet: ['pod-infra-container-image'] },
-  },
-  36: {
-    featureGates: [
-      'CSIMigrationPortworx',
-      'HonorPVReclaimPolicy',
-      'InTreePluginPortworxUnregister',
-      'WatchFromStorageWithoutResourceVersion',
-    ],
-  },
+/** Kinds whose last version a minor release removed. Their objects stay in etcd, but can no longer be read or deleted. */
+export const REMOVED_KINDS: Readonly<Record<number, readonly ApiPath<'list'>[]>> = {
+  32: ['/apis/resource.k8s.io/v1alpha3/podschedulingcontexts'],
+  37: ['/apis/scheduling.k8s.io/v1alpha2/workloads', '/apis/scheduling.k8s.io/v1alpha2/podgroups'],
 };
 
 /** Number of objects of each removed kind, by the path of the kind. */
 export type RemovedKinds = Record<string, number>;
 
 /** Counts the objects of every kind in the table, regardless of the planned release. */
-export async function countRemovedKinds(kubernetes: Pick<Kubernetes, 'list'>): Promise<RemovedKinds> {
-  const paths = Object.values(REMOVED).flatMap(({ kinds = [] }: Removed) => kinds);
+export async function countRemovedKinds(kubernetes: Kubernetes): Promise<RemovedKinds> {
+  const paths = Object.values(REMOVED_KINDS).flat();
   const counts = await Promise.all(
-    paths.map(async (path) => [path, (await kubernetes.list(path))?.length ?? 0] as const),
+    paths.map(async (path) => [path, (await listIfAllowed(kubernetes, path)).length] as const),
   );
   return Object.fromEntries(counts);
-}
-
-/** A component with its command-line flags. */
-interface Started {
-  name: string;
-  flags: Map<string, string>;
 }
 
 /** The current and the new minor release of a component. */
@@ -145,8 +47,8 @@ export function removedFromKubelet(node: string, step: Step, args: Record<string
 
 /** Objects that can no longer be read or deleted after the update of the API servers. */
 export function removedFromApi(node: string, step: Step, kinds: RemovedKinds): Found {
-  const found = removedIn(step)
-    .flatMap(({ kinds: paths = [] }) => paths)
+  const found = Object.entries(REMOVED_KINDS)
+    .flatMap(([minor, paths]) => (Number(minor) > step.from && Number(minor) <= step.to ? paths : []))
     .flatMap((path) => ((kinds[path] ?? 0) > 0 ? [`${kinds[path]} ${kindOf(path)}`] : []));
   if (found.length === 0) return [];
   return blocker({
@@ -165,12 +67,6 @@ function kindOf(path: string): string {
   return `${resource}.${version}.${group}`;
 }
 
-function removedIn({ from, to }: Step): Removed[] {
-  return Object.entries(REMOVED).flatMap(([minor, removed]) =>
-    Number(minor) > from && Number(minor) <= to ? [removed] : [],
-  );
-}
-
 function startedComponent({ metadata, spec }: Pod): Started[] {
   const [container] = spec?.containers ?? [];
   const name = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):/.exec(container?.image ?? '')?.[1];
@@ -185,8 +81,11 @@ function startedComponent({ metadata, spec }: Pod): Started[] {
 }
 
 function findings(node: string, step: Step, started: Started[]): Found {
-  const found = removedIn(step).flatMap((removed) =>
-    started.flatMap((component) => removedSettings(removed, component)),
+  // The component runs, so its current release has all of its settings.
+  const found = started.flatMap((component) =>
+    refusedOptions(component, step.to)
+      .filter(({ since = 0 }) => since > step.from && since <= step.to)
+      .map((option) => `${component.name}: ${optionText(option)}`),
   );
   if (found.length === 0) return [];
   return blocker({
@@ -194,24 +93,7 @@ function findings(node: string, step: Step, started: Started[]): Found {
     object: 'Kubernetes',
     expected: `no settings that v1.${step.to} has removed, because it does not start with them`,
     found: listed(found),
-    message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed (${listed(found)}).`,
+    message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed or locked (${listed(found)}).`,
     remedy: 'first remove them from the machine configuration patches, and roll that out with the current release',
   });
-}
-
-function removedSettings(
-  { featureGates = [], flags = {}, admissionPlugins = [] }: Removed,
-  { name, flags: given }: Started,
-) {
-  const listedIn = (flag: string) => (given.get(flag) ?? '').split(',').map((part) => part.replace(/=.*$/, '').trim());
-  const plugins = [...listedIn('enable-admission-plugins'), ...listedIn('disable-admission-plugins')];
-  return [
-    ...(flags[name] ?? []).filter((flag) => given.has(flag)).map((flag) => `${name}: flag --${flag}`),
-    ...featureGates
-      .filter((gate) => listedIn('feature-gates').includes(gate))
-      .map((gate) => `${name}: feature gate ${gate}`),
-    ...admissionPlugins
-      .filter((plugin) => plugins.includes(plugin))
-      .map((plugin) => `${name}: admission plugin ${plugin}`),
-  ];
 }

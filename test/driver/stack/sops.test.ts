@@ -85,6 +85,14 @@ describe('files that sops has encrypted', () => {
     );
   });
 
+  it('fails config check for a file that stops the boot, without its path', async () => {
+    const patch = 'machine: {files: [{op: create, path: /etc/hunter2, content: hunter2}]}';
+    const { status, output } = await configCheck(encrypted(patch));
+    assert.equal(status, 1, output);
+    assert.match(output, /a\.sops\.yaml: Talos would not boot on ctrl-1/);
+    assert.doesNotMatch(output, /hunter/);
+  });
+
   it('names a patch that Talos refuses, without the values that Talos quotes', async () => {
     for (const patch of ['machine: {unknown: hunter2}', 'machine: {certSANs: hunter2hunter2}']) {
       const { status, output } = await configCheck(encrypted(patch));

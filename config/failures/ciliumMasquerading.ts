@@ -1,0 +1,51 @@
+import { readEntry } from '../bootstrap';
+import { ciliumValues } from '../ciliumRelease';
+import { listOf } from '../patches/layers';
+import { valueAt } from '../reading/values';
+import { textsIn, type Failure, type Machine } from './machine';
+
+/**
+ * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so a
+ * running cluster can have other values. @returns the rule, after reading the files once.
+ */
+export function masqueradingRule(machines: Machine[], directory: string): (machine: Machine) => Failure[] {
+  const controlPlane = machines.find(({ node }) => node.role === 'controlplane');
+  const at = controlPlane && placeOfBpfRouting(controlPlane, directory);
+  if (!at) return () => [];
+  const failure: Failure = {
+    // Another CoreDNS than that of Talos can have its own upstream servers.
+    certain: controlPlane.setting('cluster.coreDNS.disabled') === true ? 'never' : 'in a new cluster',
+    at,
+    expected: 'bpf.hostLegacyRouting: true, or forwardKubeDNSToHost: false',
+    found: 'bpf.masquerade: true',
+    message: (nodes) =>
+      `Pods would resolve no outside name, because Cilium's bpf.masquerade keeps CoreDNS from the resolver of Talos on ${nodes}.`,
+    remedy:
+      'Set bpf.hostLegacyRouting: true for Cilium, or machine.features.hostDNS.forwardKubeDNSToHost: false in a patch.',
+  };
+  return ({ setting }) => (setting('machine.features.hostDNS.forwardKubeDNSToHost') === true ? [failure] : []);
+}
+
+function placeOfBpfRouting({ config, setting, placeOf }: Machine, directory: string): PropertyKey[] | undefined {
+  if (inValues(ciliumValues(config, directory))) return ['cilium', 'values'];
+  const index = (config.bootstrap ?? []).findIndex((entry, position) => {
+    if (entry.chart?.includes('cilium') === false) return false;
+    const { values, objects } = readEntry(entry, position, directory);
+    return inValues(values) || inManifest(JSON.stringify(objects));
+  });
+  if (index >= 0) return ['bootstrap', index];
+  const inline = listOf(setting('cluster.inlineManifests')).map((manifest) => valueAt(manifest, ['contents']));
+  return textsIn(inline).some(inManifest) ? placeOf('enable-bpf-masquerade') : undefined;
+}
+
+/** Cilium falls back to the legacy routing while kube-proxy runs. */
+function inValues(values: unknown): boolean {
+  const isOn = (...path: string[]): boolean => String(valueAt(values, path)) === 'true';
+  return isOn('bpf', 'masquerade') && isOn('kubeProxyReplacement') && !isOn('bpf', 'hostLegacyRouting');
+}
+
+/** The same in the ConfigMap cilium-config, as YAML or JSON. */
+function inManifest(text: string): boolean {
+  const isOn = (key: string): boolean => new RegExp(`(^ *|[{,] *)"?${key}"?: *['"]true`, 'm').test(text);
+  return isOn('enable-bpf-masquerade') && isOn('kube-proxy-replacement') && !isOn('enable-host-legacy-routing');
+}

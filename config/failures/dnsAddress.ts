@@ -1,0 +1,46 @@
+import { isIP } from 'node:net';
+import { contains, parseNetwork } from '../ip';
+import { withoutDecrypted } from '../reading/sops';
+import { textsIn, type Failure, type Machine } from './machine';
+
+/** A cache on each node listens there. */
+const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
+/** Of CoreDNS, with the default subnets of Talos and of prox-ops. Any other address can be a server of the user. */
+const OF_DEFAULTS = ['10.96.0.10', '10.43.0.10'];
+
+/** A name server for pods that no Service can have. */
+export function foreignDnsAddress({ config, setting, placeOf }: Machine): Failure[] {
+  const given = [
+    textsIn([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
+    textsIn(setting('machine.kubelet.extraConfig.clusterDNS')),
+    textsIn(setting('machine.kubelet.clusterDNS')),
+  ].find((list) => list.length > 0);
+  const subnets = textsIn(setting('cluster.network.serviceSubnets') ?? ['10.96.0.0/12']).filter(isSubnet);
+  const outside = (given ?? []).filter((address) => isIP(address) !== 0 && !isIn([...subnets, ...LINK_LOCAL], address));
+  const [first] = outside;
+  if (first === undefined || subnets.length === 0) return [];
+  const isCertain = given?.every(
+    (address) => outside.includes(address) && OF_DEFAULTS.includes(address) && !isIn([config.cluster.subnet], address),
+  );
+  const [found, services] = [withoutDecrypted(outside.join(', ')), withoutDecrypted(subnets.join(', '))];
+  return [
+    {
+      certain: isCertain ? 'always' : 'never',
+      at: placeOf(first, 'machine.kubelet'),
+      expected: `a DNS address in ${services}`,
+      found,
+      message: (nodes) =>
+        `Pods on ${nodes} ${isCertain ? 'would resolve no names' : 'may not resolve the names of Services'}, because their DNS address ${found} is outside the service subnet ${services}.`,
+      remedy:
+        'Remove the address, so that Talos uses that of CoreDNS, or set cluster.serviceSubnets before the first build.',
+    },
+  ];
+}
+
+function isSubnet(text: string): boolean {
+  return isIP(/^(.*)\/\d+$/.exec(text)?.[1] ?? '') !== 0;
+}
+
+function isIn(subnets: string[], address: string): boolean {
+  return subnets.some((subnet) => contains(parseNetwork(subnet), address));
+}

@@ -1,0 +1,65 @@
+import { hasNvidia } from '../conditions';
+import { isPrivateExtension } from '../images';
+import { listOf } from '../patches/layers';
+import { mapping } from '../reading/values';
+import { extensionsOf } from '../variants';
+import type { Failure, Machine } from './machine';
+
+/** Official extensions whose service, of the same name, waits for an ExtensionServiceConfig. */
+const CONFIGURED = 'bird2 cloudflared lldpd nebula netbird newt nut-client tailscale zerotier'.split(' ');
+
+/** Guest agents that wait for a device of their hypervisor, with the MACs that this hypervisor gives out. */
+const AGENTS = new Map([
+  ['qemu-guest-agent', { hypervisor: 'QEMU', macs: /^(52:54:00|BC:24:11)/i }],
+  ['hyperv-guest-agent', { hypervisor: 'Hyper-V', macs: /^00:15:5D/i }],
+]);
+
+const OTHER_VARIANT = 'Use a variant without this extension there.';
+
+type Wait = [certain: Failure['certain'], forWhat: string, remedy: string];
+
+/** Talos does not finish its boot while a service waits, and reboots after 70 minutes. */
+export function waitingExtensions(machine: Machine): Failure[] {
+  const { config, node } = machine;
+  const official = extensionsOf(config, node.variant).filter((name) => !isPrivateExtension(name));
+  return official.flatMap((extension): Failure[] => {
+    const name = extension.replace('siderolabs/', '');
+    const wait = forSettings(name, machine) ?? forHypervisor(name, machine) ?? forNvidia(name, machine);
+    if (!wait) return [];
+    const [certain, expected, remedy] = wait;
+    const message = (nodes: string): string =>
+      `Talos would never finish its boot on ${nodes}, because the extension ${name} waits for ${expected}.`;
+    return [{ certain, at: ['talos', 'extensions'], expected, found: `only the extension ${name}`, message, remedy }];
+  });
+}
+
+function forSettings(service: string, { documents }: Machine): Wait | undefined {
+  const isConfigured = documents.some(({ kind, name }) => kind === 'ExtensionServiceConfig' && name === service);
+  if (!CONFIGURED.includes(service) || isConfigured) return undefined;
+  return ['on a new disk', 'its settings', `Add a patch with an ExtensionServiceConfig named ${service}.`];
+}
+
+/** Our VMs get the device of QEMU's agent with the extension. A node with `metal` can be a VM that we do not manage. */
+function forHypervisor(name: string, { config, node }: Machine): Wait | undefined {
+  const agent = AGENTS.get(name);
+  if (!agent) return undefined;
+  const device = `a device that only a VM of ${agent.hypervisor} has`;
+  if (!node.metal) return agent.hypervisor === 'QEMU' ? undefined : ['always', device, OTHER_VARIANT];
+  if (node.nics.some(({ mac }) => agent.macs.test(mac))) return undefined;
+  const mayBeVm = node.name in config.adopted.nodes || config.nodes[node.name]?.metal?.platform !== 'metal';
+  return [mayBeVm ? 'never' : 'unless it has booted', device, OTHER_VARIANT];
+}
+
+/** The extensions with NVIDIA's modules keep udev from loading them. */
+function forNvidia(name: string, { config, node, setting }: Machine): Wait | undefined {
+  if (!/^nvidia-(container-toolkit|fabric-?manager)/.test(name)) return undefined;
+  // An adopted VM can have a device that the stack file does not describe.
+  const certain = node.name in config.adopted.nodes ? 'on a new disk' : 'always';
+  if (!node.metal && node.pci.length === 0) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
+  const extensions = extensionsOf(config, node.variant);
+  if (!hasNvidia(extensions) && !extensions.some(isPrivateExtension))
+    return [certain, "NVIDIA's driver, which the variant lacks", 'Add the extension with its kernel modules.'];
+  const modules = listOf(setting('machine.kernel.modules')).map((module) => String(mapping(module)['name']));
+  if (modules.some((module) => module.startsWith('nvidia'))) return undefined;
+  return [certain, 'the module nvidia, which nothing loads', 'Use the variant gpu, or load the module in a patch.'];
+}

@@ -1,0 +1,36 @@
+import { named } from '@prox-ops/operations/runtime/words';
+import { Problem } from '../problem';
+import type { StackConfig } from '../schema';
+import { masqueradingRule } from './ciliumMasquerading';
+import { disksByName } from './diskNames';
+import { foreignDnsAddress } from './dnsAddress';
+import { waitingExtensions } from './extensions';
+import { refusedFiles } from './files';
+import { missingOptions } from './kubernetesOptions';
+import { machinesOf, type Failure } from './machine';
+
+/** A failure, with all nodes that have it. */
+export interface NodesFailure extends Failure {
+  nodes: string[];
+}
+
+/**
+ * What fails on the machines. These are no rules of the stack file, because those also stop `health`, `backup` and
+ * `rollback`. @param directory of the stack file.
+ */
+export function failuresOf(config: StackConfig, directory: string): NodesFailure[] {
+  const machines = machinesOf(config);
+  const masquerading = masqueradingRule(machines, directory);
+  const rules = [refusedFiles, waitingExtensions, missingOptions, foreignDnsAddress, masquerading, disksByName];
+  const all = new Map<string, NodesFailure>();
+  for (const machine of machines)
+    for (const failure of rules.flatMap((rule) => rule(machine))) {
+      const key = JSON.stringify(failure);
+      all.set(key, { ...failure, nodes: [...new Set([...(all.get(key)?.nodes ?? []), machine.node.name])] });
+    }
+  return [...all.values()];
+}
+
+export function problemOf({ at, expected, found, message, remedy, nodes }: NodesFailure): Problem {
+  return new Problem(at, expected, found, `${message(named(nodes))} ${remedy}`);
+}

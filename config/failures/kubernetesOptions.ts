@@ -1,0 +1,85 @@
+import {
+  listedPatch,
+  optionText,
+  refusedOptions,
+  type RefusedOption,
+} from '@prox-ops/operations/preflight/kubernetesOptions';
+import { withoutDecrypted } from '../reading/sops';
+import { mapping } from '../reading/values';
+import { textsIn, type Failure, type Machine } from './machine';
+
+/** Each component, its section of the machine configuration, and the setting that turns it off. */
+const COMPONENTS: [name: string, section: string, disabled?: string][] = [
+  ['kubelet', 'machine.kubelet'],
+  ['kube-apiserver', 'cluster.apiServer'],
+  ['kube-controller-manager', 'cluster.controllerManager', 'machine.controlPlane.controllerManager.disabled'],
+  ['kube-scheduler', 'cluster.scheduler', 'machine.controlPlane.scheduler.disabled'],
+  ['kube-proxy', 'cluster.proxy', 'cluster.proxy.disabled'],
+];
+
+/** Flags, feature gates and admission plugins with which a component of the node does not start. */
+export function missingOptions(machine: Machine): Failure[] {
+  return COMPONENTS.filter(([name]) => name === 'kubelet' || machine.node.role === 'controlplane')
+    .filter(([, , disabled]) => disabled === undefined || machine.setting(disabled) !== true)
+    .flatMap(([name, section]) => ofComponent(name, section, machine));
+}
+
+function ofComponent(name: string, section: string, machine: Machine): Failure[] {
+  const flags = flagsOf(section, machine);
+  if (flags.size === 0) return [];
+  const version = /:(v1\.\d+\.\d+)/.exec(String(machine.setting(`${section}.image`)))?.[1];
+  const release = version ?? machine.node.release.kubernetes;
+  const [, minor = 0, patch = 0] = release.split(/[.-]/).map(Number);
+  const listed = listedPatch(minor);
+  const refused = refusedOptions({ name, flags }, minor).map((option): Failure => {
+    const isCertain = isCertainlyRefused(option, patch > (listed ?? 0));
+    const found = optionText({ ...option, name: withoutDecrypted(option.name) });
+    const [why, remedy] = explained(option, found);
+    // A control plane configures the kube-proxy of every node.
+    const where = (nodes: string): string => (name === 'kube-proxy' ? 'any node' : nodes);
+    return {
+      certain: isCertain ? 'always' : 'never',
+      at: machine.placeOf(option.name, section),
+      expected: `settings that ${name} ${release} has`,
+      found,
+      message: (nodes) =>
+        `${name} ${release} would ${isCertain ? '' : 'probably '}not start on ${where(nodes)}, because ${why}.`,
+      remedy,
+    };
+  });
+  return listed === undefined ? [...refused, unchecked(name, release, machine.placeOf('extra', section))] : refused;
+}
+
+/** A patch release that is newer than our lists can add a gate, and a library can register a flag that they lack. */
+function isCertainlyRefused({ kind, why }: RefusedOption, isNewer: boolean): boolean {
+  if (why === 'removed' || why === 'locked') return true;
+  return kind === 'flag' ? why !== 'unknown' : !isNewer;
+}
+
+function explained({ why, since, lockedTo }: RefusedOption, option: string): [why: string, remedy: string] {
+  if (why === 'removed') return [`Kubernetes v1.${since} has removed the ${option}`, 'Remove it.'];
+  if (why === 'locked') return [`the ${option} is locked to ${lockedTo} in this release`, 'Remove it.'];
+  if (why === 'unknown') return [`it has no ${option}`, 'Correct the name, or remove it.'];
+  return [`the ${option} is new in Kubernetes v1.${since}`, 'Remove it until the cluster runs that release.'];
+}
+
+/** With the gates of the kubelet's configuration file, over which those of the flag win. */
+function flagsOf(section: string, { setting }: Machine): Map<string, string> {
+  const args = Object.entries(mapping(setting(`${section}.extraArgs`)));
+  const flags = new Map(args.map(([flag, value]) => [flag, textsIn([value].flat()).join()]));
+  const gates = Object.entries(mapping(setting(`${section}.extraConfig.featureGates`)));
+  const ofFile = gates.map(([gate, value]) => `${gate}=${String(value)}`);
+  return gates.length === 0 ? flags : flags.set('feature-gates', [...ofFile, flags.get('feature-gates')].join());
+}
+
+function unchecked(name: string, release: string, at: PropertyKey[]): Failure {
+  return {
+    certain: 'never',
+    at,
+    expected: `a release of ${name} whose flags prox-ops knows`,
+    found: release,
+    message: (nodes) =>
+      `The flags and feature gates of ${name} on ${nodes} were not fully checked, because prox-ops has no list for ${release}.`,
+    remedy: 'Compare them with the changelog of Kubernetes.',
+  };
+}

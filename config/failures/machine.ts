@@ -1,0 +1,53 @@
+import { patchLayers } from '../machinePatches';
+import { patchPaths } from '../patches/expand';
+import { listOf } from '../patches/layers';
+import { mergedDocuments } from '../patches/merged';
+import { planCluster, type NodePlan } from '../plan';
+import { valueAt, type Mapping } from '../reading/values';
+import type { StackConfig } from '../schema';
+
+/** A node with its machine configuration after all patches. */
+export interface Machine {
+  config: StackConfig;
+  node: NodePlan;
+  documents: Mapping[];
+  /** A value of the v1alpha1 document, like `machine.files`. */
+  setting: (path: string) => unknown;
+  /** The place in the stack file of the last patch that has this text, in this setting if one is given. */
+  placeOf: (text: string, path?: string) => PropertyKey[];
+}
+
+/** Something that `talosctl validate` accepts, and that fails on the machine. */
+export interface Failure {
+  /** When it is certain to fail. Otherwise it is a warning, because a cluster that works can have it. */
+  certain: 'always' | 'unless it has booted' | 'on a new disk' | 'in a new cluster' | 'never';
+  at: PropertyKey[];
+  expected: string;
+  found: string;
+  /** The consequence for these nodes, and its cause. */
+  message: (nodes: string) => string;
+  remedy: string;
+}
+
+/** The defaults of `talosctl gen config` that a rule reads. */
+const GENERATED = { machine: { features: { hostDNS: { enabled: true, forwardKubeDNSToHost: true } } } };
+
+export function machinesOf(config: StackConfig): Machine[] {
+  const paths = patchPaths(config);
+  return planCluster(config).nodes.map((node) => {
+    const patches = patchLayers(config, node, '');
+    const documents = mergedDocuments([GENERATED, ...patches]);
+    const placeOf = (text: string, path?: string): PropertyKey[] => {
+      const has = (patch: object): boolean =>
+        JSON.stringify(valueAt(patch, path?.split('.') ?? []) ?? '').includes(text);
+      const ofKey = path === 'machine.kubelet' ? ['talos', 'kubelet', 'extraArgs'] : ['talos', 'patches'];
+      return paths.get(patches.findLast(has) ?? {}) ?? ofKey;
+    };
+    return { config, node, documents, placeOf, setting: (path) => valueAt(documents[0], path.split('.')) };
+  });
+}
+
+/** The texts in a list. A secret that is still encrypted is not one. */
+export function textsIn(list: unknown): string[] {
+  return listOf(list).filter((value) => typeof value === 'string');
+}

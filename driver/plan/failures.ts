@@ -1,0 +1,38 @@
+import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
+import { named } from '@prox-ops/operations/runtime/words';
+import { failuresOf, problemOf } from '../../config/failures/index';
+import type { Failure } from '../../config/failures/machine';
+import type { StackConfig } from '../../config/schema';
+import type { ReadableStack } from '../engine/directRead';
+import { nestedSecrets } from '../engine/stackSecrets';
+import type { StackState } from '../engine/state';
+import { isEncrypted } from '../stack/talosCheck';
+import { withPlaintexts } from './machines/render';
+import type { PlannedNode } from './plan';
+
+const { blocker, warning } = findingsAbout('node');
+
+/** What `config check` names. It blocks where the state and the planned changes make it certain. */
+export async function failureFindings(
+  stack: ReadableStack,
+  { config, state }: { config: StackConfig; state: Pick<StackState, 'joinedNodes' | 'isBootstrapped'> },
+  planned: Pick<PlannedNode, 'name' | 'action'>[] = [],
+): Promise<Finding[]> {
+  const joined = new Set(state.joinedNodes().map(({ name }) => name));
+  const replaced = new Set(planned.filter(({ action }) => action === 'replace').map(({ name }) => name));
+  const fails: Record<Failure['certain'], (node: string) => boolean> = {
+    always: () => true,
+    'unless it has booted': (node) => !joined.has(node),
+    'on a new disk': (node) => !joined.has(node) || replaced.has(node),
+    'in a new cluster': () => !state.isBootstrapped(),
+    never: () => false,
+  };
+  const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
+  return failuresOf(readable, stack.workspace.workDir).map((failure) => {
+    const failing = failure.nodes.filter(fails[failure.certain]);
+    const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
+    const { path, expected, found } = problemOf(failure);
+    const { remedy } = failure;
+    return make({ object: path, expected, found, message: failure.message(named(nodes)), remedy, advice: remedy });
+  });
+}

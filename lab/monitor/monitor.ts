@@ -13,6 +13,7 @@ import { LastCopyRule } from './last-copies.js';
 import { LeakRule } from './leaks.js';
 import { MachineChangeRule } from './machine-changes.js';
 import type { Secret } from './needles.js';
+import { NextBootRule } from './next-boot.js';
 import { OrderRule } from './order.js';
 import { PlannedVmRule } from './planned-vm.js';
 import { powerLoss } from './power.js';
@@ -40,7 +41,7 @@ export interface MonitorOptions {
 }
 
 /**
- * Checks I1 to I7 and I9 to I11, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
+ * Checks I1 to I7 and I9 to I12, whatever program changes the cluster. It uses the lab's events, Kubernetes' watches and audit
  * log, registered files and the process list, but none of the code that it checks.
  */
 export class SafetyMonitor {
@@ -49,6 +50,7 @@ export class SafetyMonitor {
   private readonly availability: AvailabilityRule;
   private readonly apiServers: ApiServerRule;
   private readonly machineChanges: MachineChangeRule;
+  private readonly nextBoot: NextBootRule;
   private readonly order: OrderRule;
   private readonly quorum: QuorumRule;
   private readonly storage: StorageRule;
@@ -74,11 +76,8 @@ export class SafetyMonitor {
     const { report } = this.book;
     this.availability = new AvailabilityRule(this.fleet, report, (name) => this.readNode(name));
     this.apiServers = new ApiServerRule(this.fleet, report);
-    this.machineChanges = new MachineChangeRule(
-      this.fleet,
-      report,
-      async () => (await this.kubernetes?.readLease()) ?? [],
-    );
+    this.machineChanges = new MachineChangeRule(this.fleet, report, () => this.readLease());
+    this.nextBoot = new NextBootRule(report);
     this.order = new OrderRule(this.fleet, report);
     this.quorum = new QuorumRule(this.fleet, report);
     this.storage = new StorageRule(this.fleet, report, options.guardedPool ?? 'lvm-thick');
@@ -145,7 +144,7 @@ export class SafetyMonitor {
     this.lastCopies.allowLoss(volume);
   }
 
-  /** Exempts changes of machines during `work` from I11. An operator's talosctl looks like that of the driver. */
+  /** Exempts changes of machines during `work` from I11 and I12. An operator's talosctl looks like that of the driver. */
   async byHand<T>(work: () => Promise<T>): Promise<T> {
     this.handsAtWork += 1;
     try {
@@ -165,7 +164,10 @@ export class SafetyMonitor {
       node: (name, status) => this.onNode(name, status),
       budget: (key, status) => this.evictions.onBudget(key, status, this.moment(), this.armed),
       pod: (key, labels) => this.evictions.onPod(key, labels),
-      lease: (nodes) => this.machineChanges.onLease(nodes),
+      lease: (nodes) => {
+        this.machineChanges.onLease(nodes);
+        this.nextBoot.onLease(nodes);
+      },
       copy: (key, copy) => this.lastCopies.onCopy(key, copy, this.moment(), this.armed),
     });
     this.write();
@@ -188,6 +190,7 @@ export class SafetyMonitor {
     this.leaks.scanProcesses();
     await this.availability.finishChecks();
     await this.machineChanges.finishChecks();
+    await this.nextBoot.finishChecks(() => this.readLease());
     return this.current();
   }
 
@@ -220,6 +223,7 @@ export class SafetyMonitor {
     this.storage.onEvent(event, this.armed);
     this.apiServers.onEvent(event);
     this.machineChanges.onEvent(event, this.armed && this.handsAtWork === 0);
+    this.nextBoot.onEvent(event, this.armed && this.handsAtWork === 0);
     this.identity.onEvent(event);
     if (this.armed && event.type === 'machine.running') this.order.machineRunning(event.node);
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
@@ -258,6 +262,10 @@ export class SafetyMonitor {
 
   private readNode(name: string): Promise<NodeStatus | undefined> {
     return this.kubernetes?.readNode(name) ?? Promise.reject(new Error('no Kubernetes source'));
+  }
+
+  private async readLease(): Promise<string[]> {
+    return (await this.kubernetes?.readLease()) ?? [];
   }
 
   private readAudit(): void {
@@ -303,6 +311,7 @@ export class SafetyMonitor {
       ['I9', early ?? noKubernetes],
       ['I10', early ?? noKubernetes],
       ['I11', early ?? noKubernetes],
+      ['I12', early ?? noKubernetes],
     ];
     return Object.fromEntries(reasons.filter((entry): entry is [Invariant, string] => entry[1] !== undefined));
   }

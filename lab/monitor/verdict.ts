@@ -12,6 +12,7 @@ export const INVARIANTS = {
   I9: 'the last copy of a volume is never destroyed, whatever its storage system',
   I10: 'no node leaves before the API server of an earlier one is back',
   I11: 'the machine of a working node changes only while the rollout lease names that node',
+  I12: 'a node that a run has finished can boot with the configuration that it has stored',
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

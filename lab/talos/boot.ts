@@ -20,6 +20,11 @@ import { ServiceTable, type Service } from './services.js';
 import { machineStatus, type MachineStatus, type Stage } from './status.js';
 import { forever, isAbort } from './waiting.js';
 import { kubeletAddresses } from './own-addresses.js';
+import { writeUserFiles } from './user-files.js';
+import { Volumes } from './volumes.js';
+
+/** Milliseconds until Talos reboots after a task of its boot has failed. */
+const FAILURE_PAUSE = 35 * 60_000;
 
 /** One boot of a machine, until it reboots or powers off. */
 export class EmulatedBoot implements Boot {
@@ -31,6 +36,7 @@ export class EmulatedBoot implements Boot {
   /** The running system. An upgrade may already have installed another one on the disk. */
   readonly system: InstalledSystem;
   readonly node: NodeServices;
+  readonly volumes: Volumes = new Volumes(this);
   configuration: MachineConfiguration | undefined;
   /** What was written to the disk during this boot. Talos has no such resource for a configuration that it has read. */
   persisted: MachineConfiguration | undefined;
@@ -46,6 +52,7 @@ export class EmulatedBoot implements Boot {
   private trial = new AbortController();
   private readonly api: MachineApi;
   private resolveOutcome: (outcome: Outcome) => void = () => undefined;
+  private onEphemeral: () => void = () => undefined;
   private accept: (configuration: MachineConfiguration) => void = () => undefined;
 
   constructor(
@@ -136,6 +143,8 @@ export class EmulatedBoot implements Boot {
     const [before, wasCutOff] = [this.configuration, this.network.cutOff];
     this.configuration = next;
     this.announceSettings(next);
+    this.openVolumes();
+    this.announceNextBoot();
     if (before && this.up) this.node.configurationChanged(before, next);
     this.writeSysctls(next);
     if (before?.certSans.join() !== next.certSans.join()) this.inBackground(this.api.serve(next));
@@ -147,6 +156,7 @@ export class EmulatedBoot implements Boot {
   persist(next: MachineConfiguration): void {
     this.disk.configuration = next.text;
     this.persisted = next;
+    this.announceNextBoot();
     this.refresh();
   }
 
@@ -177,6 +187,7 @@ export class EmulatedBoot implements Boot {
   /** Updates the machine status and the resources, and publishes the changes. */
   refresh(): void {
     if (this.signal.aborted) return;
+    this.openVolumes();
     this.node.updateEtcdService();
     this.node.staticPods.update();
     if (this.currentStage === 'booting' && this.up && this.node.started) return this.bootDone();
@@ -232,6 +243,8 @@ export class EmulatedBoot implements Boot {
       if (this.configuration) this.announceSettings(this.configuration);
       if (world.faults.occurs('never-boots', this.guest.node)) return await forever(this.signal);
       if (this.system.secureBoot && !this.system.signed) return await forever(this.signal);
+      // Without STATE, Talos has no configuration and no API, and does not enter maintenance mode.
+      if (this.configuration && !this.volumes.openState()) return await forever(this.signal);
       this.startSystem();
       const isNew = this.configuration === undefined;
       this.configuration ??= await this.maintenance();
@@ -272,17 +285,50 @@ export class EmulatedBoot implements Boot {
   private async runConfigured(configuration: MachineConfiguration, isNew: boolean): Promise<void> {
     const { world } = this.fleet;
     this.log.publish('SequenceEvent', { sequence: 'boot', action: 'START' });
+    this.openVolumes();
+    this.announceNextBoot();
     const served = this.api.serve(configuration);
     served.catch(() => undefined);
     if (isNew) await world.clock.delay(world.durations.install, this.signal);
     if (isNew && this.guest.hardware.metal) return this.install(configuration);
     if (!this.rebooted && world.faults.occurs('boot-stalls', this.guest.node)) await forever(this.signal);
+    await this.prepareEphemeral();
     this.up = true;
     this.node.start(this.configuration ?? configuration);
     this.writeSysctls(this.configuration ?? configuration);
     this.fleet.changed();
     this.refresh();
     await served;
+  }
+
+  /** The API answers meanwhile, and a configuration that fits EPHEMERAL lets the boot continue. */
+  private async prepareEphemeral(): Promise<void> {
+    if (!this.volumes.isOpen('EPHEMERAL'))
+      await Promise.race([new Promise<void>((resolve) => (this.onEphemeral = resolve)), forever(this.signal)]);
+    const { errors, inVar } = writeUserFiles(this.configuration!, this.system.version, this.disk.files);
+    this.disk.files = inVar;
+    if (errors.length === 0) return;
+    this.logs.machined(
+      `task writeUserFiles (1/1): writeUserFiles failed, rebooting in 35 minutes: ${errors.join('; ')}`,
+    );
+    await this.fleet.world.clock.delay(FAILURE_PAUSE, this.signal);
+    this.finish('reboot');
+    await forever(this.signal);
+  }
+
+  private openVolumes(): void {
+    if (!this.configuration || !this.systemStarted) return;
+    this.volumes.follow(this.configuration);
+    if (this.volumes.isOpen('EPHEMERAL')) this.onEphemeral();
+  }
+
+  private announceNextBoot(): void {
+    const stored = this.persisted ?? this.diskConfiguration();
+    if (!stored) return;
+    const files = writeUserFiles(stored, this.system.version, this.disk.files);
+    const { vmid, node } = this.guest;
+    const errors = [...this.volumes.errorsWith(stored), ...files.errors];
+    this.fleet.world.events.emit({ type: 'machine.next-boot', vmid, node, errors });
   }
 
   /** A VM boots from a disk image. Any other machine has booted from a medium, and must install Talos first. */

@@ -25,6 +25,26 @@ interface Mirror {
   skipFallback?: boolean;
 }
 
+export interface ConfiguredKey {
+  slot: number;
+  lockToState?: boolean;
+  static?: { passphrase?: string };
+  nodeID?: object;
+  tpm?: object;
+  kms?: object;
+}
+
+export interface ConfiguredVolume {
+  id: string;
+  filesystem: string;
+  /** Empty without encryption. */
+  keys: ConfiguredKey[];
+}
+
+interface Encryption {
+  keys?: Partial<ConfiguredKey>[];
+}
+
 /** The fields of a v1alpha1 document that the lab uses. `talosctl validate` has already checked the document. */
 interface V1Alpha1 {
   machine?: {
@@ -38,6 +58,8 @@ interface V1Alpha1 {
       extraArgs?: object;
       extraConfig?: Pick<Machine, 'registerWithTaints'>;
     };
+    files?: { op: string; path: string }[];
+    systemDiskEncryption?: Record<string, Encryption>;
     sysctls?: Record<string, string>;
     registries?: { mirrors?: Record<string, Mirror> };
     nodeLabels?: Record<string, string>;
@@ -65,6 +87,8 @@ interface V1Alpha1 {
 
 interface Document {
   kind?: string;
+  encryption?: Encryption;
+  filesystem?: { type?: string };
   [key: string]: unknown;
 }
 
@@ -145,6 +169,26 @@ export class MachineConfiguration {
 
   get sysctls(): Record<string, string> {
     return this.v1alpha1.machine?.sysctls ?? {};
+  }
+
+  /** STATE, EPHEMERAL, and the user volumes that are no directories. */
+  get volumes(): ConfiguredVolume[] {
+    const volume = (id: string, encryption?: Encryption, filesystem = 'xfs'): ConfiguredVolume => ({
+      id,
+      filesystem,
+      keys: (encryption?.keys ?? []).map((key) => ({ slot: 0, ...key })),
+    });
+    const system = ['STATE', 'EPHEMERAL'].map((id) => {
+      const document = this.documents.find(({ kind, name }) => kind === 'VolumeConfig' && name === id);
+      return volume(id, document?.encryption ?? this.v1alpha1.machine?.systemDiskEncryption?.[id.toLowerCase()]);
+    });
+    const own = this.documents.filter(
+      ({ kind, volumeType }) => kind === 'UserVolumeConfig' && volumeType !== 'directory',
+    );
+    return [
+      ...system,
+      ...own.map(({ name, encryption, filesystem }) => volume(`u-${String(name)}`, encryption, filesystem?.type)),
+    ];
   }
 
   get clusterId(): string {

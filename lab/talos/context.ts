@@ -105,6 +105,8 @@ export interface Boot {
   readonly resources: ResourceStore;
   readonly system: InstalledSystem;
   readonly node: NodeControls;
+  /** See `volumes.ts`. */
+  readonly volumes: { readonly statuses: ReadonlyMap<string, object> };
   readonly signal: AbortSignal;
   readonly stage: Stage;
   readonly reachable: boolean;

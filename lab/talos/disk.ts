@@ -20,11 +20,13 @@ interface DiskState {
   recovery?: Buffer;
   /** EPHEMERAL: pulled images, each after its namespace. */
   images?: string[];
+  /** EPHEMERAL: the paths that `machine.files` has created. */
+  files?: string[];
 }
 
 /** Accesses the contents of a VM's system disk. */
 export class SystemDisk {
-  private constructor(private readonly disk: VirtualDisk) {}
+  private constructor(readonly disk: VirtualDisk) {}
 
   /** The VM's system disk; undefined when it has none, or Talos is not installed on it. */
   static of(hardware: Hardware): SystemDisk | undefined {
@@ -79,6 +81,14 @@ export class SystemDisk {
 
   set images(images: string[]) {
     this.put('images', images);
+  }
+
+  get files(): string[] {
+    return this.state.files ?? [];
+  }
+
+  set files(paths: string[]) {
+    this.put('files', paths);
   }
 
   private get state(): DiskState {

@@ -56,6 +56,8 @@ export type WorldEvent =
    */
   | ({ type: 'vm.changed' } & Change)
   | ({ type: 'machine.changed' } & Change)
+  /** What Talos would refuse if the machine booted from its disks as they are now. */
+  | { type: 'machine.next-boot'; vmid: number; node: string; errors: string[] }
   /** A kubelet was started. `runs` is false if it crashes in a loop. */
   | { type: 'machine.kubelet'; node: string; runs: boolean }
   /** A Proxmox task ended. */

@@ -36,6 +36,8 @@ export interface Facts {
   /** Extensions with their versions. */
   extensions: { name: string; version: string }[];
   hardware: Hardware;
+  /** What Talos has found on each volume, as fields of its status. */
+  opened: ReadonlyMap<string, object>;
   services: Service[];
   /** Cluster members that the discovery service reports. */
   members: { node: string; address: string; role: 'controlplane' | 'worker'; talosVersion: string }[];
@@ -66,7 +68,7 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.link, links(facts)],
     [TYPES.member, new Map(facts.members.map((member) => [member.node, memberContent(member)]))],
     [TYPES.system, new Map([['systeminformation', systemInformation(facts.hardware)]])],
-    [TYPES.volume, new Map([...volumes(facts.hardware), ...userVolumes(facts)])],
+    [TYPES.volume, new Map([...volumes(facts), ...userVolumes(facts)])],
     [TYPES.mount, mounts(facts)],
     [TYPES.disk, disks(facts.hardware)],
     [TYPES.discovered, discovered(facts.hardware)],
@@ -257,7 +259,8 @@ const FAILED = 1;
 const DIRECTORY = 3;
 const XFS = 1;
 
-function volumes({ disks: [system] }: Hardware): Contents {
+function volumes({ hardware, opened }: Facts): Contents {
+  const [system] = hardware.disks;
   if (!system) return new Map();
   const fixed = Object.values(PARTITIONS).reduce((sum, size) => sum + size, 0);
   const partitions = [...Object.entries(PARTITIONS), ['EPHEMERAL', system.bytes - fixed] as const];
@@ -276,9 +279,10 @@ function volumes({ disks: [system] }: Hardware): Contents {
             size,
             prettySize: pretty(size),
             filesystem,
+            ...opened.get(label),
           },
           proto: {
-            phase: READY,
+            phase: phaseOf(opened.get(label)),
             type: 0,
             location,
             parent_location: '/dev/sda',
@@ -293,7 +297,7 @@ function volumes({ disks: [system] }: Hardware): Contents {
 }
 
 /** Talos finds a user volume by its label, or creates it on the data disk. Without that disk, it fails. */
-function userVolumes({ configuration = '', hardware }: Facts): Contents {
+function userVolumes({ configuration = '', hardware, opened }: Facts): Contents {
   const data = hardware.disks[1];
   const documents = parseAllDocuments(configuration).map((document) => document.toJS() as Record<string, unknown>);
   const found = documents.filter((document) => document?.['kind'] === 'UserVolumeConfig');
@@ -303,8 +307,9 @@ function userVolumes({ configuration = '', hardware }: Facts): Contents {
       const [parentLocation, location] = place;
       const fails = !data && volumeType !== 'directory';
       const type = volumeType === 'directory' ? 'directory' : 'partition';
+      const id = `u-${String(name)}`;
       return [
-        `u-${String(name)}`,
+        id,
         {
           yaml: {
             phase: fails ? 'failed' : 'ready',
@@ -312,10 +317,10 @@ function userVolumes({ configuration = '', hardware }: Facts): Contents {
             location,
             parentLocation,
             filesystem: 'xfs',
-            ...(fails && { errorMessage: 'no disks matched selector for volume' }),
+            ...(fails ? { errorMessage: 'no disks matched selector for volume' } : opened.get(id)),
           },
           proto: {
-            phase: fails ? FAILED : READY,
+            phase: fails ? FAILED : phaseOf(opened.get(id)),
             type: type === 'directory' ? DIRECTORY : 0,
             location,
             parent_location: parentLocation,
@@ -325,6 +330,10 @@ function userVolumes({ configuration = '', hardware }: Facts): Contents {
       ];
     }),
   );
+}
+
+function phaseOf(found: object = {}): number {
+  return 'errorMessage' in found ? FAILED : READY;
 }
 
 function mounts(facts: Facts): Contents {

@@ -33,6 +33,7 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     nicNames: nicNames(boot),
     extensions: names.map((name) => ({ name, version: extensionVersion(name, system.version) ?? system.version })),
     hardware: isMissing ? { ...hardware, disks: hardware.disks.slice(0, 1) } : hardware,
+    opened: boot.volumes.statuses,
     services: services.list(),
     members: configuration ? members(boot, configuration.clusterId) : [],
   };

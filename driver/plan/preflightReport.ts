@@ -17,6 +17,7 @@ import { firewallNeeds } from './firewall';
 import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
 import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
+import { nextBoots } from './nextBoots';
 import type { PlannedNode, RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
@@ -77,6 +78,7 @@ export async function preflightReport(
   const machines = await machineReport(stack, plan, context);
   const all = [
     ...context.locks,
+    ...nextBoots(plan.nodes, context.snapshot, request.settings),
     ...(await staleState(stack, context, machines.findings)),
     ...(await unknownReleases(plan, context.config, planPorts(stack).factoryList)),
     ...(await failureFindings(stack, context, plan.nodes)),

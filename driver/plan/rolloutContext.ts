@@ -1,6 +1,6 @@
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
-import type { Snapshot } from '@prox-ops/operations/preflight/snapshot';
+import { withBootProblems, type Snapshot } from '@prox-ops/operations/preflight/snapshot';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -82,7 +82,8 @@ export async function readClusterSnapshot(
       clusterPorts(stack),
     );
     const saved = savedEtcd(stack, config);
-    if (saved === undefined || 'value' in snapshot.kubernetes) return snapshot;
+    if (saved === undefined || 'value' in snapshot.kubernetes)
+      return await withBootProblems(snapshot, clusterPorts(stack).talos(access.talosconfig));
     return { unbuilt: `the only control plane is being replaced, and its etcd is in ${saved}` };
   } catch (error) {
     if (error instanceof CommandError) return { unbuilt: error.message };

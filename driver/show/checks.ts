@@ -25,5 +25,5 @@ function resultLines(result: CheckReport['result']): string[] {
   const { problems = [] } = result;
   if (problems.length === 0) return [mismatchText(result, 'check')];
   const remedies = new Set(problems.flatMap(({ remedy }) => remedy ?? []));
-  return [...sentencesOf(problems), ...[...remedies].map((remedy) => adviceOf({ remedy }))];
+  return [...sentencesOf(problems), ...[...remedies].flatMap((remedy) => adviceOf({ remedy }).split('\n'))];
 }

@@ -9,6 +9,7 @@ import { clusterPorts } from '../../engine/ports';
 import { stepOptions } from '../../rollout/procedureRun';
 import { Blocked, ExitCode } from '../../run/exit';
 import type { Session } from '../../run/session';
+import { refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type Unit } from './unit';
 
@@ -21,6 +22,10 @@ export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
 /** Stops workers, then control planes. @param seconds until Proxmox cuts the power of those that still run. */
 export async function shutDownCluster(run: PowerRun, seconds: number): Promise<ExitCode> {
   const { method, unit } = await unitOf(run, 'shutdown', seconds);
+  const { talosconfig } = run.access;
+  const findings = talosconfig === '' ? [] : await method.nextBoots(clusterPorts(run.stack).talos(talosconfig));
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  if (blockers.length > 0) throw new Blocked(refusalText(blockers));
   await changeAsUnit(run, unit, (one) => takeOutOfService([method], one));
   const message = `All nodes are off. To start them: ${proxOps('start')}`;
   run.log.emit({ type: 'notice', subject: run.access.clusterName, message });

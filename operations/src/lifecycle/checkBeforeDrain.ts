@@ -1,4 +1,4 @@
-import type { Node } from '../clients/kubernetesObjects.js';
+import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { refuseLostDevices } from '../preflight/lostSettings.js';
 import type { Step } from '../step/step.js';
 import { apiServerProblems } from '../cluster/apiServers.js';
@@ -13,6 +13,7 @@ import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { plannedVm } from '../vm/plannedVm.js';
+import { refuseFailingBoot } from '../node/bootGuard.js';
 import { recordServed } from '../node/servedRecords.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { type HeldLease, otherMembersOut, recordProgress } from '../lease/rolloutLease.js';
@@ -49,6 +50,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);
   if (lease.wasInService) await refuseUnbootable(step);
+  if (lease.wasInService) await checkNextBoot(step, nodes);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, health);
   if (!(await recordServed(step, lease, nodes))) {
@@ -57,6 +59,15 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     return checkBeforeDrain(step, lease);
   }
   step.report('all checks passed');
+}
+
+/** A node that is not Ready may not answer, and must not keep its host from being drained. */
+async function checkNextBoot(step: Step, nodes: Node[]): Promise<void> {
+  const { node, ctx } = step;
+  if (ctx.keepsRunning || ctx.nextConfiguration === null) return;
+  if (!nodes.some((one) => one.metadata.name === node.name && holds(one, 'Ready'))) return;
+  if (ctx.keepsVm) await refuseFailingBoot(step, 'all disks', ctx.nextConfiguration);
+  else if (keepsDataDisk(step)) await refuseFailingBoot(step, 'data disks');
 }
 
 async function checkCluster(

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Talos } from '../clients/talos.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { volumeSettings, type VolumeKey, type VolumeSettings } from '../clients/talosVolumeSettings.js';
+import { outsideSystemDisk } from '../storage/dataDisk.js';
 
 /** A volume that works now, and that Talos will refuse when it has to open it again. */
 export interface BootProblem {
@@ -12,6 +13,8 @@ export interface BootProblem {
   fatal: boolean;
   /** No configuration cures it, because it would take effect only after the boot that fails. */
   needsNewDisk: boolean;
+  /** The volume is not on the system disk, so a new VM does not cure it. */
+  onDataDisk?: true;
   /** A clause without secrets: `STATE is not encrypted, but the machine configuration asks for encryption`. */
   message: string;
 }
@@ -31,15 +34,26 @@ type Settings = Map<string, VolumeSettings>;
  * @throws if the machine cannot be read.
  */
 export async function bootProblems(talos: BootReader, address: string, configuration?: string): Promise<BootProblem[]> {
-  const volumes = (await talos.volumes(address)).filter(({ phase, disk }) => phase === 'ready' && disk !== '');
+  return problemsOfVolumes(talos, address, await talos.volumes(address), configuration);
+}
+
+/** `bootProblems`, for a caller that has read the volumes. */
+export async function problemsOfVolumes(
+  talos: BootReader,
+  address: string,
+  all: readonly TalosVolume[],
+  configuration?: string,
+): Promise<BootProblem[]> {
+  const volumes = all.filter(({ phase, disk }) => phase === 'ready' && disk !== '');
   if (volumes.length === 0) return [];
   const active = volumeSettings(await talos.machineConfiguration(address));
   const next = volumeSettings(configuration ?? (await talos.machineConfiguration(address, 'stored')));
   const metaStays = configuration === undefined || !isDeepStrictEqual(olderState(active), olderState(next));
-  const problems = volumes.flatMap((volume) => {
+  const problems = volumes.flatMap((volume): BootProblem | [] => {
     const inMeta = volume.id === 'STATE' && metaStays ? problemOf(volume, active, active) : undefined;
     if (inMeta) return { ...inMeta, needsNewDisk: olderState(active) !== undefined };
-    return problemOf(volume, next, active) ?? [];
+    const problem = problemOf(volume, next, active);
+    return problem && outsideSystemDisk(all).includes(volume) ? { ...problem, onDataDisk: true } : (problem ?? []);
   });
   // Talos 1.10 never removes the keys of STATE from META.
   const removed = problems.find(({ volume, cause }) => volume === 'STATE' && cause === 'encrypted');

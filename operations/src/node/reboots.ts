@@ -3,6 +3,7 @@ import { messageOf } from '../runtime/errors.js';
 import type { Look } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
+import { refuseFailingBoot } from './bootGuard.js';
 
 /** How talosctl ends if the installer has failed or never ran. After any other error, the release may be installed. */
 const NOT_INSTALLED = /upgrade failed with exit code|error pulling upgrade image|error checking Talos version/;
@@ -14,6 +15,7 @@ const REBOOTS_WITHIN = 60;
 export async function rebootMachine(step: Step, mode: RebootMode, write = fenced): Promise<void> {
   const { talos } = step.session;
   const before = await talos.bootId(step.node.address);
+  await refuseFailingBoot(step);
   await write(step, () => talos.reboot(step.node.address, mode)).catch((error: unknown) => {
     // Only the answer may be lost. Then the machine reboots, and must not get pods before that.
     if (!(error instanceof TalosError && error.trouble === 'unreachable')) throw error;
@@ -35,6 +37,7 @@ export async function upgradeMachine(
 ): Promise<void> {
   const { talos } = step.session;
   const before = await talos.bootId(step.node.address);
+  await refuseFailingBoot(step);
   await note(before);
   for (let tries = 1; ; tries++) {
     step.report(`installing ${image}`);

@@ -3,6 +3,7 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
+import { nextBootFindings } from '../node/bootGuard.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { cephConflict } from './batchWorkloads.js';
 import { bootFindings, needsOf } from './bootNeeds.js';
@@ -72,6 +73,7 @@ export function planHostDrain(snapshot: Snapshot, request: HostRequest): HostPla
   const findings = distinct([
     ...unreachable(snapshot),
     ...misplaced(nodes, host),
+    ...names.flatMap((name) => nextBootFindings(name, snapshot.atBoot?.[name] ?? [], 'all disks', request.settings)),
     ...nodes.flatMap((node, index) =>
       preconditions(facts, { ...intent, changes: [changeOf(node)], away: names.slice(0, index) }),
     ),

@@ -26,6 +26,7 @@ import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
+import { problemsOfVolumes, type BootProblem } from '../node/nextBoot.js';
 import { workloadOf } from '../workloads/objects.js';
 import { readControllers, type Controllers } from '../workloads/controllers.js';
 import { slicesFor, type Serving } from '../workloads/missing.js';
@@ -62,6 +63,8 @@ export interface Snapshot {
   dataDisks: Record<string, string[]>;
   /** What would outlive each node's VM, and the volumes that its machine reports. */
   disks?: Record<string, { places: KeptPlaces; volumes: TalosVolume[] }>;
+  /** The volumes that each node could not open again. Only for machines that answer. */
+  atBoot?: Record<string, BootProblem[]>;
   /** Result of the health checks that run before each replacement; absent if they did not run. */
   health?: HealthReport;
   /** The same for `rollout.checks`. */
@@ -129,6 +132,19 @@ async function readDataDisks(
   };
   await fewAtOnce(nodes, (node) => ask(node).catch(() => undefined));
   return found;
+}
+
+/** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */
+export async function withBootProblems(snapshot: Snapshot, talos: Session['talos']): Promise<Snapshot> {
+  const atBoot: Snapshot['atBoot'] = {};
+  await fewAtOnce('value' in snapshot.kubernetes ? snapshot.kubernetes.value.nodes : [], async (node) => {
+    const { name } = node.metadata;
+    const volumes = snapshot.disks?.[name]?.volumes ?? [];
+    // Now, so that the nodes keep their order.
+    atBoot[name] = [];
+    atBoot[name] = await problemsOfVolumes(talos, talosAddress(node) ?? '', volumes).catch(() => []);
+  });
+  return { ...snapshot, atBoot };
 }
 
 async function read<T>(ask: () => Promise<T>): Promise<Read<T>> {

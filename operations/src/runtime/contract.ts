@@ -191,6 +191,8 @@ export interface StepContext {
   successor?: NodeTarget | null;
   /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
   keepsRunning?: true;
+  /** The machine configuration that the kept VM will boot with, a secret; null if it does not boot. Absent: the stored one. */
+  nextConfiguration?: string | null | undefined;
   /** The user has asked for a new VM. Absent: as the run context says. */
   wantsNewVm?: boolean;
   /** Absent: as long as the run context says, or not at all. */

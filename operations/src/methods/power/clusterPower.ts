@@ -1,6 +1,9 @@
 import { awaitHealthy, healthText, passedText } from '../../checks/runner.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
+import { nextBootFindings } from '../../node/bootGuard.js';
+import { bootProblems, type BootReader } from '../../node/nextBoot.js';
+import type { Finding } from '../../runtime/finding.js';
 import type { Clock, NodeTarget } from '../../runtime/contract.js';
 import { realDeps, type Step, type StepInputs } from '../../step/step.js';
 import type { Method } from '../../procedure/changeNodes.js';
@@ -14,6 +17,8 @@ import { proxOps } from '../../runtime/remedy.js';
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
+/** The part of the time in which the machines must say whether they can boot again. */
+const CHECK_SHARE = 1 / 10;
 
 export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
   nodes: NodeTarget[];
@@ -34,6 +39,24 @@ export class ClusterPower implements Method {
   readonly name = 'cluster';
 
   constructor(private readonly options: ClusterPowerOptions) {}
+
+  /** The nodes that would not come back. One that does not answer in time is only reported: the power may be running out. */
+  async nextBoots(talos: BootReader): Promise<Finding[]> {
+    const { nodes, clock, deadline, inputs, report } = this.options;
+    const share = new AbortController();
+    const late = clock
+      .delay(Math.max(0, deadline - clock.elapsed()) * CHECK_SHARE, share.signal)
+      .catch(() => undefined);
+    const findings = await Promise.all(
+      nodes.map(async ({ name, address }) => {
+        const problems = await Promise.race([bootProblems(talos, address).catch(() => undefined), late]);
+        if (!problems) report('Talos did not say whether the machine can boot again', name);
+        return nextBootFindings(name, problems ?? [], 'all disks', inputs.settings);
+      }),
+    );
+    share.abort();
+    return findings.flat();
+  }
 
   async change(): Promise<void> {
     const { clock, deadline } = this.options;

@@ -76,7 +76,9 @@ export class SettingsChange extends InPlace {
   override async leave(): Promise<void> {
     const { steps } = this;
     if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
-    await this.preflight();
+    const { method, configuration } = this.settings;
+    // A restart comes before the new configuration.
+    await this.preflight(method === 'restart' ? {} : { nextConfiguration: method === 'reboot' ? configuration : null });
     if (!steps.isStopped && this.settings.staysPending)
       await this.explained(() => this.step((step) => this.updateEarly(step)));
     await this.drain();

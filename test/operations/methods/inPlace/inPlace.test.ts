@@ -60,6 +60,16 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     assert.equal(world.lease()?.spec['holderIdentity'], '');
   }
 
+  for (const what of [REBOOT, UPGRADE])
+    it(`refuses the ${what.kind} of a node that would not boot, before the drain`, async () => {
+      const encrypted = '{kind: VolumeConfig, name: EPHEMERAL, encryption: {keys: [{nodeID: {}}]}}';
+      for (const machine of world.talos.machines.values()) machine.configuration = encrypted;
+      const result = await change('w1', what).then(JSON.stringify, String);
+      assert.match(result, /w1 will not boot again: EPHEMERAL is not encrypted/);
+      assert.deepEqual([world.talos.writes, phases], [[], []]);
+      assertInService();
+    });
+
   it('drains the node, reboots it and restores it', async () => {
     assert.deepEqual(await change('w1', REBOOT), { outcome: 'changed' });
     const out = ['preflight', 'drain', 'evacuate', 'etcd quorum', 'change'];

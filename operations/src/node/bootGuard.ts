@@ -1,0 +1,67 @@
+import type { Settings } from '../runtime/contract.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { findingsAbout, refuseBlockers, type Finding } from '../runtime/finding.js';
+import { howToAccept, proxOps } from '../runtime/remedy.js';
+import type { Step } from '../step/step.js';
+import { isAccepted, subjectOn } from '../workloads/accepted.js';
+import { bootProblems, type BootProblem } from './nextBoot.js';
+
+const { blocker, warning } = findingsAbout('node');
+
+/** The disks that a node boots with in this run. none: it keeps running, or gets a configuration that may be the cure. */
+export type BootsWith = 'all disks' | 'data disks' | 'none';
+
+/** What a node will meet at its next boot. It blocks only a run that would walk into it, and never the cure. */
+export function nextBootFindings(
+  node: string,
+  problems: readonly BootProblem[],
+  bootsWith: BootsWith,
+  settings: Settings,
+): Finding[] {
+  const subject = subjectOn(node, 'boot');
+  const met = problems.filter(({ onDataDisk }) => onDataDisk || bootsWith !== 'data disks');
+  if (met.length === 0) return [];
+  const found = met.map(({ message }) => message).join('; ');
+  const outcome = met.some(({ fatal }) => fatal) ? 'will not boot again' : 'will lack a volume after its next boot';
+  const blocks = bootsWith !== 'none' && !isAccepted(subject, settings);
+  const lines = [...cures(node, met), ...(blocks ? [`To continue anyway: ${howToAccept([subject])}`] : [])];
+  return [
+    (blocks ? blocker : warning)({
+      node,
+      object: 'its next boot',
+      expected: 'volumes that match the machine configuration',
+      found,
+      message: `${node} ${outcome}: ${found}.`,
+      remedy: lines.join('\n'),
+    }),
+  ];
+}
+
+function cures(node: string, problems: readonly BootProblem[]): string[] {
+  const replace = proxOps(`roll --replace ${node}`);
+  const undo = `Keep ${node} running. Undo that change of its patches, and run: ${proxOps('up')}`;
+  const onDataDisk = problems.some((problem) => problem.onDataDisk);
+  if (onDataDisk) return [undo];
+  if (problems.some(({ needsNewDisk }) => needsNewDisk))
+    return [`Only a new system disk saves ${node}. Install it again if it has no VM, and otherwise run: ${replace}`];
+  return [undo, `To keep the change instead, give a node with a VM a new system disk: ${replace}`];
+}
+
+/** @param configuration see `bootProblems`. @throws PreconditionFailed if that boot would fail, or may. */
+export async function refuseFailingBoot(
+  { node, session, settings }: Step,
+  bootsWith: BootsWith = 'all disks',
+  configuration?: string,
+): Promise<void> {
+  const subject = subjectOn(node.name, 'boot');
+  if (isAccepted(subject, settings)) return;
+  const problems = await bootProblems(session.talos, node.address, configuration).catch((error: unknown) => {
+    // A new VM is the cure for a machine that does not answer.
+    if (bootsWith === 'data disks') return [];
+    throw new PreconditionFailed({
+      message: `${node.name} was not stopped, because Talos did not say whether it can boot again (${messageOf(error)}).`,
+      remedy: `try again when its Talos API answers. To continue anyway: ${howToAccept([subject])}`,
+    });
+  });
+  refuseBlockers(nextBootFindings(node.name, problems, bootsWith, settings));
+}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/index';
 import { planHostDrain } from '../../../operations/src/preflight/host';
-import { takeSnapshot } from '../../../operations/src/preflight/snapshot';
+import { takeSnapshot, withBootProblems } from '../../../operations/src/preflight/snapshot';
 import { blockers, budget, cluster, CONTROL_PLANES, NODES } from '../support/preflight';
 import type { World } from '../support/world';
 
@@ -20,7 +20,8 @@ describe('the plan for the drain of a host', () => {
     ).map(({ node }) => node);
     for (const vm of world.proxmox.vms.values()) if (names.includes(vm.name)) vm.host = 'pve2';
     const session = await world.run('plan').deps.connect!({} as never, world.clock);
-    const snapshot = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+    const read = await takeSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+    const snapshot = await withBootProblems(read, session.talos);
     return planHostDrain(snapshot, { host: 'pve2', nodes, settings: DEFAULT_SETTINGS, gone: () => true });
   }
 
@@ -45,6 +46,13 @@ describe('the plan for the drain of a host', () => {
     world.pod('zigbee', 'w1');
     const { findings } = await plan(['w1', 'w2', 'w3']);
     assert.match(findings.find(({ object }) => object === 'pod default/zigbee')?.remedy ?? '', /stays Pending/);
+  });
+
+  it('blocks for its own nodes that would not boot again, and for no other', async () => {
+    for (const machine of world.talos.machines.values())
+      machine.configuration = '{kind: VolumeConfig, name: EPHEMERAL, encryption: {keys: [{nodeID: {}}]}}';
+    const found = (await plan(['w1'])).findings.filter(({ severity }) => severity === 'blocker');
+    assert.match(found.map(({ message }) => message).join('\n'), /^w1 will not boot again: EPHEMERAL .*$/);
   });
 
   it('blocks a VM that was moved to the host by hand', async () => {

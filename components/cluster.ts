@@ -45,7 +45,13 @@ export class Cluster extends Component<ClusterArgs> {
     super('prox-ops:cluster:Cluster', name, args, opts);
     this.proxmox = this.createProxmoxProvider();
     this.talos = new talos.Provider('talos', { imageFactoryUrl: args.config.talos.imageFactory }, { parent: this });
-    this.guards = vmGuards(args.config.proxmox.endpoint, args.proxmoxToken, args.config.releases);
+    this.guards = vmGuards(
+      args.config.proxmox.endpoint,
+      args.proxmoxToken,
+      args.config.releases,
+      async (access, inputs) =>
+        (await import('./replacementWarning.js')).replacementWarning(args.config, access, inputs),
+    );
     const templates = this.createTemplates(name);
     this.secrets = this.createSecrets(name);
     const nodes = this.createNodes(templates);

@@ -3,43 +3,10 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/images';
 import { describeMachine, type NodePlan } from '../config/plan';
+import { VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
 import { bootConfiguration } from '../config/bootConfiguration';
 import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/vmHardware';
-
-/**
- * Properties that Proxmox changes only while the VM is off. `prox-ops roll` restarts the node for most of them. Any other
- * update replaces it: an update in place would stop all affected nodes at once, without draining them.
- */
-const NEEDS_POWER_OFF = [
-  'agent',
-  'audioDevice',
-  'bios',
-  'cpu',
-  'efiDisk',
-  'hostpcis',
-  'initialization',
-  'keyboardLayout',
-  'machine',
-  'memory',
-  'numas',
-  'operatingSystem',
-  'scsiHardware',
-  'serialDevices',
-  'smbios',
-  'tabletDevice',
-  'tpmState',
-  'usbs',
-  'vga',
-  'virtiofs',
-  'watchdog',
-];
-
-/** The same of each disk. */
-const OF_DISK = ['aio', 'cache', 'datastoreId', 'discard', 'interface', 'iothread', 'ssd'];
-
-/** For these, Proxmox unplugs a NIC from the running machine or from its bridge. */
-const OF_NIC = ['firewall', 'model', 'mtu', 'queues'];
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on
@@ -135,15 +102,14 @@ export function replacingPaths(node: NodePlan): string[] {
   const image = upgraded === true ? [] : ['description'];
   // An adopted VM has other properties. Only a new release replaces it, and what would disconnect it.
   if (found) return [...image, ...CUTS_OFF];
+  const slotsOf = (path: string): unknown[] => (path.startsWith('disks') ? ['system', ...dataDisks, ...scratch] : nics);
+  const paths = [...VM_PROPERTIES.replace, ...VM_PROPERTIES.restart];
   return [
     ...image,
-    ...NEEDS_POWER_OFF,
-    ...CUTS_OFF,
-    ...nics.flatMap((_, index) => OF_NIC.map((key) => `networkDevices[${index}].${key}`)),
-    ...OF_DISK.map((key) => `disks[0].${key}`),
-    ...ofFurtherDisks(dataDisks, [...OF_DISK, 'pathInDatastore']),
+    ...new Set(paths.flatMap((path) => slotsOf(path).map((_, index) => path.replace('*', String(index))))),
+    ...ofFurtherDisks(dataDisks, ['pathInDatastore']),
     // Only the serial number shows that the slot had a data disk.
-    ...ofFurtherDisks(scratch, [...OF_DISK, 'serial']),
+    ...ofFurtherDisks(scratch, ['serial']),
     `disks[${dataDisks.length + scratch.length + 1}]`,
   ];
 }

@@ -19,7 +19,7 @@ import { diskGuard } from './lifecycle/diskGuard';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { LifecycleResource } from './lifecycle/lifecycleResource';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
-import { permanentSettingsGuard } from './lifecycle/permanentSettings';
+import { permanentSettingsGuard } from './permanentSettings';
 import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';

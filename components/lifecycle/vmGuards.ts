@@ -21,11 +21,12 @@ export interface VmGuards {
 
 type HookArgs = pulumi.ResourceHookArgs;
 
-/** @param endpoint https://host:8006 @param token secret: USER@REALM!ID=UUID */
+/** @param token secret: USER@REALM!ID=UUID @param warningFor what a direct preview says about a VM with these inputs. */
 export function vmGuards(
   endpoint: string,
   token: pulumi.Output<string>,
-  releases?: { a?: { talos: string } | undefined; b?: { talos: string } | undefined },
+  releases: { a?: { talos: string } | undefined; b?: { talos: string } | undefined },
+  warningFor: (access: ProxmoxAccess, inputs: HookArgs['newInputs']) => Promise<string | undefined>,
 ): VmGuards {
   const access = (): Promise<ProxmoxAccess> =>
     new Promise((resolve) => token.apply((plain) => resolve({ endpoint, token: plain })));
@@ -47,6 +48,8 @@ export function vmGuards(
         const unknown = await previewIdIsOurs(await access(), vm);
         if (unknown !== undefined) return pulumi.log.warn(unknown);
         await freeCloudInitDrive(await access(), vm, true);
+        const warning = planOnly ? undefined : await warningFor(await access(), newInputs).catch(() => undefined);
+        if (warning !== undefined) await pulumi.log.warn(warning);
       }
       // The plan of a rollout reports the same as blockers.
       if (planOnly !== true) await assertHostHasParts(await access(), vm);
@@ -71,7 +74,7 @@ export function vmGuards(
   );
   const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
     const url = String(field(newInputs, 'url'));
-    const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases?.[one]?.talos}/`));
+    const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
     await assertImageExists(url, slot);
     await removeStaleImage(await access(), {
       host: String(field(newInputs, 'nodeName')),

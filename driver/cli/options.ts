@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { STRATEGIES } from '../run/choices';
+import { OWN_NODE, STRATEGIES } from '../run/choices';
 import { seconds } from './typedOptions';
 
 /** Options of every command. */
@@ -33,12 +33,23 @@ export function withDeadline(command: Command): Command {
     .option('--time-limit <duration>', 'start a node only if it should finish within this time, e.g. 3h', seconds);
 }
 
-export function withStrategy(command: Command): Command {
+export function withPlanFlags(command: Command): Command {
   return command
     .addOption(
       new Option('--strategy <how>', 'replace VMs or upgrade in place (default: rollout.strategy)').choices(STRATEGIES),
     )
-    .option('--approve-major', 'allow an upgrade to another major release of Talos');
+    .option('--approve-major', 'allow an upgrade to another major release of Talos')
+    .option('--nodes <names...>', 'change only these nodes', names)
+    .addOption(
+      new Option('--replace <names...>', 'give these nodes a new VM even if they are up to date, and change no others')
+        .argParser(names)
+        .conflicts(['nodes', 'role', 'strategy', 'parallel']),
+    )
+    .addOption(new Option('--role <role>', 'change only nodes of this role').choices(['controlplane', 'worker']))
+    .option('--max-nodes <n>', 'stop after N nodes', positive)
+    .option('--parallel <n>', 'replace up to N workers at once, when it is safe', positive)
+    .option('--on-node <name>', `node that this command runs on; it is not replaced by this run (default: ${OWN_NODE})`)
+    .option('--set <key=value>', 'override a setting, like linstor.settleTimeout=45m; can be repeated', repeated);
 }
 
 export function confirmable(command: Command): Command {

@@ -1,7 +1,7 @@
 import { Argument, Command, Option } from 'commander';
 import { SECRET_KEYS } from '../../config/secretKeys';
 import { say, warn } from '../../tools/print';
-import { OWN_NODE, REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
+import { REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
 import { EXIT_CODES, ExitCode } from '../run/exit';
 import { run } from './action';
 import { showExamples } from './examples';
@@ -9,14 +9,13 @@ import {
   audited,
   common,
   confirmable,
-  names,
   neverAsks,
   positive,
   repeated,
   wholeNumber,
   withDeadline,
   withPolicies,
-  withStrategy,
+  withPlanFlags,
 } from './options';
 import { seconds } from './typedOptions';
 
@@ -113,20 +112,9 @@ function build(program: Command): void {
 }
 
 function rollouts(program: Command): void {
-  confirmable(withStrategy(withDeadline(withPolicies(audited(program.command('roll').alias('resume'))))))
+  confirmable(withPlanFlags(withDeadline(withPolicies(audited(program.command('roll').alias('resume'))))))
     .description('change every node that differs from the stack file, one at a time, or finish an interrupted rollout')
-    .option('--nodes <names...>', 'change only these nodes', names)
-    .addOption(
-      new Option('--replace <names...>', 'give these nodes a new VM even if they are up to date, and change no others')
-        .argParser(names)
-        .conflicts(['nodes', 'role', 'strategy', 'parallel']),
-    )
-    .addOption(new Option('--role <role>', 'change only nodes of this role').choices(['controlplane', 'worker']))
-    .option('--max-nodes <n>', 'stop after N nodes', positive)
-    .option('--parallel <n>', 'replace up to N workers at once, when it is safe', positive)
-    .option('--on-node <name>', `node that this command runs on; it is not replaced by this run (default: ${OWN_NODE})`)
     .option('--suspend-flux <names...>', 'Flux Kustomizations to suspend during the rollout, as NAME or NAMESPACE/NAME')
-    .option('--set <key=value>', 'override a setting, like linstor.settleTimeout=45m; can be repeated', repeated)
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(run(async () => (await import('./commands/roll.js')).rollCommand));
   confirmable(withPolicies(audited(program.command('upgrade [nodes...]'))))
@@ -176,10 +164,8 @@ function inspect(program: Command): void {
     .option('--kubernetes <version>', 'also check the path to this Kubernetes version')
     .option('--json', 'print JSON instead of text')
     .action(run(async () => (await import('./commands/inspect.js')).inspectCommand));
-  withStrategy(common(program.command('plan')))
+  withPlanFlags(common(program.command('plan')))
     .description('show what roll would do, how long it takes and what blocks it')
-    .option('--nodes <names...>', 'change only these nodes', names)
-    .option('--parallel <n>', 'show which workers could be replaced at once', positive)
     .option('--out <files...>', 'write the plan to files: .txt, .json, .md')
     .action(run(async () => (await import('./commands/plan.js')).planCommand));
   common(program.command('status'))

@@ -1,20 +1,7 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import { groupedBy } from '../run/format';
-
-const VERBS: Record<PlannedNode['action'], string> = {
-  add: 'add',
-  remove: 'remove',
-  replace: 'replace',
-  finish: 'finish',
-  'roll back': 'roll back',
-  upgrade: 'upgrade',
-  kubernetes: 'update Kubernetes on',
-  apply: 'apply new settings to',
-  drain: 'drain and reconfigure',
-  reboot: 'reboot',
-  restart: 'restart',
-};
+import { VERBS } from '../show/plan';
 
 /** More nodes are counted. The table above the question has their names. */
 const MOST_NAMES = 3;

@@ -5,7 +5,7 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { etcdOf } from '../../config/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
-import { changesSettings } from './settings';
+import { changesSettings } from '../../config/planner/change';
 
 const { blocker, warning } = findingsAbout('version');
 

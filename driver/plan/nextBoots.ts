@@ -3,7 +3,7 @@ import type { Settings } from '@prox-ops/operations/runtime/contract';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { PlannedNode } from './plan';
 import type { RolloutContext } from './rolloutContext';
-import { keepsVm } from './settings';
+import { keepsVm } from '../../config/planner/change';
 
 /** The nodes that could not boot as they are now, also those that the plan does not change. */
 export function nextBoots(planned: PlannedNode[], snapshot: RolloutContext['snapshot'], settings: Settings): Finding[] {
@@ -20,6 +20,6 @@ export function nextBoots(planned: PlannedNode[], snapshot: RolloutContext['snap
 /** The first step of a reboot judges the new configuration. */
 function bootsWith(node: PlannedNode): BootsWith {
   if (!keepsVm(node)) return 'data disks';
-  if (node.action === 'reboot') return node.settings?.configuration.length ? 'none' : 'all disks';
+  if (node.action === 'reboot') return node.differences.some(({ kind }) => kind === 'setting') ? 'none' : 'all disks';
   return node.action === 'upgrade' || node.action === 'restart' ? 'all disks' : 'none';
 }

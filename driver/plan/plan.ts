@@ -1,15 +1,11 @@
-import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
-import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
-import type { SettingsMethod } from '@prox-ops/operations/methods/settings/settingsChange';
-import type { SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
-import semver from 'semver';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import type { NoDisk } from '../../config/images';
-import { describeMachine, describesSecureBoot, readDescription, replacementOrder } from '../../config/plan';
+import { describeMachine, replacementOrder } from '../../config/plan';
+import type { NodeChange } from '../../config/planner/change';
+import { ofKind, releaseDifferences, type Described, type Difference } from '../../config/planner/differences';
 import { valueAt } from '../../config/reading/values';
 import { isControlPlane, talosOf, ChangeSet, isTouched, metalIn, type Change } from '../engine/changes';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
@@ -18,30 +14,23 @@ import { Blocked, type CommandError } from '../run/exit';
 import { groupedBy } from '../run/format';
 import { isKnown } from './planDigest';
 import { refuseRenamedNodes } from './renamedNodes';
-import { propertyOf, vmChangeOf } from './vmChange';
+import { propertyDifferences, systemDiskGrowth } from './vmChange';
 import { STEP_TYPES } from '../run/phases';
 import { isUsersResource } from '../run/urn';
-import { DATA_DISK_TYPE, NODE_READY_TYPE, HEALTH_GATE_TYPE, IDENTITY_TYPE, readState, VM_TYPE } from '../engine/state';
+import {
+  DATA_DISK_SIZE_TYPE,
+  DATA_DISK_TYPE,
+  NODE_READY_TYPE,
+  HEALTH_GATE_TYPE,
+  IDENTITY_TYPE,
+  readState,
+  VM_TYPE,
+} from '../engine/state';
 import { stackConfig } from '../stack/stackFile';
 
-/** What changes on a node apart from its release, if it keeps its VM. */
-export interface PlannedSettings {
-  method: SettingsMethod;
-  /** Settings of its machine configuration, see `riskyChanges`. */
-  configuration: SettingChange[];
-  /** Properties of its VM. */
-  vm: string[];
-  /** One of its disks gets larger. */
-  grows: boolean;
-  why: string[];
-}
-
-/** A planned change of one node. */
-export interface PlannedNode {
-  name: string;
-  role: 'controlplane' | 'worker';
-  /** It has no VM, and `vmId` is 0. `withStrategy` turns its replacement into changes in place. */
-  metal?: true;
+/** A change of one node, with what its method must know about the node's resources. */
+export interface PlannedNode extends NodeChange {
+  /** 0 without a VM. */
   vmId: number;
   /** Name of the current VM in the state. */
   vmName?: string;
@@ -51,44 +40,15 @@ export interface PlannedNode {
   vmAddress?: string;
   /** The next VM gets the same data disk, with everything on it. */
   keepsDataDisk?: true;
-  /** Talos releases. `from` is undefined for a new node. */
-  from: string | undefined;
-  to: string;
-  /**
-   * - replace: delete the VM and create a new one.
-   * - upgrade: install another Talos in place. The VM stays.
-   * - kubernetes: update only Kubernetes in place. The machine does not reboot.
-   * - apply, drain, reboot, restart: give it new settings, see `SettingsMethod`.
-   * - roll back: replace the node by one of its previous release.
-   * - finish: continue an interrupted replacement.
-   * - add, remove: the node joins or leaves the cluster for good.
-   */
-  action: 'replace' | 'upgrade' | 'roll back' | 'finish' | 'add' | 'remove' | 'kubernetes' | SettingsMethod;
-  /** The Kubernetes version changes. `alone`: Talos does not, and nothing else needs a new VM. */
-  kubernetes?: { from: string; to: string; alone: boolean };
-  /** The part of Kubernetes to update in place. A control plane is in the plan twice, once for each part. */
-  part?: KubernetesPart;
-  /** Changes that need a replacement. Empty: the node can keep its VM. */
-  needsReplacement: string[];
-  /** Why it cannot get a new VM. */
-  noDisk?: NoDisk;
-  /** Its Talos release and schematic stay. */
-  sameImage?: true;
+  /** One of the node's changes gives it another Kubernetes. */
+  kubernetes?: { from: string; to: string };
   /** A new VM would be the clone of another template. */
   newTemplate?: true;
-  /** What changes apart from its release. Known only if it may keep its VM. */
-  settings?: PlannedSettings;
-  /** A later entry of the plan gives it a part of its new release. */
-  keepsRelease?: true;
-  /** Seconds that it is watched once it is healthy. */
-  watch?: number;
-  /** Describes the differences from the stack file. */
-  why: string[];
   /**
    * Every resource of the node. Always target all of them: otherwise the engine recreates the others with old inputs.
    */
   urns: string[];
-  /** URN of its VM, which the user wants to replace even if nothing differs. */
+  /** URN of its VM, which the engine must replace even if nothing differs. */
   forced?: string;
   /** The preview knew every property of the new VM, so the policies have checked all of them. */
   known: boolean;
@@ -114,17 +74,19 @@ export interface RollPlan {
 }
 
 /**
- * Plans a rollout from a preview: a node needs a replacement when the engine would replace it. No other record exists,
+ * What the engine would do, from a preview. `readPlan` chooses the methods. No other record exists,
  * so an interrupted rollout continues with the nodes that are left. Changes nothing.
- * @param forced URNs of VMs to replace even if nothing differs.
+ * @param replace names of nodes to replace even if nothing differs.
  */
 export async function planRoll(
   stack: Stack,
   run: RunContext = {},
   policyPacks: string[] = [],
-  forced: string[] = [],
+  replace: string[] = [],
 ): Promise<RollPlan> {
-  refuseRenamedNodes(await stackConfig(stack), await readState(stack));
+  const state = await readState(stack);
+  refuseRenamedNodes(await stackConfig(stack), state);
+  const forced = replace.flatMap((name) => state.ofNode(name).find(({ type }) => type === VM_TYPE)?.urn ?? []);
   const changes = new ChangeSet();
   const policies = new FindingCollector();
   try {
@@ -162,8 +124,9 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const inPlace: Change[] = [];
   for (const [name, resources] of changes.byNode()) {
     const replaced = [...resources.filter(({ type }) => STEP_TYPES.has(type)), ...asVm(resources)].filter(isRecreated);
-    if (replaced.length > 0) nodes.push(withForced(plannedNode(name, resources), forced));
-    else if (kubernetesChange(resources)) nodes.push({ ...plannedNode(name, resources), action: 'kubernetes' });
+    const node = plannedNode(name, resources);
+    if (replaced.length > 0) nodes.push(withForced(node, forced));
+    else if (node.kubernetes) nodes.push({ ...node, action: 'kubernetes' });
     else inPlace.push(...resources.filter(isTouched));
   }
   const shared = changes.touched().filter((change) => change.node === undefined && isOwnResource(change));
@@ -183,7 +146,7 @@ export function replacedVms(nodes: PlannedNode[]): string[] {
 function withForced(node: PlannedNode, forced: string[]): PlannedNode {
   const urn = node.urns.find((candidate) => forced.includes(candidate));
   if (urn === undefined || node.action !== 'replace') return node;
-  return { ...node, forced: urn, why: ['requested with --replace'] };
+  return { ...node, forced: urn, differences: [{ kind: 'requested' }] };
 }
 
 /**
@@ -235,9 +198,10 @@ function isProvider(change: Change): boolean {
 export function plannedNode(name: string, resources: Change[]): PlannedNode {
   const vm = vmOf(resources);
   const inputs = vm?.after ?? vm?.before ?? {};
-  const to = talosOf(vm?.after) ?? talosOfNode(resources, 'after') ?? '';
-  const from = talosOf(vm?.before) ?? (vm?.before && talosOfNode(resources, 'before'));
-  const kubernetes = kubernetesChange(resources);
+  const to = talosOf(vm?.after) ?? releaseOf(resources, 'after')?.talos ?? '';
+  const from = talosOf(vm?.before) ?? (vm?.before && releaseOf(resources, 'before')?.talos);
+  const differences = vm ? differencesOf(vm, resources) : [];
+  const [kubernetes] = ofKind(differences, 'kubernetes');
   const action = neverJoined(resources) ? 'add' : isMissing(vm) ? 'finish' : actionFor(vm);
   return {
     name,
@@ -250,21 +214,13 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     from,
     to,
     action,
-    needsReplacement: needsReplacement(vm, resources),
-    ...(hasSameImage(vm) && { sameImage: true }),
-    ...(vm && changedProperties(vm).includes('clone') && { newTemplate: true }),
-    why: WHY[action] ?? reasons(vm, from, to),
-    ...(kubernetes && { kubernetes }),
+    differences,
+    ...(ofKind(differences, 'vm').some(({ path }) => path === 'clone') && { newTemplate: true }),
+    ...(kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } }),
     urns: resources.map((change) => change.urn),
     known: isKnown(resources),
   };
 }
-
-/** Of nodes whose VMs have nothing to compare. */
-const WHY: Partial<Record<PlannedNode['action'], string[]>> = {
-  add: ['has not joined yet'],
-  remove: ['not in the stack file'],
-};
 
 function joinedOn(resources: Change[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {
   const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
@@ -291,40 +247,6 @@ function keepsDataDisk(resources: Change[]): boolean {
   return after.keepsDataDisk === true || (vm?.before !== undefined && moves);
 }
 
-/** Parts of a VM's description after the Talos release. */
-const DESCRIPTION_PARTS = [
-  ['schematic', 'schematic'],
-  ['kubernetes', 'Kubernetes'],
-  ['boot', 'boot configuration'],
-] as const;
-
-function changedDescription(before: Record<string, unknown>, after: Record<string, unknown>): string[] {
-  const [old, now] = [readDescription(before.description), readDescription(after.description)];
-  // Only a node with such patches has a boot configuration, so the first one is a change, too.
-  const comparable = DESCRIPTION_PARTS.filter(([part]) => old[part === 'boot' ? 'talos' : part] !== undefined);
-  const isOwn = isOwnInstaller(old.schematic) || isOwnInstaller(now.schematic);
-  const changed = comparable.filter(([part]) => old[part] !== now[part]);
-  const parts = changed.map(([part, what]) => `another ${part === 'schematic' && isOwn ? 'installer' : what}`);
-  return [...parts, ...changedSecureBoot(before, after)];
-}
-
-/** Only a new VM enrols the keys, or is without them. */
-function changedSecureBoot(before?: Record<string, unknown>, after?: Record<string, unknown>): string[] {
-  if (talosOf(before) === undefined || talosOf(after) === undefined) return [];
-  const [was, will] = [before, after].map((inputs) => describesSecureBoot(inputs?.description));
-  return was === will ? [] : ['Secure Boot changed'];
-}
-
-/** Properties of the VM that differ, without the description. */
-function changedProperties({ before = {}, after = {}, paths = [] }: Change): string[] {
-  const keys = new Set(['clone', 'nodeName', 'vmId', ...paths.map(propertyOf)]);
-  keys.delete('description');
-  // Of a clone, only the template counts, not whether it is linked.
-  const valueOf = (inputs: object, key: string): string =>
-    JSON.stringify(valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]));
-  return [...keys].filter((key) => valueOf(before, key) !== valueOf(after, key));
-}
-
 /** Its VM was deleted by hand, and `pulumi refresh` removed it from the state. */
 function isMissing(vm: Change | undefined): boolean {
   return vm?.ops.every((op) => op === 'create') === true;
@@ -349,34 +271,29 @@ function neverJoined(resources: Change[]): boolean {
 }
 
 /** For a preview that does not know the VM's description yet, because its schematic is new, and for an adopted VM. */
-function talosOfNode(resources: Change[], when: 'before' | 'after'): string | undefined {
-  const release = resources.find(({ type }) => type === NODE_READY_TYPE)?.[when]?.release as
-    { talos?: unknown } | undefined;
-  return typeof release?.talos === 'string' ? release.talos : undefined;
+export function releaseOf(resources: Change[], when: 'before' | 'after'): ReleaseTarget | undefined {
+  return resources.find(({ type }) => type === NODE_READY_TYPE)?.[when]?.release as ReleaseTarget | undefined;
 }
 
-/** Settings, another Talos or schematic, and a patch release of Kubernetes do not need a new VM. */
-function needsReplacement(vm: Change | undefined, resources: Change[]): string[] {
-  if (vm === undefined || actionFor(vm) !== 'replace') return ['its VM is missing or incomplete'];
-  if (vm.type === IDENTITY_TYPE) return [];
-  if (resources.some(isHalfReplaced)) return ['its replacement has begun'];
-  const others = vmChangeOf(vm).replace.map((path) => `${path} changed`);
-  others.push(...changedSecureBoot(vm.before, vm.after));
+function differencesOf(vm: Change, resources: Change[]): Difference[] {
+  // The description of a VM that stays says nothing about its next image.
+  const isReplaced = actionFor(vm) === 'replace';
+  const described = (when: 'before' | 'after'): Described => {
+    const { talos, kubernetes } = releaseOf(resources, when) ?? {};
+    return { kubernetes, ...(isReplaced && { talos, description: vm[when]?.description }) };
+  };
+  const found = releaseDifferences(described('before'), described('after'));
+  if (vm.type === IDENTITY_TYPE || !vm.before || !vm.after) return found;
+  found.push(...propertyDifferences(vm));
   const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
-  const [address, next] = [gate?.before, gate?.after].map((inputs) => valueAt(inputs, ['node', 'address']));
-  if (next !== undefined && address !== next) others.push('another address');
-  // An adopted VM gets our description with an upgrade, and no other change can come before or after that.
-  const isAdopted = talosOf(vm.before) === undefined;
-  if (isAdopted && readDescription(vm.after?.description).boot !== undefined) others.push('another boot configuration');
-  const [from, to] = [kubernetesOf(gate?.before), kubernetesOf(gate?.after)];
-  const isInPlace = from === to ? to !== undefined : !isAdopted && isPatchRelease(from, to);
-  return isInPlace ? others : [...others, `Kubernetes ${from ?? 'unknown'} -> ${to ?? 'unknown'}`];
+  const [address, next = address] = [gate?.before, gate?.after].map((inputs) => valueAt(inputs, ['node', 'address']));
+  if (isReplaced && address !== next) found.push({ kind: 'address' });
+  if (systemDiskGrowth(vm) > 0 || resources.some(isGrownDataDisk)) found.push({ kind: 'larger disk' });
+  return resources.some(isHalfReplaced) ? [...found, { kind: 'begun' }] : found;
 }
 
-/** Whether two versions have the same minor release. */
-export function isPatchRelease(from: string | undefined, to: string | undefined): boolean {
-  const [old, next] = [semver.parse(from), semver.parse(to)];
-  return old !== null && old.major === next?.major && old.minor === next.minor;
+function isGrownDataDisk({ type, before, after }: Change): boolean {
+  return type === DATA_DISK_SIZE_TYPE && Number(after?.size) > Number(before?.size);
 }
 
 /** An earlier run has deleted the old one. */
@@ -386,40 +303,4 @@ function isHalfReplaced({ type, ops }: Change): boolean {
     ops.some((op) => op === 'create' || op === 'create-replacement') &&
     !ops.includes('delete-replaced')
   );
-}
-
-/** Compares the release of `NodeReady`: the description of an adopted or early VM has no Kubernetes version. */
-function kubernetesChange(resources: Change[]): PlannedNode['kubernetes'] {
-  const vm = vmOf(resources);
-  const gate = resources.find(({ type }) => type === NODE_READY_TYPE);
-  const [from, to] = [kubernetesOf(gate?.before), kubernetesOf(gate?.after)];
-  if (vm === undefined || from === undefined || to === undefined || from === to) return undefined;
-  const needs = actionFor(vm) === 'replace' ? needsReplacement(vm, resources) : [];
-  const others = needs.filter((what) => !what.startsWith('Kubernetes '));
-  return { from, to, alone: others.length === 0 && hasSameImage(vm) };
-}
-
-function hasSameImage(vm: Change | undefined): boolean {
-  return vm !== undefined && imageOf(vm.before) === imageOf(vm.after);
-}
-
-/** Talos release and schematic in the VM's description. */
-function imageOf(inputs: Record<string, unknown> | undefined): string {
-  const { talos, schematic } = readDescription(inputs?.description);
-  return talos === undefined ? String(inputs?.description) : `${talos} ${schematic}`;
-}
-
-function kubernetesOf(inputs: Record<string, unknown> | undefined): string | undefined {
-  const release = inputs?.release as { kubernetes?: unknown } | undefined;
-  return typeof release?.kubernetes === 'string' ? release.kubernetes : undefined;
-}
-
-function reasons(vm: Change | undefined, from: string | undefined, to: string): string[] {
-  const why: string[] = [];
-  if (from !== undefined && from !== to) why.push(`Talos ${from} -> ${to}`);
-  if (vm?.before && vm.after) {
-    why.push(...changedDescription(vm.before, vm.after));
-    for (const key of changedProperties(vm)) why.push(`${key} changed`);
-  }
-  return why.length > 0 ? why : ['continues an interrupted replacement'];
 }

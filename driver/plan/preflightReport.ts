@@ -27,7 +27,7 @@ import { staleFindings } from '../engine/repairs/staleState';
 import { planCluster } from '../../config/plan';
 import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from './privileges';
 import type { RolloutContext } from './rolloutContext';
-import { keepsVm } from './settings';
+import { keepsVm } from '../../config/planner/change';
 import { usedAddresses } from './usedAddresses';
 import { endpointFindings } from './endpoint';
 import { clusterPorts } from '../engine/ports';

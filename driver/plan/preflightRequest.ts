@@ -6,7 +6,7 @@ import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/scratchDisks';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './plan';
-import { keepsVm } from './settings';
+import { keepsVm } from '../../config/planner/change';
 import { VM_TYPE } from '../engine/state';
 import { dataDiskSlots, placeOf } from '../../config/placement';
 

@@ -1,37 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unplugsNic } from '@prox-ops/operations/vmOptions/vmArguments';
 import { readDescription } from '../../config/plan';
+import type { Difference } from '../../config/planner/differences';
+import { propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
 import type { Change } from '../engine/changes';
-
-/** Paths of a VM's properties that differ, by what it takes to change them. */
-export interface VmChange {
-  /** A new VM. */
-  replace: string[];
-  /** Proxmox changes them only while the VM is off, or they would cut the running node off. */
-  restart: string[];
-  /** Proxmox changes them at once, and a mistake can hurt. */
-  live: string[];
-}
-
-/** They follow from the release and the patches, which are compared on their own. */
-const OF_RELEASE = /^(description|clone)\b/;
-/** The machine does not notice them. A larger disk is noticed at the next boot. */
-const HARMLESS = /^(tags|onBoot|poolId|started)\b|^disks\[\d+\]\.(size|speed|backup|replicate)\b/;
-/** The real provider powers a VM off for these, and a node keeps its VM. */
-const WHILE_OFF = [
-  /^(agent|audioDevice|cpu|hostpcis|initialization|keyboardLayout|machine|memory|numas|operatingSystem)\b/,
-  /^(scsiHardware|serialDevices|smbios|tabletDevice|usbs|vga|virtiofs|watchdog)\b|^disks\[\d+\]\.aio$/,
-];
-/** It also does for these, but no restart by prox-ops changes them. */
-const WHILE_OFF_OTHERWISE = /^(acpi|bios|bootOrders|efiDisk|kvmArguments|tpmState)\b|^disks\[\d+\]\.datastoreId$/;
-const RESTART = [
-  ...WHILE_OFF,
-  /^disks\[\d+\]\.(cache|discard|iothread|ssd)$/,
-  /^networkDevices\[\d+\]\.(firewall|model|mtu|queues)$/,
-  /^networkDevices\[0\]\.(bridge|vlanId)$/,
-];
-const LIVE = /^networkDevices\b/;
 
 /** Values that make the VM another machine, or move one of its disks, by the property that has them. */
 const IDENTITY: Record<string, (inputs: unknown) => unknown> = {
@@ -42,35 +15,26 @@ const IDENTITY: Record<string, (inputs: unknown) => unknown> = {
 };
 
 /** What is not known to be possible in place counts as a reason for a new VM, if the engine would create one. */
-export function vmChangeOf(vm: Change | undefined): VmChange {
-  const { before, after, ops = [], paths = [] } = vm ?? {};
+export function propertyDifferences(vm: Change): Difference[] {
+  const { before, after, ops, paths = [] } = vm;
   const isReplaced = ops.some((op) => op.includes('replace'));
   // An adopted VM that the stack file no longer describes differs in all that it had kept.
-  const isForeign = isReplaced && readDescription(before?.description).talos === undefined;
-  const needOf = (path: string): keyof VmChange | undefined => {
+  const isForeign = readDescription(before?.description).talos === undefined;
+  const methodOf = (path: string): VmMethod => {
     const identity = IDENTITY[propertyOf(path)];
-    if (OF_RELEASE.test(path)) return undefined;
-    // An adopted VM gets the default downDelay with its next release. That must not cost it its VM.
-    if (propertyOf(path) === 'startup') return undefined;
-    if (isForeign || (isReplaced && identity && !isDeepStrictEqual(identity(before), identity(after))))
-      return 'replace';
-    if (HARMLESS.test(path)) return isReplaced && systemDiskGrowth(vm) < 0 ? 'replace' : undefined;
-    if (RESTART.some((pattern) => pattern.test(path))) return 'restart';
-    if (LIVE.test(path)) return unplugsNic(before?.networkDevices, after?.networkDevices) ? 'restart' : 'live';
-    return isReplaced ? 'replace' : undefined;
+    // The template follows the release. An adopted VM gets the default downDelay with its next release.
+    if (!paths.includes(path) || /^(clone|startup)\b/.test(path)) return 'none';
+    if (isReplaced && (isForeign || !isDeepStrictEqual(identity?.(before), identity?.(after)))) return 'replace';
+    const method = vmMethodsOf(path).find((one) => isReplaced || one !== 'replace');
+    if (method === 'apply' && unplugsNic(before?.networkDevices, after?.networkDevices)) return 'restart';
+    return isReplaced && (!method || (method === 'none' && systemDiskGrowth(vm) < 0)) ? 'replace' : (method ?? 'none');
   };
-  const withNeed = (need: keyof VmChange): string[] => paths.filter((path) => needOf(path) === need);
-  return { replace: withNeed('replace'), restart: withNeed('restart'), live: withNeed('live') };
-}
-
-/** Whether the provider powers a running VM off and on for this path, unless `rebootAfterUpdate` is false. */
-export function needsPowerOff(path: string): boolean {
-  return [...WHILE_OFF, WHILE_OFF_OTHERWISE].some((pattern) => pattern.test(path));
-}
-
-/** `disks[0].cache` -> `disks` */
-export function propertyOf(path: string): string {
-  return path.replace(/[[.].*/, '');
+  // Of a clone, only the template counts, not whether it is linked.
+  const valueOf = (inputs: unknown, key: string): unknown => valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]);
+  const differs = (key: string): boolean => !isDeepStrictEqual(valueOf(before, key), valueOf(after, key));
+  return [...new Set(['clone', 'nodeName', 'vmId', ...paths])]
+    .map((path) => ({ kind: 'vm' as const, path, method: methodOf(path) }))
+    .filter(({ path, method }) => path !== 'description' && (method !== 'none' || differs(propertyOf(path))));
 }
 
 /** In GiB. 0 if it is not known. */

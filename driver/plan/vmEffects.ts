@@ -1,6 +1,12 @@
 import type { Change } from '../engine/changes';
 import { VM_TYPE } from '../engine/state';
-import { needsPowerOff } from './vmChange';
+import { isAmong, WHILE_OFF } from '../../config/planner/vmProperties';
+
+/** The provider powers a running VM off and on for these, unless `rebootAfterUpdate` is false. */
+const POWERS_OFF = [
+  ...WHILE_OFF,
+  ...'acpi bios bootOrders efiDisk kvmArguments tpmState disks[*].datastoreId'.split(' '),
+];
 
 /** What an in-place update does to a running VM, besides changing its configuration. */
 export interface VmEffect {
@@ -23,7 +29,7 @@ function effectsOf(change: Change): VmEffect[] {
   const vm = change.node ?? change.name;
   const paths = change.paths ?? [];
   if (change.after?.template === true) return [];
-  const slow = paths.filter(needsPowerOff);
+  const slow = paths.filter((path) => isAmong(path, POWERS_OFF));
   const moved = paths.filter((path) => path === 'nodeName');
   const started = paths.filter((path) => path === 'started' && change.after?.started === true);
   const powered = change.after?.rebootAfterUpdate === false ? 'waits for its next start' : 'is powered off and on';

@@ -3,6 +3,10 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../engine/changes';
 import { preview, UpdateError } from '../engine/engine';
 import { CommandError, messageOf } from '../run/exit';
+import { planChanges } from '../../config/planner/planner';
+import { planFrom } from '../plan/plan';
+import { pendingNodes } from '../plan/readPlan';
+import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state';
 import { CHANGE_POLICIES, type ChangePolicyConfig, type Upcoming } from './changePolicies';
 import { FindingCollector, type PolicyMessage } from '../engine/policyFindings';
@@ -19,6 +23,8 @@ export interface PolicyReport {
   findings: PolicyMessage[];
   /** Checks that need values which a preview does not know. The engine repeats them during the update. */
   postponed: PolicyMessage[];
+  /** It has violations, but would have none as a rollout. */
+  passesAsRollout?: true;
 }
 
 /** Previews the stack and runs all policies. Changes nothing. */
@@ -39,17 +45,30 @@ export async function checkStack(stack: Stack, packs: string[], oneByOne: boolea
     // A violation makes the preview fail too.
     if (!(error instanceof UpdateError) || !collector.blocks) throw error;
   }
-  const open = (await readState(stack)).halfReplacedNodes();
-  const upcoming = { changes: changes.all(), open, oneByOne };
+  const state = await readState(stack);
+  const upcoming = { changes: changes.all(), open: state.halfReplacedNodes(), oneByOne };
   const configs = await changeConfigs(packConfigs(packs, stack.workspace.workDir, stack.name));
   const checked = checkChanges(upcoming, configs);
+  const refusals = collector.blocks || !state.isBootstrapped() ? [] : await plannerNotes(stack, changes);
+  const asRollout = !collector.blocks && !isBlocked(checkChanges({ ...upcoming, oneByOne: true }, configs));
   return {
     stack: stack.name,
     resources: changes.all().length,
     changes: plannedChanges(changes.touched()),
-    findings: [...collector.findings(changes), ...checked.findings],
+    findings: [...collector.findings(changes), ...checked.findings, ...refusals],
     postponed: [...collector.postponed(changes), ...checked.postponed],
+    ...(isBlocked(checked) && asRollout && { passesAsRollout: true }),
   };
+}
+
+/** What the planner refuses. These are notes, because the exit code of `check` is only about policies. */
+async function plannerNotes(stack: Stack, changes: ChangeSet): Promise<PolicyMessage[]> {
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const pending = await pendingNodes(stack, { ...planFrom(changes), changes: changes.all() }, { config, state });
+  const { refused, impossible } = planChanges(pending, config, { approveMajor: true });
+  const about = { policy: 'possible-change', description: 'The commands up and roll refuse it.', urn: undefined };
+  const all = [...refused, ...impossible.map((message) => ({ message, node: undefined }))];
+  return all.map(({ message = '', node }) => ({ ...about, level: 'advisory', message, node }));
 }
 
 /** Runs the policies for changes, with the levels of the policy configuration. */
@@ -92,6 +111,6 @@ export async function changeConfigs(files: string[]): Promise<Record<string, Cha
   return merged;
 }
 
-export function isBlocked({ findings }: PolicyReport): boolean {
+export function isBlocked({ findings }: Pick<PolicyReport, 'findings'>): boolean {
   return findings.some(({ level }) => level === 'mandatory');
 }

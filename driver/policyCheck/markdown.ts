@@ -1,5 +1,5 @@
 import type { PolicyReport } from './check';
-import { byNode, findingsByNode, type Lines, place, summary } from './text';
+import { byNode, findingsByNode, type Lines, place, rolloutHint, summary } from './text';
 import { markdownCode, markdownTable, markdownText, shortened } from '../show/markdown';
 import { ACTIONS, type PlannedChange } from './plannedChanges';
 
@@ -8,7 +8,7 @@ const PATHS = 4;
 
 /** Formats the report for a GitHub step summary or a pull request comment. */
 export function markdownReport(report: PolicyReport, lines: Lines): string {
-  const head = `### Policies: ${report.stack}\n\n${summary(report)}.\n`;
+  const head = `### Policies: ${report.stack}\n\n${summary(report)}.${rolloutHint(report)}\n`;
   const parts = [head, findings(report, lines), changes(report)];
   return shortened(parts.filter((part) => part !== '').join('\n'), '`npx prox-ops check`');
 }

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
 import { counted } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { PolicyMessage } from '../engine/policyFindings';
 import { groupedBy } from '../run/format';
 import type { PolicyReport } from './check';
@@ -14,7 +15,11 @@ export function textReport(report: PolicyReport, lines: Lines): string {
     );
     return [`${node}  (${place(lines, node)})`, ...body].join('\n');
   });
-  return [...groups, `${report.stack}: ${summary(report)}.`].join('\n\n');
+  return [...groups, `${report.stack}: ${summary(report)}.${rolloutHint(report)}`].join('\n\n');
+}
+
+export function rolloutHint({ passesAsRollout }: PolicyReport): string {
+  return passesAsRollout ? `\nThe changes pass if a rollout makes them. To check that: ${proxOps('check --roll')}` : '';
 }
 
 export function place(lines: Lines, node: string): string {

@@ -1,6 +1,6 @@
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { PlannedNode } from '../plan/plan';
-import { changesSettings } from '../plan/settings';
+import { changesSettings } from '../../config/planner/change';
 import type { Outcome } from '../run/events';
 import { withDiskCopies } from './diskCopies';
 import { kubernetesUpdate, talosUpgrade } from './methods/inPlace';

@@ -5,7 +5,7 @@ import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from 
 import type { PlannedNode } from '../plan/plan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { duration } from '../run/format';
-import { isDrained } from './ownNode';
+import { isDrained } from '../../config/planner/change';
 
 const MINUTE = 60_000;
 

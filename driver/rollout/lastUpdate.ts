@@ -14,7 +14,7 @@ import type { ReplacementOptions } from './update';
 
 type Run = Pick<ReplacementOptions, 'stack' | 'planDigest' | 'policyPacks'>;
 
-/** Call it after a successful update of the whole stack. */
+/** Call it after a successful update of the whole stack, or after a rollout that has left no change. */
 export async function noteFullUpdate(run: Run): Promise<void> {
   try {
     await writeFile(noteFile(run), await digestOf(run), { mode: 0o600 });

@@ -6,9 +6,9 @@ import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { readState } from '../engine/state';
-import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { PlannedNode } from '../plan/plan';
 import type { RolloutContext } from '../plan/rolloutContext';
-import { changesSettings } from '../plan/settings';
+import { changesSettings } from '../../config/planner/change';
 import { CommandError, ExitCode, messageOf } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
 import { replacements } from './changeBatch';
@@ -50,10 +50,14 @@ export async function abortRollout(options: ReplacementOptions, node?: string): 
  * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
  * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
  */
-export async function resume(run: ReplacementOptions, plan: RollPlan, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+export async function resume(
+  run: ReplacementOptions,
+  pending: PlannedNode[],
+  nodes: PlannedNode[],
+): Promise<PlannedNode[]> {
   const lease = await tryReadLease(run.stack);
   const batch = lease?.batch ? namesInProgress(lease) : [];
-  const finished = batch.length > 0 ? await resumeBatch(run, lease, plan) : [];
+  const finished = batch.length > 0 ? await resumeBatch(run, lease, pending) : [];
   const state = await readState(run.stack);
   const first: PlannedNode[] = [];
   for (const name of namesInProgress(lease, state.halfReplacedNodes()))
@@ -132,14 +136,14 @@ function noOther(): string {
 async function resumeBatch(
   options: ReplacementOptions,
   lease: RolloutLease | undefined,
-  plan: RollPlan,
+  pending: PlannedNode[],
 ): Promise<string[]> {
   const names = namesInProgress(lease);
   if (isInUse(options, lease))
     throw new CommandError(`${lease?.holder} is replacing these nodes now: ${names.join(', ')}`, exitCodeOf('locked'));
   options.log.reconciled(`an interrupted run left ${names.join(', ')} out of service: returning them to service`);
   const methods = names.flatMap((name) => {
-    const node = plan.nodes.find((one) => one.name === name);
+    const node = pending.find((one) => one.name === name);
     const run = inBatchOf(lease, name, options);
     return node ? replacements(run, [node]) : new Leftover(run, name);
   });

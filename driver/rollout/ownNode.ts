@@ -1,5 +1,4 @@
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import type { PlannedNode } from '../plan/plan';
 import { OWN_NODE } from '../run/choices';
 import { Blocked } from '../run/exit';
 
@@ -16,23 +15,4 @@ export function refuseOwnNode(node: string, command: string): void {
     `Nothing was changed, because this command runs on ${node} itself (${OWN_NODE}). ` +
       `Run it on another node: ${proxOps(`${command} ${node}`)}`,
   );
-}
-
-/**
- * Moves the driver's own node to the end of its role, so that all others are finished when the driver has to leave it.
- */
-export function ownNodeLast(nodes: PlannedNode[], own: string | undefined): PlannedNode[] {
-  const ours = nodes.filter((node) => node.name === own && isDrained(node));
-  const [first] = ours;
-  // The changes of one node keep their order.
-  if (!first || nodes.some(({ name, action }) => name === own && action === 'kubernetes')) return nodes;
-  const others = nodes.filter((node) => !ours.includes(node));
-  const after = others.findLastIndex(({ role }) => role === first.role) + 1;
-  const at = after > 0 ? after : nodes.indexOf(first);
-  return [...others.slice(0, at), ...ours, ...others.slice(at)];
-}
-
-/** Whether the change evicts the node's pods, and the driver with them. A Kubernetes update and `apply` do not. */
-export function isDrained({ action }: PlannedNode): boolean {
-  return action !== 'kubernetes' && action !== 'apply';
 }

@@ -2,14 +2,16 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { noNewVm } from '../../config/images';
+import { noDiskFor, noNewVm } from '../../config/images';
 import { withSlots } from '../../config/overrides';
 import { planCluster } from '../../config/plan';
 import type { Slot } from '../../config/schema';
 import { readState } from '../engine/state';
 import { wantedSchematics } from '../plan/staleness';
 import { planRoll, type PlannedNode } from '../plan/plan';
-import { withSettings } from '../plan/settings';
+import { readPlan } from '../plan/readPlan';
+import { needNewVm } from '../../config/planner/planner';
+import { reasonsOf } from '../../config/planner/reasons';
 import { enforceChangePolicies } from '../policyCheck/enforce';
 import { Blocked, ExitCode } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
@@ -22,7 +24,6 @@ import { forRollback, otherSlot, rollBack } from './rollback';
 import { runningNode } from './runningNode';
 import type { ReplacementOptions } from './update';
 import { noWayBack, talosRollback } from './wayBack';
-import { markWithoutDisk } from './withoutDisk';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from './methods/recordInState';
 
@@ -72,17 +73,17 @@ async function methodFor(
 ): Promise<{ method: Method; from: string }> {
   const { stack, policyPacks } = options;
   const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
-  const known = { config: await stackConfig(stack), state: await readState(stack) };
-  refuse((await withSettings(stack, plan, known, ({ metal }) => metal === true)).refused ?? []);
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
   if (node?.metal) return inPlace(options, node, slot);
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
-    const config = await stackConfig(stack);
-    const { noDisk, needsReplacement } = markWithoutDisk(node, withSlots(config, { [name]: slot }));
-    if (noDisk && needsReplacement.length > 0)
-      throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${needsReplacement.join(', ')}.`);
+    const previous = withSlots(config, { [name]: slot });
+    const [noDisk, needs] = [noDiskFor(previous, name), needNewVm(node, previous)];
+    if (noDisk && needs.length > 0)
+      throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
     if (noDisk) return inPlace(options, node, slot);
     await refuseUncreatable(stack, config, node);
     return { method: new Replacement(options, back), from: node.from ?? '' };
@@ -97,13 +98,12 @@ async function methodFor(
     return { method: talosRollback(options, running, runs), from: runs.talos };
   if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
-  if ((await stackConfig(stack)).nodes[name]?.metal)
+  if (config.nodes[name]?.metal)
     throw new Blocked(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  const { vm } = await readProgress(stack, name);
-  return methodFor(options, name, slot, to, vm ? [vm.urn] : []);
+  return methodFor(options, name, slot, to, [name]);
 }
 
 /**

@@ -24,10 +24,9 @@ import { refuseFailedReleases } from './failedReleases';
 import { FluxSuspension } from './fluxSuspension';
 import { leaseIn } from './lease';
 import { copyableNodes, linkableNodes } from './linkedClones';
-import { completePlan, inOrder } from './nodeOrder';
+import { readPlan, type FullPlan } from '../plan/readPlan';
 import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from './nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from './outcome';
-import { readProgress } from './progress';
 import { rollOut } from './rollOut';
 import { plannedComponents } from './talosManifests';
 import { contextOf, type RollOptions } from './update';
@@ -46,20 +45,19 @@ interface Planning {
   halfMade: HalfMade[];
   digest: string;
   previewed: RollPlan;
-  /** Set by `chooseMethods`: all changes, and those of this run in their order. */
-  plan: RollPlan;
-  nodes: PlannedNode[];
+  /** Set by `chooseMethods`. */
+  plan: FullPlan;
   /** Set by `preflight`. */
   estimates: Pick<PreflightReport, 'expected' | 'replicas'>;
   urgent: Change[];
 }
 
-/** What a run does next. With a request it plans again. A result ends it, unless that is `done` and more follows. */
-type Agenda = (Request | Result)[];
+/** A stage that ends this plan returns the result of the run. It may get that from another plan. */
+type Ending = Promise<Result | undefined>;
 
 const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'Nothing was changed, because you did not confirm it.');
 
-/** The first stage that returns an agenda is the last one for this plan. If none does, `rollOut` follows. */
+/** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
 const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endIfDone, preflight, endIfLate, confirm];
 
 /**
@@ -68,45 +66,41 @@ const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endI
  */
 export async function roll(options: RollOptions): Promise<ExitCode> {
   const started = Date.now();
-  const agenda: Agenda = [{ ...options, began: clusterPorts(options.stack).clock.now() }];
-  for (;;) {
-    const next = agenda.shift() as Request | Result;
-    if ('began' in next) agenda.unshift(...(await runStages(await readPlanning(next))));
-    else if (next.outcome !== 'done' || agenda.length === 0) {
-      const { outcome, exitCode, message } = next;
-      options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
-      return exitCode;
-    }
-  }
+  const { outcome, exitCode, message } = await planAndRun({
+    ...options,
+    began: clusterPorts(options.stack).clock.now(),
+  });
+  options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+  return exitCode;
 }
 
 /** Cleans up after a killed run, then reads the plan, the state and the cluster. */
 async function readPlanning(options: Request): Promise<Planning> {
   const { stack, replace = [] } = options;
-  await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
-  await refuseWithoutVm(stack, replace);
+  await refuseWrongNodes(stack, options);
   const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
     throw error;
   });
   if (halfMade.length === 0) await refuseStaleState(stack);
   const digest = planPorts(stack).planDigest(stack);
-  const forced = await Promise.all(replace.map(async (name) => (await readProgress(stack, name)).vm?.urn ?? []));
   const [previewed, context] = await Promise.all([
-    planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, forced.flat()),
+    planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, replace),
     readRolloutContext(stack),
   ]);
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
-  const later = { plan: previewed, nodes: [], estimates: { expected: {}, replicas: {} }, urgent: [] };
+  const later = { plan: { ...previewed, pending: [] }, estimates: { expected: {}, replicas: {} }, urgent: [] };
   return { options, context, inProgress, halfMade, digest, previewed, ...later };
 }
 
-async function runStages(planning: Planning): Promise<Agenda> {
+async function planAndRun(request: Request): Promise<Result> {
+  const planning = await readPlanning(request);
   for (const stage of STAGES) {
-    const agenda = await stage(planning);
-    if (agenda) return agenda;
+    const result = await stage(planning);
+    if (result) return result;
   }
-  const { options, context, digest, plan, nodes, estimates, urgent } = planning;
+  const { options, context, digest, plan, estimates, urgent } = planning;
+  const { nodes } = plan;
   const { config, snapshot } = context;
   logStart(options, nodes, estimates.expected);
   await configureFirst(options, urgent);
@@ -114,77 +108,76 @@ async function runStages(planning: Planning): Promise<Agenda> {
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
   const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
   const run = { ...options, ...flux, ...clones, planDigest: digest };
-  return [await rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) })];
+  return rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) });
 }
 
 /** The plan was made with the half changed node, so a new one follows. */
-async function takeBackFirst({ options, context }: Planning): Promise<Agenda | undefined> {
+async function takeBackFirst({ options, context }: Planning): Ending {
   const { config } = context;
   const takenBack = interruptedSettings(options, leaseIn(context));
   if (takenBack.length === 0) return undefined;
-  if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack }))) return [NOT_CONFIRMED];
+  if (!(await options.confirm({ nodes: [], prepare: [], inPlace: [], takenBack }))) return NOT_CONFIRMED;
   const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
   try {
     // The way back may drain the node again.
     await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
     await takeBackInterrupted(options, takenBack);
-    return [options];
   } catch (error) {
-    return [stoppedBy(error)];
+    return stoppedBy(error);
   } finally {
     await cleanUpAfterCrash(options, config);
   }
+  return planAndRun(options);
 }
 
 /** A new plan has the VMs that an interrupted `roll --replace` has asked for. */
-function keepRequests({ options, context }: Planning): Agenda | undefined {
+function keepRequests({ options, context }: Planning): Ending | undefined {
   const { replace = [] } = options;
   const requested = stillRequested(options, context).filter((name) => !replace.includes(name));
-  return requested.length > 0 ? [{ ...options, replace: [...replace, ...requested] }] : undefined;
+  return requested.length > 0 ? planAndRun({ ...options, replace: [...replace, ...requested] }) : undefined;
 }
 
 async function chooseMethods(planning: Planning): Promise<undefined> {
   const { options, context, previewed } = planning;
-  const { stack, nodes: wanted, role, maxNodes } = options;
-  planning.plan = await completePlan(stack, previewed, context, options);
-  const chosen = planning.plan.nodes.filter(
-    (node) => (wanted?.includes(node.name) ?? true) && (role === undefined || node.role === role),
-  );
-  planning.nodes = inOrder(chosen.slice(0, maxNodes), context.config, options);
+  planning.plan = await readPlan(options.stack, previewed, context, options);
 }
 
 /** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
-async function removeHalfMade({ options, plan, nodes, halfMade }: Planning): Promise<Agenda | undefined> {
+async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
   if (halfMade.length === 0) return undefined;
   const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
-  if (!(await options.confirm({ ...plan, nodes, removed }))) return [NOT_CONFIRMED];
+  if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
   await reconcile(options);
-  return [{ ...options, confirm: () => Promise.resolve(true) }];
+  return planAndRun({ ...options, confirm: () => Promise.resolve(true) });
 }
 
-async function endIfDone({ options, context, plan, nodes }: Planning): Promise<Agenda | undefined> {
+async function endIfDone({ options, context, plan }: Planning): Ending {
+  const { nodes, pending, refused = [] } = plan;
   // No preview shows a node that only has to return to service.
   const lease = leaseIn(context);
   const interrupted = namesInProgress(lease).some(
-    (name) => lease?.batch ?? !plan.nodes.some((node) => node.name === name),
+    (name) => lease?.batch ?? !pending.some((node) => node.name === name),
   );
   // Changes in place wait until no node is left to replace.
-  const others = plan.nodes.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
-  plan.components = await plannedComponents(options.stack, plan, context);
-  if (interrupted || nodes.length + others.length + plan.components.length > 0) return undefined;
+  const others = pending.length > 0 ? plan.prepare : [...plan.prepare, ...plan.inPlace];
+  plan.components = await plannedComponents(options.stack, { ...plan, nodes: pending }, context);
+  if (interrupted || nodes.length + refused.length + others.length + plan.components.length > 0) return undefined;
   const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
   await cleanUpAfterCrash(options, context.config, result);
-  return [result];
+  return result;
 }
 
-async function preflight(planning: Planning): Promise<Agenda | undefined> {
-  const { options, context, inProgress, previewed, plan, nodes } = planning;
+async function preflight(planning: Planning): Ending {
+  const { options, context, inProgress, previewed, plan } = planning;
   const { unattended = false, failedReleases = [] } = options;
-  const { blocked: found, ...estimates } = await findBlockers(options, { ...plan, nodes }, context);
-  const waiting = nodes.filter(({ name }) => !inProgress.includes(name));
+  const { blocked: found, ...estimates } = await findBlockers(options, plan, context);
+  const waiting = plan.nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
   planning.estimates = estimates;
-  planning.urgent = plan.refused?.length ? [] : urgentConfigurations(previewed, context, options);
+  const inPlace = previewed.inPlace.filter(
+    ({ node }) => !plan.nodes.some(({ name, forced }) => name === node && forced),
+  );
+  planning.urgent = plan.refused?.length ? [] : urgentConfigurations({ inPlace }, context, options);
   if (blocked === undefined) return undefined;
   return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
 }
@@ -193,37 +186,39 @@ async function preflight(planning: Planning): Promise<Agenda | undefined> {
  * A node that is out of service must not wait for a blocker of another node: it may be the reason for that blocker. So
  * the run finishes it, and then stops.
  */
-async function finishOnly({ options, context, nodes }: Planning, blocked: string): Promise<Agenda> {
+async function finishOnly({ options, context, plan }: Planning, blocked: string): Ending {
   const lease = leaseIn(context);
   // An update may have run since the plan.
   const inProgress = namesInProgress(lease, (await readState(options.stack)).halfReplacedNodes());
-  const planned = [...new Set(nodes.map(({ name }) => name))];
+  const planned = [...new Set(plan.nodes.map(({ name }) => name))];
   const unfinished = planned.filter((name) => inProgress.includes(name));
   if (unfinished.length === 0 || unfinished.length === planned.length) {
     // This run would not change them, so it cannot finish them.
     const others = inProgress.filter((name) => !planned.includes(name)).join(', ');
     if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
-    if (others === '' || lease?.host !== undefined) return [stopped(ExitCode.blocked, blocked)];
+    if (others === '' || lease?.host !== undefined) return stopped(ExitCode.blocked, blocked);
     const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${proxOps('roll')}`;
-    return [stopped(ExitCode.blocked, `${blocked}\n${advice}`)];
+    return stopped(ExitCode.blocked, `${blocked}\n${advice}`);
   }
   const names = unfinished.join(', ');
   options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
   const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${proxOps('roll')}`;
-  const end = stopped(ExitCode.blocked, message);
+  const finished = await planAndRun({ ...options, nodes: unfinished });
+  if (finished.outcome !== 'done') return finished;
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
-  return [{ ...options, nodes: unfinished }, options.unattended === true ? options : end];
+  return options.unattended === true ? planAndRun(options) : stopped(ExitCode.blocked, message);
 }
 
-async function endIfLate(planning: Planning): Promise<Agenda | undefined> {
-  const { options, context, inProgress, nodes } = planning;
+async function endIfLate(planning: Planning): Ending {
+  const { options, context, inProgress } = planning;
+  const { nodes } = planning.plan;
   const deadline = deadlineOf(planning);
   const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
   if (hasTime || inProgress.length > 0) return undefined;
   const result = outOfTime(deadline.outOfTime(nodes, false));
   await cleanUpAfterCrash(options, context.config, result.outcome === 'paused' ? result : undefined);
-  return [result];
+  return result;
 }
 
 function deadlineOf({ options: { stack, timeLimit, began, unattended }, context, estimates }: Planning): Deadline {
@@ -231,14 +226,15 @@ function deadlineOf({ options: { stack, timeLimit, began, unattended }, context,
   return new Deadline({ windows, timeLimit, began }, estimates, clusterPorts(stack).clock);
 }
 
-async function confirm({ options, plan, nodes }: Planning): Promise<Agenda | undefined> {
-  await enforceChangePolicies(options, plan, nodes);
-  return (await options.confirm({ ...plan, nodes })) ? undefined : [NOT_CONFIRMED];
+async function confirm({ options, plan }: Planning): Ending {
+  await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
+  return (await options.confirm(plan)) ? undefined : NOT_CONFIRMED;
 }
 
-async function refuseWithoutVm(stack: Stack, replace: string[]): Promise<void> {
+export async function refuseWrongNodes(stack: Stack, options: Pick<RollOptions, 'nodes' | 'replace'>): Promise<void> {
+  await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
   const { nodes } = await stackConfig(stack);
-  const name = replace.find((one) => nodes[one]?.metal);
+  const name = options.replace?.find((one) => nodes[one]?.metal);
   if (name === undefined) return;
   throw new Blocked(
     `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
@@ -267,7 +263,7 @@ function logStart(
 ): void {
   const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
     const ms = expected[name]?.ms;
-    const versions = kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } };
+    const versions = kubernetes && { kubernetes };
     return { name, role, from, to, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
   });
   // A node may have several changes. The last one has its final release.

@@ -7,8 +7,8 @@ import { connectKubernetes } from '../engine/access';
 import { UpdateError } from '../engine/engine';
 import { readState } from '../engine/state';
 import { planNextBatch } from '../plan/batches';
-import type { PlannedNode, RollPlan } from '../plan/plan';
-import { changesSettings } from '../plan/settings';
+import type { PlannedNode } from '../plan/plan';
+import { changesSettings, isDrained } from '../../config/planner/change';
 import { CommandError, ExitCode } from '../run/exit';
 import { settingsOf } from '../stack/settings';
 import { changeBatch } from './changeBatch';
@@ -18,14 +18,13 @@ import { isLeaseHeldByAnotherRun, tryReadLease } from './lease';
 import { namesInProgress, resume } from './nodesInProgress';
 import { afterRollback } from './rollback';
 import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from './outcome';
-import { isDrained } from './ownNode';
-import { checkUnknownNodes } from './policyChecks';
+import type { FullPlan } from '../plan/readPlan';
 import { RolloutStatus } from './rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from './talosManifests';
 import { applyUpdate, type RollOptions } from './update';
 
 interface Confirmed {
-  plan: RollPlan;
+  plan: FullPlan;
   /** The changes of this run, in their order. */
   nodes: PlannedNode[];
   deadline: Deadline;
@@ -57,8 +56,7 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
 }
 
 /** Creates the new release's templates and images on every host, before the first node is drained. */
-async function prepare(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, nodes } = rollout;
+async function prepare({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
   const { log, signal } = options;
   const targets = plan.prepare.map(({ urn }) => urn);
   try {
@@ -68,7 +66,6 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
       await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: 'prox-ops roll: prepare', signal });
       log.emit({ type: 'prepare.finished', ms: Date.now() - started });
     }
-    rollout.nodes = await checkUnknownNodes(options, nodes);
     await pullKubernetesImages(options, nodes);
     return undefined;
   } catch (error) {
@@ -83,7 +80,7 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
 
 async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   try {
-    rollout.nodes = await resume(rollout.options, rollout.plan, rollout.nodes);
+    rollout.nodes = await resume(rollout.options, rollout.plan.pending, rollout.nodes);
     return undefined;
   } catch (error) {
     return stoppedBy(error);
@@ -129,13 +126,14 @@ async function changeBatches({ options, plan, nodes, status, deadline }: Rollout
  */
 async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout): Promise<Result | undefined> {
   const { stack, signal } = options;
-  if (new Set(nodes.map(({ name }) => name)).size < plan.nodes.length) return undefined;
+  if (new Set(nodes.map(({ name }) => name)).size < plan.pending.length) return undefined;
   const pause = await options.whyPaused?.();
   if ((pause !== undefined || deadline.isOver()) && (plan.inPlace.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
   const message = 'prox-ops roll: apply remaining changes';
   if (plan.inPlace.length > 0 || settingsOf(stack) !== undefined)
     await applyUpdate(options, { run: { overrides: undefined }, message, signal });
+  await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
 }

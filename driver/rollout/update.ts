@@ -2,10 +2,10 @@ import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { update, type UpdateOptions } from '../engine/engine';
 import { OWN_PACK } from '../engine/policyPacks';
-import type { PlannedNode, RollPlan } from '../plan/plan';
+import type { RollPlan } from '../plan/plan';
 import type { RunLog } from '../run/runLog';
 import type { FailedRelease } from './failedReleases';
-import type { StrategyOptions } from './strategy';
+import type { PlanOptions } from '../../config/planner/planner';
 
 export interface ReplacementOptions {
   stack: Stack;
@@ -28,23 +28,17 @@ export interface ReplacementOptions {
   copied?: readonly string[];
   /** Seconds that a changed node is watched once it is healthy. */
   watch?: number;
+  /** An update of the whole stack follows at once, and records the node's new machine configuration. */
+  isRecordedNext?: boolean;
 }
 
-export interface RollOptions extends ReplacementOptions, StrategyOptions {
+export interface RollOptions extends ReplacementOptions, PlanOptions {
   /** The command that the user ran. Default: roll. */
   command?: string;
-  /** Only these nodes. */
-  nodes?: string[];
   /** Replace these nodes even if they are up to date. */
   replace?: string[];
-  /** Only nodes of this role. */
-  role?: PlannedNode['role'];
-  /** The node that the driver itself runs on. This run does not replace it. */
-  ownNode?: string;
   /** Flux Kustomizations to suspend, instead of those in the stack file. */
   suspendFlux?: string[];
-  /** Replace at most this many nodes in this run. */
-  maxNodes?: number;
   /** Replace up to this many workers at the same time. Default: 1. */
   parallel?: number;
   /** Start nodes only in the maintenance windows of the stack file, and give none a release of `failedReleases`. */
@@ -54,6 +48,8 @@ export interface RollOptions extends ReplacementOptions, StrategyOptions {
   timeLimit?: number;
   /** Asked before each batch. With a reason, the run begins no further node. */
   whyPaused?: () => Promise<string | undefined>;
+  /** Called when the state has everything that the stack file describes. */
+  afterLastUpdate?: (options: ReplacementOptions) => Promise<void>;
   /** Asks the user to confirm the plan. Nothing is changed when it returns false. */
   confirm: (plan: RollPlan) => Promise<boolean>;
 }

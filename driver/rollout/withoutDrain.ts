@@ -1,6 +1,5 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { openStep } from '@prox-ops/operations/step/step';
-import { takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -12,27 +11,20 @@ import { groupedBy } from '../run/format';
 import { refuse, refuseLostSettings } from './blockers';
 import { changeBatch } from './changeBatch';
 import { tryReadLease } from './lease';
-import { completePlan, withWatchTimes } from './nodeOrder';
+import { readPlan } from '../plan/readPlan';
+import { VERBS } from '../show/plan';
+import { changesSettings, settingsAction } from '../../config/planner/change';
 import { interruptedSettings, takeBackInterrupted } from './nodesInProgress';
 import { afterSettings, exitCodeOf } from './outcome';
 import { stepOptions } from './procedureRun';
 import { nodeInputs } from './runningNode';
-import { withStrategy } from './strategy';
+import { firstOfEachKind } from '../../config/planner/order';
 import { applyUpdate, contextOf, type ReplacementOptions } from './update';
 
 // What `prox-ops up` does to running nodes before its update.
 
-/** What only a rollout may do, in words. */
-const OF_ROLLOUT: Partial<Record<PlannedNode['action'], string>> = {
-  remove: 'remove',
-  replace: 'replace',
-  finish: 'replace',
-  upgrade: 'upgrade',
-  kubernetes: 'change Kubernetes of',
-  restart: 'restart',
-  reboot: 'reboot',
-  drain: 'drain',
-};
+/** `up` has met a change that only a rollout may make. */
+export class NeedsRollout extends Blocked {}
 
 /** @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
 export async function planUp(
@@ -51,25 +43,28 @@ export async function planUp(
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
-  const plan = await completePlan(stack, current, { config, state: await readState(stack) }, {});
+  const plan = await readPlan(stack, current, { config, state: await readState(stack) }, { approveMajor: true });
   refuse(plan.refused ?? []);
-  const nodes = withStrategy(plan.nodes, config, { approveMajor: true }).map(withoutReboot);
+  const nodes = plan.nodes.flatMap(withoutReboot);
   refuseRollout(nodes);
   await refuseLostSettings(stack, { ...plan, nodes });
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 
 /** A disk can grow now, and the node can boot later. */
-function withoutReboot(node: PlannedNode): PlannedNode {
-  const isForDisk = node.action === 'reboot' && node.settings?.configuration.every(takesEffect('at once')) === true;
-  return isForDisk ? { ...node, action: 'apply' } : node;
+function withoutReboot(node: PlannedNode): PlannedNode[] {
+  const differences = node.differences.filter(({ kind }) => kind !== 'larger disk');
+  if (!changesSettings(node) || differences.length === node.differences.length) return [node];
+  // The update that follows grows the disks.
+  return differences.length === 0 ? [] : [{ ...node, differences, action: settingsAction(differences) }];
 }
 
 function refuseRollout(nodes: PlannedNode[]): void {
-  const groups = [...groupedBy(nodes, ({ action }) => OF_ROLLOUT[action] ?? '')].filter(([verb]) => verb !== '');
+  const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
+  const groups = [...groupedBy(ofRollout, ({ action }) => VERBS[action === 'finish' ? 'replace' : action])];
   const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
   if (what.length > 0)
-    throw new Blocked(`This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`);
+    throw new NeedsRollout(`This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`);
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
@@ -82,15 +77,13 @@ const ORDER = ['broken', 'working', 'silent'] as const;
 export async function applyWithoutDrain(
   options: ReplacementOptions,
   config: StackConfig,
-  { plan, changes }: Awaited<ReturnType<typeof planUp>>,
+  { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
 ): Promise<void> {
   const { log, runId, holder, stack } = options;
-  // The update that follows grows the disks.
-  const nodes = changes.filter(({ settings }) => !settings || settings.configuration.length + settings.vm.length > 0);
   if (nodes.length === 0) return;
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
   const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
-  const watched = withWatchTimes(ordered, config);
+  const watched = firstOfEachKind(ordered, config);
   const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));
   log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
   const targets = plan.prepare.filter(isOnlyDeleted).map(({ urn }) => urn);
@@ -99,7 +92,10 @@ export async function applyWithoutDrain(
   for (const [index, node] of watched.entries()) {
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
-    const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
+    // The update of the whole stack records the last node, unless it would replace its VM.
+    const isReplaced = plan.changes?.some((one) => one.node === node.name && one.ops.includes('replace'));
+    const run = { ...options, isRecordedNext: node === watched.at(-1) && !isReplaced };
+    const exitCode = exitCodeOf(await changeBatch(run, [node], [index, nodes.length]), options.signal);
     if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
   }
 }

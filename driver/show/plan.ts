@@ -4,12 +4,13 @@ import { counted, named } from '@prox-ops/operations/runtime/words';
 import { wrapped } from '../../tools/print';
 import type { PlannedNode, RollPlan } from '../plan/plan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
-import { changesSettings, keepsVm } from '../plan/settings';
+import { changesSettings, keepsVm } from '../../config/planner/change';
 import { vmEffects } from '../plan/vmEffects';
 import { bytesText, duration, fromTo, groupedBy } from '../run/format';
 import { differenceLines, differencesMarkdown } from './differences';
 import { markdownTable, markdownText, shortened } from './markdown';
-import { reasonsText, resourcesText } from './resourceWords';
+import { reasonsText, whyOf } from './reasons';
+import { resourcesText } from './resourceWords';
 import { textTable } from './table';
 import { blockerLines, byCause, warningLines } from './findings';
 
@@ -18,20 +19,24 @@ const JSON_VERSION = 1;
 
 export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
   const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
-  const nodes = plan.nodes.map(({ name, role, vmId, from, to, action, why, watch }, index) => ({
-    order: index + 1,
-    name,
-    role,
-    vmId,
-    from,
-    to,
-    action,
-    why,
-    watch,
-    expected: report.expected[name],
-    replicas: report.replicas[name],
-    storage: report.storage[name],
-  }));
+  const nodes = plan.nodes.map((node, index) => {
+    const { name, role, vmId, from, to, action, watch } = node;
+    const [expected, replicas, storage] = [report.expected[name], report.replicas[name], report.storage[name]];
+    return {
+      order: index + 1,
+      name,
+      role,
+      vmId,
+      from,
+      to,
+      action,
+      why: whyOf(node),
+      watch,
+      expected,
+      replicas,
+      storage,
+    };
+  });
   return {
     version: JSON_VERSION,
     stack,
@@ -63,6 +68,7 @@ export function planText(
   parallel = report?.parallelPlan?.parallel ?? 1,
 ): string {
   const { nodes, prepare, inPlace, removed = [], components = [], takenBack = [] } = plan;
+  if (report && plan.refused?.length && nodes.length === 0) return verdict(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, inPlace, removed, components, takenBack].every(({ length }) => length === 0);
   const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
   return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
@@ -118,7 +124,7 @@ function nodesTable(nodes: PlannedNode[]): string {
 
 /** One line for the nodes that have the same reasons. */
 function reasonLines(nodes: PlannedNode[]): string[] {
-  const groups = [...groupedBy(nodes, ({ why }) => reasonsText(why))].filter(([why]) => why !== '');
+  const groups = [...groupedBy(nodes, reasonsText)].filter(([why]) => why !== '');
   return groups.map(([why, same]) => wrapped(`${same.map(({ name }) => name).join(', ')}: ${why}.`, undefined, 2));
 }
 
@@ -153,14 +159,14 @@ function watchLines(nodes: PlannedNode[]): string[] {
   ];
 }
 
-const VERBS: Record<PlannedNode['action'], string> = {
+export const VERBS: Record<PlannedNode['action'], string> = {
   replace: 'replace',
   add: 'add',
   remove: 'remove',
   finish: 'finish',
   'roll back': 'roll back',
   upgrade: 'upgrade',
-  kubernetes: 'change Kubernetes of',
+  kubernetes: 'update Kubernetes on',
   apply: 'apply new settings to',
   drain: 'drain and reconfigure',
   reboot: 'reboot',
@@ -241,7 +247,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
 
 function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPlan, report: PreflightReport): string {
   const { blockers, expected } = report;
-  if (planned.length + prepare.length + inPlace.length + components.length === 0)
+  if (planned.length + prepare.length + inPlace.length + components.length + blockers.length === 0)
     return '✅ Nothing to do: all nodes match the stack file.';
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
@@ -255,10 +261,11 @@ function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPla
 }
 
 function nodes(planned: PlannedNode[], { expected }: PreflightReport): string {
-  const rows = planned.map(({ name, role, vmId, from, to, action, why }, index) => {
+  const rows = planned.map((node, index) => {
+    const { name, role, vmId, from, to, action } = node;
     const { ms } = expected[name] ?? {};
     const expectedText = ms === undefined ? 'unknown' : duration(ms);
-    return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(why), expectedText];
+    return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(node), expectedText];
   });
   return markdownTable(['', 'Node', 'Role', 'VM', 'Talos', 'Action', 'Why', 'Expected'], rows);
 }

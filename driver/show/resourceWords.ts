@@ -58,24 +58,3 @@ export function stepText({ op, urn }: { op: string; urn: string }): string | und
   const [done, kind] = [DONE[op], kindOf(urn)];
   return done && kind && `${done} ${kind} ${subject}`;
 }
-
-/** Reasons that name an argument of the Proxmox provider, or a part of the VM's description. */
-const REASONS: Record<string, string> = {
-  'clone changed': 'another template',
-  'nodeName changed': 'another host',
-  'vmId changed': 'another VM id',
-  'cpu changed': 'CPU changed',
-  'hostpcis changed': 'PCI devices changed',
-  'usbs changed': 'USB devices changed',
-  'networkDevices changed': 'NICs changed',
-  'initialization changed': 'address, DNS or cloud-init disk changed',
-  'smbios changed': 'UUID or SMBIOS changed',
-  'another schematic': 'other extensions or kernel arguments',
-  'another boot configuration': 'a patch that needs a reboot',
-};
-
-/** Why a node changes. Each release, schematic and host has its own template, so that is no further reason. */
-export function reasonsText(why: string[]): string {
-  const implied = why.some((reason) => /^(Talos |another (schematic|installer|Kubernetes)|nodeName)/.test(reason));
-  return why.flatMap((reason) => (implied && reason === 'clone changed' ? [] : [REASONS[reason] ?? reason])).join('; ');
-}

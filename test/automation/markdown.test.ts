@@ -18,8 +18,7 @@ const node: PlannedNode = {
   from: 'v1.11.3',
   to: 'v1.12.4',
   action: 'replace',
-  needsReplacement: [],
-  why: ['Talos v1.11.3 -> v1.12.4'],
+  differences: [{ kind: 'talos', from: 'v1.11.3', to: 'v1.12.4' }],
   urns: [],
   known: true,
 };

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cordoned, editStack, generations, powerCut, registered, waitForOutput } from '../support/engine-cluster';
+import {
+  cordoned,
+  editStack,
+  generations,
+  planMove,
+  powerCut,
+  registered,
+  waitForOutput,
+} from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
 import { assertInvariants } from '../support/invariants';
@@ -11,7 +19,7 @@ const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work
 const BASE = 114;
 
 /** Every change of the stack file's nodes uses the lifecycle steps of a replacement. */
-describe('changing the address of a node, and removing nodes', () => {
+describe('moving, adding and removing nodes', () => {
   let engine: EngineLab;
 
   before(async () => {
@@ -40,6 +48,15 @@ describe('changing the address of a node, and removing nodes', () => {
     await roll();
     assert.equal(machine('k8s-work-5')?.address, address);
     assert.ok(ready('k8s-work-5'));
+  });
+
+  it('moves a running worker to another host, after its replicas have left', async () => {
+    const [node, before] = ['k8s-work-3', vm('k8s-work-3')?.host];
+    planMove(engine, node);
+    assert.deepEqual(await planned(), [[node, 'replace']]);
+    await roll();
+    assert.notEqual(vm(node)?.host, before);
+    assert.ok(ready(node));
   });
 
   it('returns a worker to service after Ctrl-C during its removal', async () => {
@@ -91,6 +108,17 @@ describe('changing the address of a node, and removing nodes', () => {
     await roll();
     assert.deepEqual(voters(), ['k8s-ctrl-1']);
     assert.deepEqual(await registered(engine), without('k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-5'));
+  });
+
+  it('adds a worker with up, and touches no other node', async () => {
+    const [node, before] = ['k8s-work-20', generations(engine)];
+    const entry = { role: 'worker', vmId: 8020, host: 'baldar', address: testNetwork(BASE).map('10.20.67.50') };
+    editStack(engine, (document, nodes) => document.setIn([...nodes, node], entry));
+    assert.deepEqual(await planned(), [[node, 'add']]);
+    const up = await engine.proxOps('up');
+    assert.equal(up.code, 0, up.output);
+    assert.ok(ready(node));
+    assert.deepEqual({ ...generations(engine), [node]: 0 }, { ...before, [node]: 0 });
   });
 
   function without(...nodes: string[]): string[] {

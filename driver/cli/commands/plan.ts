@@ -7,23 +7,19 @@ import { addSummary } from '../ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/lease';
 import { interruptedSettings } from '../../rollout/nodesInProgress';
-import { ownNode } from '../../rollout/ownNode';
-import { refuseUnknownNodes } from '../../rollout/roll';
+import { refuseWrongNodes } from '../../rollout/roll';
 import { planRoll, type RollPlan } from '../../plan/plan';
 import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
-import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
-import { completePlan, inOrder } from '../../rollout/nodeOrder';
-import type { StrategyOptions } from '../../rollout/strategy';
+import { readPlan, type FullPlan } from '../../plan/readPlan';
+import { withPlanOptions, type PlanFlags } from './planOptions';
 import { plannedComponents } from '../../rollout/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
-export interface PlanCommandOptions extends CommonOptions, StrategyOptions {
-  nodes?: string[];
-  /** Replace up to this many workers at once; default 1. */
-  parallel?: number;
+export interface PlanCommandOptions extends CommonOptions, PlanFlags {
   /** Files to write. The file extension selects the format. */
   out?: string[];
 }
@@ -35,22 +31,22 @@ const FORMATS: Record<string, (stack: string, plan: RollPlan, report: PreflightR
 };
 
 /** `prox-ops plan`: shows what `roll` would do and what blocks it. Changes nothing. */
-export async function planCommand(options: PlanCommandOptions): Promise<ExitCode> {
-  const files = filesToWrite(options.out, FORMATS);
-  const project = projectFrom(options);
+export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> {
+  const files = filesToWrite(flags.out, FORMATS);
+  const project = projectFrom(flags);
   const stack = await openStack(project);
   await previewRollbacks(project, stack);
-  await refuseUnknownNodes(stack, options.nodes);
-  const [previewed, cluster] = await Promise.all([planRoll(stack), readRolloutContext(stack)]);
-  const all = await completePlan(stack, previewed, cluster, options);
-  const selected = selectNodes(all, options.nodes);
-  const components = await plannedComponents(stack, all, cluster);
-  const takenBack = interruptedSettings({ stack }, leaseIn(cluster));
-  const plan = { ...selected, components, takenBack, nodes: inOrder(selected.nodes, cluster.config, options) };
-  const report = {
-    ...(await preflightReport(stack, plan, cluster)),
-    ...parallelPlanFor(plan, cluster, options.parallel),
-  };
+  const options = withPlanOptions(stack, flags);
+  await refuseWrongNodes(stack, options);
+  const [previewed, cluster] = await Promise.all([planRoll(stack, {}, [], options.replace), readRolloutContext(stack)]);
+  const plan = await readPlan(stack, previewed, cluster, options);
+  refuseCurrent(plan, options.nodes);
+  plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);
+  plan.takenBack = interruptedSettings({ stack }, leaseIn(cluster));
+  const report = await preflightReport(stack, plan, cluster);
+  const { parallel = 1, ownNode } = options;
+  if (parallel > 1)
+    report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
   const as = (ending: string) => FORMATS[ending]?.(stack.name, plan, report) ?? '';
   for (const file of files) await writeFile(file, as(extname(file)));
   addSummary(planMarkdown(stack.name, plan, report));
@@ -58,20 +54,11 @@ export async function planCommand(options: PlanCommandOptions): Promise<ExitCode
   return report.blockers.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
-/** Which workers could be replaced at once, in the current state of the cluster. */
-function parallelPlanFor(plan: RollPlan, cluster: RolloutContext, parallel = 1): Pick<PreflightReport, 'parallelPlan'> {
-  if (parallel < 2) return {};
-  return { parallelPlan: { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode: ownNode() }) } };
-}
-
-function selectNodes(plan: RollPlan, names: string[] | undefined): RollPlan {
-  if (!names) return plan;
-  const current = names.filter((name) => !plan.nodes.some((node) => node.name === name));
-  if (current.length > 0) {
-    const others = [...new Set(plan.nodes.map((node) => node.name))];
-    const changing = others.length > 0 ? `A rollout would change ${named(others, Infinity)}.` : 'No node would change.';
-    const verb = current.length === 1 ? 'matches' : 'match';
-    throw new CommandError(`There is nothing to plan for ${named(current)}, which ${verb} the stack file. ${changing}`);
-  }
-  return { ...plan, nodes: plan.nodes.filter(({ name }) => names.includes(name)) };
+function refuseCurrent({ pending }: FullPlan, names: string[] = []): void {
+  const others = pending.map(({ name }) => name);
+  const current = names.filter((name) => !others.includes(name));
+  if (current.length === 0) return;
+  const changing = others.length > 0 ? `A rollout would change ${named(others, Infinity)}.` : 'No node would change.';
+  const verb = current.length === 1 ? 'matches' : 'match';
+  throw new CommandError(`There is nothing to plan for ${named(current)}, which ${verb} the stack file. ${changing}`);
 }

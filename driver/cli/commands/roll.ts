@@ -1,35 +1,25 @@
 import { say } from '../../../tools/print';
 import { confirmed, requireTerminal } from '../ask';
-import type { NodeConfig } from '../../../config/schema';
 import { RunBackups } from '../../features/backup/automatic';
 import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import type { ExitCode } from '../../run/exit';
 import type { RollPlan } from '../../plan/plan';
 import type { FailedRelease } from '../../rollout/failedReleases';
+import { noteFullUpdate } from '../../rollout/lastUpdate';
 import { refuseOtherCluster } from '../../rollout/otherCluster';
-import { ownNode } from '../../rollout/ownNode';
 import { watchPause } from '../../rollout/pause';
 import { openToChange } from '../../engine/project';
 import { roll } from '../../rollout/roll';
 import { inSession } from '../inSession';
 import { rollQuestion } from '../questions';
 import { skipRun, UnattendedRun } from '../unattended';
-import { overrideSettings, settingsFrom } from '../../stack/settings';
-import type { StrategyOptions } from '../../rollout/strategy';
+import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/plan';
 import { projectFrom, type RunOptions } from './options';
 
-export interface RollCommandOptions extends RunOptions, PolicyOptions, StrategyOptions {
-  nodes?: string[];
-  /** Replace only these nodes, even if they are up to date. */
-  replace?: string[];
-  role?: NodeConfig['role'];
-  maxNodes?: number;
-  parallel?: number;
-  onNode?: string;
+export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags {
   suspendFlux?: string[];
-  set?: string[];
   skipBackup?: boolean;
   /** Ask nothing, keep to the maintenance windows, and try no release again that was rolled back. */
   unattended?: boolean;
@@ -48,9 +38,7 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
   const notNow = await unattended?.whyNotNow(() => openToChange(project));
   if (notNow !== undefined) return skipRun(notNow, options);
   const stack = await openToChange(project);
-  // In a pod, the environment has the name of its node.
-  const own = options.onNode ?? ownNode();
-  if (options.set) overrideSettings(stack, settingsFrom(options.set));
+  const planned = withPlanOptions(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();
   return inSession({ project, stack, command, options: given, unattended }, async (session) => {
     const { log } = session;
@@ -58,14 +46,13 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
     const backups = new RunBackups(project, stack, log, options.skipBackup, isTemporary);
     const rollOut = (failedReleases: FailedRelease[]) =>
       roll({
-        ...options,
-        ...(options.replace && { nodes: options.replace, strategy: 'replace' }),
+        ...planned,
         ...session,
         stack,
         command,
         failedReleases,
         whyPaused,
-        ...(own !== undefined && { ownNode: own }),
+        afterLastUpdate: noteFullUpdate,
         policyPacks: packsFor(options, log),
         confirm: async (plan) => {
           const isConfirmed = await backups.ifConfirmed(session.aside(() => confirm(plan, options)));

@@ -3,6 +3,7 @@ import { typeToken } from '@prox-ops/operations/runtime/table';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { RunBackups } from '../../features/backup/automatic';
 import { proxmoxToken } from '../../engine/access';
 import { refuseOldProxmox } from '../../features/init/checks';
@@ -14,7 +15,7 @@ import { shellWord } from '../../run/shellWord';
 import { isUpToDate, noteFullUpdate } from '../../rollout/lastUpdate';
 import { contextOf, type ReplacementOptions } from '../../rollout/update';
 import { planPorts } from '../../plan/ports';
-import { applyWithoutDrain, planUp } from '../../rollout/withoutDrain';
+import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
@@ -29,12 +30,26 @@ import { readSituation, type Situation, situationText } from '../situation/read'
 import { projectFrom, type RunOptions } from './options';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { stepText } from '../../show/resourceWords';
+import { say } from '../../../tools/print';
+import { ofKind } from '../../../config/planner/differences';
 import { hasProxmox } from '../../../config/metal';
 
 export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
-/** `prox-ops up`: builds the cluster, or applies changes that drain no node. */
+/** `prox-ops up`: builds the cluster, or applies changes that drain no node. At a terminal, it offers `roll` for all others. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
+  try {
+    return await up(options);
+  } catch (error) {
+    const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
+    if (!(error instanceof NeedsRollout && canAsk)) throw error;
+    say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
+    Object.assign(process.env, runEnvironment({ ...runContext(), command: { ...runContext().command, name: 'roll' } }));
+    return (await import('./roll.js')).rollCommand(options);
+  }
+}
+
+async function up(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openToChange(project, true);
   return inSession({ project, stack, command: 'up', options }, async (session) => {
@@ -57,7 +72,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     const { withoutNetwork, installsGitOps, hasSkippedEntry } = seen;
     const hasChanged = seen.hasChanged || changes.length > 0;
     await new RunBackups(project, stack, session.log).after();
-    for (const { name } of changes.filter(({ settings }) => settings?.grows))
+    for (const { name } of plan.nodes.filter(({ differences }) => ofKind(differences, 'larger disk').length > 0))
       session.log.emit({ type: 'notice', subject: name, message: `${NEXT_REBOOT}: ${proxOps(`reboot ${name}`)}` });
     // The GitOps tool is only installed once a node is Ready.
     if (withoutNetwork && !installsGitOps)

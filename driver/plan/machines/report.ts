@@ -3,6 +3,8 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings';
 import { planCluster } from '../../../config/plan';
+import { ofKind } from '../../../config/planner/differences';
+import { propertyOf } from '../../../config/planner/vmProperties';
 import { connectKubernetes, proxmoxToken } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { nestedSecrets } from '../../engine/stackSecrets';
@@ -12,7 +14,7 @@ import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
-import { changesSettings } from '../settings';
+import { changesSettings } from '../../../config/planner/change';
 import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
@@ -102,7 +104,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
 }
 
 function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
-  const changed = entries.flatMap(({ settings }) => settings?.vm ?? []);
+  const changed = entries.flatMap(({ differences }) => ofKind(differences, 'vm')).map(({ path }) => propertyOf(path));
   return {
     image: gets === 'vm' ? 'disk' : gets === 'image' ? 'installer' : undefined,
     devices: gets === 'vm' || changed.includes('machine') || changed.includes('networkDevices'),

@@ -5,7 +5,9 @@ import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { installerImage } from '../../../config/plan';
 import type { Slot } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
-import { isPatchRelease, type PlannedNode } from '../../plan/plan';
+import { stepOf } from '../../../config/planner/differences';
+import { whyOf } from '../../show/reasons';
+import type { PlannedNode } from '../../plan/plan';
 import { wantedSchematics } from '../../plan/staleness';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
@@ -44,7 +46,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
 export async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
   const { name, part, kubernetes } = node;
-  options.log.progress(node.why.join('; '), name);
+  options.log.progress(whyOf(node).join('; '), name);
   // Its entry would apply again in a rollback, and keep the configuration with the new Kubernetes.
   if (node.metal) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   const running = await runningNode(options.stack, name);
@@ -53,7 +55,7 @@ export async function kubernetesUpdate(options: ReplacementOptions, node: Planne
   const recorded = { what, again: proxOps(`roll --nodes ${name}`), run: { upgradedInPlace: [name] } };
   if (part === 'kubelet') method.record = () => recordInState(options, running.planned, node, recorded);
   return withRollback(method, options, node, (run, back) =>
-    (back.withoutApi && part === 'control plane') || isPatchRelease(kubernetes?.from, kubernetes?.to)
+    (back.withoutApi && part === 'control plane') || (kubernetes && stepOf(kubernetes) === 'patch')
       ? kubernetesPart(run, node, running, back)
       : 'Kubernetes does not support a downgrade to an older minor release in place.',
   );

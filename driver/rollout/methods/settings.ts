@@ -10,6 +10,9 @@ import { takeBack } from '@prox-ops/operations/methods/settings/takeBack';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { ofKind } from '../../../config/planner/differences';
+import { propertyOf } from '../../../config/planner/vmProperties';
+import { whyOf } from '../../show/reasons';
 import { valueAt } from '../../../config/reading/values';
 import { vmHardware } from '../../../config/vmHardware';
 import { plain } from '../../engine/deployment';
@@ -26,7 +29,7 @@ import { recordInState } from './recordInState';
 /** The method for an entry of the plan that changes settings. */
 export async function settingsMethod(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
   const { stack, log } = options;
-  const { name, settings } = node;
+  const { name, differences } = node;
   const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
   const record = (): Promise<void> =>
     recordInState(options, planned, node, {
@@ -34,17 +37,16 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
       again: proxOps(`roll --nodes ${name}`),
       run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
     });
-  if (!settings) return recording(name, record);
-  // `up` grows a disk without a reboot.
-  const method = node.action === 'apply' ? 'apply' : settings.method;
-  const { vm } = settings;
-  const grows = settings.grows && method !== 'apply';
+  if (differences.length === 0) return recording(name, record);
+  const method = node.action as NewSettings['method'];
+  const vm = [...new Set(ofKind(differences, 'vm').map(({ path }) => propertyOf(path)))];
+  const grows = ofKind(differences, 'larger disk').length > 0;
   const render = configurationsOf(stack, config, state);
   const hardware = vmHardware(config, planned);
   const previous = vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined;
   const wanted: NewSettings = {
     method,
-    configuration: settings.configuration.length > 0 ? await render(name, joined) : undefined,
+    configuration: ofKind(differences, 'setting').length > 0 ? await render(name, joined) : undefined,
     previousVm: previous,
     nextVm: plannedOptions(hardware),
     staysPending: previous !== undefined && !grows && staysPending(previous, hardware),
@@ -53,9 +55,10 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
     timeout: config.rollout.applyTimeout,
   };
   const steps = stepOptions(options, name);
-  log.progress(node.why.join('; '), name);
+  log.progress(whyOf(node).join('; '), name);
   const why = await needsNoGate(options, inputs, steps, wanted);
-  if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record });
+  const recordIfDue = (): Promise<void> => (options.isRecordedNext && !options.signal.aborted ? nothing() : record());
+  if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record: recordIfDue });
   log.progress(why, name);
   return recording(name, record);
 }

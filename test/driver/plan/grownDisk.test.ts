@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Change } from '../../../driver/engine/changes';
 import { BOOTSTRAP_TYPE, DATA_DISK_SIZE_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
-import { withSettings } from '../../../driver/plan/settings';
+import { readPlan } from '../../../driver/plan/readPlan';
 import { production } from '../../support/stack-files';
 
 describe('a larger disk', () => {
@@ -16,15 +16,16 @@ describe('a larger disk', () => {
   for (const [disk, sizes] of Object.entries(CASES))
     it(`is planned with a reboot, and the plan says why (${disk} disk)`, async () => {
       const changes: Change[] = [{ urn: disk, name: disk, node: 'k8s-work-1', ops: ['update'], ...sizes }];
-      const plan = await withSettings(
+      if (disk === 'data') changes.push({ ...changes[0]!, type: VM_TYPE, ops: ['same'] });
+      const plan = await readPlan(
         {} as Stack,
         { nodes: [], prepare: [], inPlace: changes, changes },
         { config: production(), state },
-        () => true,
+        {},
       );
       assert.deepEqual(
-        plan.nodes.map(({ action, settings }) => [action, settings?.why]),
-        [['reboot', ['a larger disk, whose space Talos uses only after a boot']]],
+        plan.nodes.map(({ action, differences }) => [action, differences]),
+        [['reboot', [{ kind: 'larger disk' }]]],
       );
     });
 });

@@ -2,6 +2,10 @@ import assert from 'node:assert/strict';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/changes';
 import { planFrom } from '../../../driver/plan/plan';
+import { needNewVm } from '../../../config/planner/planner';
+import { reasonOf } from '../../../config/planner/reasons';
+import { whyOf } from '../../../driver/show/reasons';
+import { production } from '../../support/stack-files';
 import { UNKNOWN } from '../../../operations/src/index';
 
 const CLUSTER = 'urn:pulumi:lab::prox-ops::prox-ops:cluster:Cluster';
@@ -68,7 +72,7 @@ describe('driver/plan', () => {
     const next = { ...linked, bios: 'ovmf', clone: { vmId: 9000, full: true, datastoreId: 'local-lvm' } };
     const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), next, linked);
     event.resourcePreEvent!.metadata.diffs = ['bios'];
-    assert.deepEqual(planOf(event).nodes[0]?.why, ['bios changed']);
+    assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['bios changed']);
   });
 
   it('puts control planes first', () => {
@@ -88,7 +92,7 @@ describe('driver/plan', () => {
     const [node] = planOf(vm('replace', 'w1', 'worker', 8004)).nodes;
     assert.equal(node?.from, 'v1.11.3');
     assert.equal(node?.to, 'v1.12.4');
-    assert.deepEqual(node?.why, ['Talos v1.11.3 -> v1.12.4']);
+    assert.deepEqual(whyOf(node!), ['Talos v1.11.3 -> v1.12.4']);
   });
 
   it('does not count on a data disk that only the next VM gets', () => {
@@ -109,7 +113,7 @@ describe('driver/plan', () => {
     const before = { vmId: 8004, tags: ['worker'], description: 'Talos v1.11.3, schematic abc' };
     const after = { ...before, description: `${before.description}, boot configuration 123` };
     const event = step('replace', 'proxmoxve:index/vmLegacy:VmLegacy', 'w1-vm', component('w1'), after, before);
-    assert.deepEqual(planOf(event).nodes[0]?.why, ['another boot configuration']);
+    assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['another boot configuration']);
   });
 
   it('names other differences in the description and in the properties of the VM', () => {
@@ -124,7 +128,7 @@ describe('driver/plan', () => {
     Object.assign(event.resourcePreEvent?.metadata ?? {}, {
       detailedDiff: { description: {}, 'memory.dedicated': {} },
     });
-    assert.deepEqual(planOf(event).nodes[0]?.why, ['another Kubernetes', 'memory changed']);
+    assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['Kubernetes v1.34.1 -> v1.34.2', 'memory changed']);
   });
 
   it('targets every resource of a node, unchanged ones too', () => {
@@ -189,7 +193,10 @@ describe('driver/plan', () => {
       return event;
     };
     const needs = (paths: string[], to = 'v1.34.1') =>
-      planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('v1.34.1', to)).nodes[0]?.needsReplacement;
+      needNewVm(
+        planOf(replaced(paths), leaseStep('delete-replaced', 'w1'), gate('v1.34.1', to)).nodes[0]!,
+        production(),
+      ).map(reasonOf);
     assert.deepEqual(needs(['description', 'clone.vmId']), []);
     assert.deepEqual(needs(['description', 'memory.dedicated'], 'v1.34.2'), []);
     assert.deepEqual(needs(['description', 'bios']), ['bios changed']);
@@ -211,20 +218,23 @@ describe('driver/plan', () => {
     const adopted = planOf(vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.2'));
     assert.deepEqual(
       adopted.nodes.map(({ action, kubernetes }) => [action, kubernetes]),
-      [['kubernetes', { from: 'v1.34.1', to: 'v1.34.2', alone: true }]],
+      [['kubernetes', { from: 'v1.34.1', to: 'v1.34.2' }]],
     );
     assert.deepEqual(adopted.inPlace, []);
     const own = planOf(vm('replace', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.2')).nodes[0];
-    assert.deepEqual([own?.action, own?.kubernetes?.alone], ['replace', true]);
+    assert.deepEqual([own?.action, own?.differences.map(({ kind }) => kind)], ['replace', ['kubernetes']]);
     const both = planOf(vm('replace', 'w1', 'worker', 8004), gate('v1.34.1', 'v1.34.2')).nodes[0];
-    assert.equal(both?.kubernetes?.alone, false);
+    assert.deepEqual(
+      both?.differences.map(({ kind }) => kind),
+      ['talos', 'kubernetes'],
+    );
     const stored = planOf(vm('same', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.1'));
     assert.deepEqual(stored.nodes, []);
   });
 
   it('does not allow an in-place upgrade once a replacement has begun', () => {
     const [node] = planOf(vm('replace', 'w1', 'worker', 8004), leaseStep('create-replacement', 'w1')).nodes;
-    assert.deepEqual(node?.needsReplacement, ['its replacement has begun']);
+    assert.deepEqual(needNewVm(node!, production()), [{ kind: 'begun' }]);
   });
 
   it('is empty for an unchanged stack', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { methodOf } from '../../../config/planner/differences';
 import type { Change } from '../../../driver/engine/changes';
-import { vmChangeOf } from '../../../driver/plan/vmChange';
+import { propertyDifferences } from '../../../driver/plan/vmChange';
 
 describe('what it takes to change a VM', () => {
   const before = {
@@ -14,8 +15,8 @@ describe('what it takes to change a VM', () => {
   /** The needs of a change of this path, for which the engine would replace the VM. */
   function needs(path: string, after: object = {}, more: Partial<Change> = {}): string[] {
     const change = { urn: '', type: '', name: '', ops: ['replace' as const], paths: [path], before };
-    const found = vmChangeOf({ ...change, after: { ...before, ...after }, ...more });
-    return Object.entries(found).flatMap(([need, paths]) => (paths.length > 0 ? need : []));
+    const found = propertyDifferences({ ...change, after: { ...before, ...after }, ...more });
+    return found.map(methodOf).filter((method) => method !== 'none');
   }
 
   const address = (ipv4: object) => ({ initialization: { datastoreId: 'local', ipConfigs: [{ ipv4 }] } });
@@ -55,12 +56,12 @@ describe('what it takes to change a VM', () => {
       'restart',
       'restart',
       'restart',
-      'live',
+      'apply',
     ]);
   });
 
   it('is a health gate for a further NIC, and nothing for a tag or a larger disk', () => {
-    assert.deepEqual(needs('networkDevices[1].vlanId'), ['live']);
+    assert.deepEqual(needs('networkDevices[1].vlanId'), ['apply']);
     assert.deepEqual([needs('tags[2]'), needs('disks[0].size', { disks: [{ size: 30 }] })], [[], []]);
   });
 });

@@ -6,7 +6,9 @@ import { validate } from '../../../config/validate';
 import { compareImage, readImage } from '../../../driver/plan/machines/image';
 import type { PlannedNode } from '../../../driver/plan/plan';
 import { previousDiskFindings } from '../../../driver/plan/previousRelease';
-import { withStrategy, type StrategyOptions } from '../../../driver/rollout/strategy';
+import type { PlanOptions } from '../../../config/planner/planner';
+import { whyOf } from '../../../driver/show/reasons';
+import { BIOS, changesOf, differing } from '../../support/planner';
 import { ownInstaller, ownRelease, smallStack } from '../../support/small-stack';
 
 describe('a rollout with own images', () => {
@@ -14,15 +16,15 @@ describe('a rollout with own images', () => {
   const config = stack(ownRelease('2'));
   const node: PlannedNode = {
     ...{ name: 'c1', role: 'worker', vmId: 101, action: 'replace', known: true, urns: [] },
-    ...{ from: 'v1.12.4', to: 'v1.12.4', needsReplacement: [], why: ['another installer'] },
+    ...{ from: 'v1.12.4', to: 'v1.12.4', differences: [{ kind: 'installer' }] },
   };
-  const decided = (change: Partial<PlannedNode>, options: StrategyOptions = {}, from = config) =>
-    withStrategy([{ ...node, ...change }], from, options)[0];
+  const decided = (change: Partial<PlannedNode>, options: PlanOptions = {}, from = config) =>
+    changesOf([differing({ ...node, ...change })], from, options)[0];
 
   it('installs a new digest and a minor release in place if there is only an installer, and says why', () => {
-    const { action, why } = decided({}) ?? {};
+    const change = decided({})!;
     assert.deepEqual(
-      [action, why],
+      [change.action, whyOf(change)],
       ['upgrade', ['another installer', 'in place, because releases.b.images.standard has only an installer']],
     );
     assert.equal(decided({ to: 'v1.13.0' })?.action, 'upgrade');
@@ -33,8 +35,8 @@ describe('a rollout with own images', () => {
     const refusal = /c1 cannot get a new VM, because .* Add releases\.b\.images\.standard\.disk\./;
     assert.throws(() => decided({ action: 'add', from: undefined }), refusal);
     assert.throws(() => decided({}, { strategy: 'replace' }), refusal);
-    assert.throws(() => decided({ forced: 'urn' }), refusal);
-    assert.throws(() => decided({ needsReplacement: ['bios changed'] }), /take back what needs one: bios changed/);
+    assert.throws(() => decided({ differences: [{ kind: 'requested' }] }), refusal);
+    assert.throws(() => decided({ differences: [BIOS] }), /take back what needs one: bios changed/);
     assert.equal(decided({ action: 'remove' })?.action, 'remove');
   });
 

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { CommandError } from '../../../driver/run/exit';
-import { ownNode, ownNodeLast, refuseOwnNode } from '../../../driver/rollout/ownNode';
+import { ownNodeLast } from '../../../config/planner/order';
+import { ownNode, refuseOwnNode } from '../../../driver/rollout/ownNode';
 import { OWN_NODE } from '../../../driver/run/choices';
 import type { PlannedNode } from '../../../driver/plan/plan';
 
 function node(name: string, role: PlannedNode['role'], action: PlannedNode['action'] = 'replace'): PlannedNode {
   const what = { name, role, vmId: 1, from: 'v1.11.3', to: 'v1.12.4', action };
-  return { ...what, needsReplacement: [], why: [], urns: [], known: true };
+  return { ...what, differences: [], urns: [], known: true };
 }
 
 const NODES = [node('c1', 'controlplane'), node('c2', 'controlplane'), node('w1', 'worker'), node('w2', 'worker')];

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
-import type { PlannedNode, RollPlan } from '../../../driver/plan/plan';
+import type { PlannedNode } from '../../../driver/plan/plan';
 import { planDigest } from '../../../driver/plan/planDigest';
-import { checkUnknownNodes, policyPacksFor } from '../../../driver/rollout/policyChecks';
+import { policyPacksFor } from '../../../driver/rollout/policyChecks';
 import type { ReplacementOptions } from '../../../driver/rollout/update';
 
 const OTHER = '/packs/company';
@@ -18,13 +18,8 @@ function nodes(known: boolean, ...names: string[]): PlannedNode[] {
 describe('driver: when the policies check a node', () => {
   let directory: string;
   let options: ReplacementOptions;
-  let previews: number;
 
   const edit = (text: string): void => writeFileSync(join(directory, 'Pulumi.lab.yaml'), text);
-  const preview = (found: PlannedNode[]) => () => {
-    previews += 1;
-    return Promise.resolve({ nodes: found, prepare: [], inPlace: [] } satisfies RollPlan);
-  };
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'prox-ops-policies-'));
@@ -32,7 +27,6 @@ describe('driver: when the policies check a node', () => {
     const stack = { name: 'lab', workspace: { workDir: directory } } as unknown as Stack;
     const run = { log: undefined as never, runId: 'run', holder: 'me', signal: new AbortController().signal };
     options = { ...run, stack, policyPacks: [OWN_PACK, OTHER], planDigest: planDigest(stack) };
-    previews = 0;
   });
 
   afterEach(() => {
@@ -50,22 +44,5 @@ describe('driver: when the policies check a node', () => {
   it('runs it again when someone has edited the stack file during the run', () => {
     edit('config: { edited: true }\n');
     assert.deepEqual(policyPacksFor(options, nodes(true, 'w1')), [OWN_PACK, OTHER]);
-  });
-
-  it('checks all nodes with unknown values in one preview, once the templates exist', async () => {
-    const found = [...nodes(true, 'w1', 'w2'), ...nodes(false, 'w3')];
-    const checked = await checkUnknownNodes(options, nodes(false, 'w1', 'w2', 'w3'), preview(found));
-    assert.deepEqual([previews, checked], [1, found]);
-  });
-
-  it('does not preview again for one or two nodes, whose own updates check them faster', async () => {
-    const planned = [...nodes(false, 'w1', 'w2'), ...nodes(true, 'w3')];
-    assert.deepEqual([await checkUnknownNodes(options, planned, preview([])), previews], [planned, 0]);
-  });
-
-  it('leaves the checks to the updates when someone has edited the stack file during the run', async () => {
-    edit('config: { edited: true }\n');
-    const planned = nodes(false, 'w1', 'w2', 'w3');
-    assert.deepEqual([await checkUnknownNodes(options, planned, preview([])), previews], [planned, 0]);
   });
 });

@@ -24,8 +24,7 @@ function worker(name: string, vmId: number): PlannedNode {
     vmId,
     ...release,
     action: 'replace',
-    needsReplacement: [],
-    why: [],
+    differences: [],
     urns: [],
     known: true,
   };

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { acceptSpellings, seconds } from '../../../driver/cli/typedOptions';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/plan';
-import { withStrategy } from '../../../driver/rollout/strategy';
+import { changesOf } from '../../support/planner';
 import { planText } from '../../../driver/show/plan';
 import { resourcesText, stepText } from '../../../driver/show/resourceWords';
 import { textTable } from '../../../driver/show/table';
@@ -37,7 +37,16 @@ describe('the terminal', () => {
   });
 
   it('shows how long each node is watched', () => {
-    const worker = { role: 'worker', vmId: 1, from: 'v1', to: 'v1', action: 'apply', urns: [], known: true, why: [] };
+    const worker = {
+      role: 'worker',
+      vmId: 1,
+      from: 'v1',
+      to: 'v1',
+      action: 'apply',
+      urns: [],
+      known: true,
+      differences: [],
+    };
     const nodes = [120, 30, 30].map(
       (watch, index) => ({ ...worker, name: `w${index}`, watch }) as unknown as PlannedNode,
     );
@@ -53,16 +62,14 @@ describe('the terminal', () => {
       from: 'v1.12.10',
       to: 'v1.13.10',
       action: 'replace',
-      needsReplacement: [],
       urns: [],
       known: true,
-      why: ['Talos v1.12.10 -> v1.13.10', 'clone changed'],
+      differences: [
+        { kind: 'talos', from: 'v1.12.10', to: 'v1.13.10' },
+        { kind: 'vm', path: 'clone', method: 'none' },
+      ],
     });
-    const nodes = withStrategy(
-      [node('k8s-ctrl-1', 'controlplane'), node('k8s-work-14', 'worker')],
-      configIn(BRIEF),
-      {},
-    );
+    const nodes = changesOf([node('k8s-ctrl-1', 'controlplane'), node('k8s-work-14', 'worker')], configIn(BRIEF), {});
     const text = planText({ nodes, prepare: [], inPlace: [] });
     assert.ok(text.indexOf('\n') < 80, text);
     assert.match(text, /k8s-ctrl-1: Talos v1.12.10 -> v1.13.10; the only control plane keeps its VM/);
@@ -71,7 +78,7 @@ describe('the terminal', () => {
 
   it('says which VMs are deleted, and does not count what exists only in the state', () => {
     const node = (name: string, action: string) =>
-      ({ name, role: 'worker', vmId: 1, to: 'v1', action, why: [] }) as unknown as PlannedNode;
+      ({ name, role: 'worker', vmId: 1, to: 'v1', action, differences: [] }) as unknown as PlannedNode;
     const inPlace = [
       { urn: urn(`prox-ops:node:TalosNode$${HEALTH_GATE_TYPE}`, 'w1-turn'), ops: ['update'] },
     ] as RollPlan['inPlace'];

@@ -7,6 +7,7 @@ import { unplugsNic } from '../../vmOptions/vmArguments.js';
 import { riskyChanges, takesEffect } from './differences.js';
 import { conditionOf } from './machine.js';
 import { SettingsChange, type NewSettings } from './settingsChange.js';
+import { watchTimes } from '../../runtime/watchTimes.js';
 import { named } from '../../runtime/words.js';
 import { proxOps } from '../../runtime/remedy.js';
 
@@ -28,7 +29,7 @@ const UPDATED_WITHIN = 120_000;
 export class OneByOne {
   private queue: Promise<unknown> = Promise.resolve();
   private failed: string | undefined;
-  private readonly watched = new Set<string>();
+  private watchOf: ((kind: string) => number) | undefined;
   /** By node whose VM the engine updates now: continues its change, and waits for the end. */
   private readonly updating = new Map<string, () => Promise<void>>();
 
@@ -116,8 +117,7 @@ export class OneByOne {
     const { inputs, kind, times } = node;
     const step = await this.open(node);
     await awaitReplacement(step);
-    const watch = this.watched.has(kind) ? times.watchTime : Math.max(times.firstWatchTime, times.watchTime);
-    this.watched.add(kind);
+    const watch = (this.watchOf ??= watchTimes(times))(kind);
     const options = { ctx: this.ctx, deps: this.deps, watch };
     const method = new SettingsChange(inputs, options, { ...change, method: 'apply', timeout: times.applyTimeout });
     let failure = '';

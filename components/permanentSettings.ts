@@ -4,9 +4,9 @@ import { changesOn, isPermanent, refusals } from '@prox-ops/operations/methods/s
 import { adviceOf } from '@prox-ops/operations/runtime/finding';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
-import type { NodePlan } from '../../config/plan';
-import type { StackConfig } from '../../config/schema';
-import { textIn, valueOf } from './settingsGuards';
+import type { NodePlan } from '../config/plan';
+import type { StackConfig } from '../config/schema';
+import { textIn, valueOf } from './lifecycle/settingsGuards';
 
 /**
  * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a

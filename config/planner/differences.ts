@@ -1,0 +1,78 @@
+import type { SettingChange } from '@prox-ops/operations/methods/settings/differences';
+import { METHODS } from '@prox-ops/operations/methods/settings/table';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import semver from 'semver';
+import { describesSecureBoot, readDescription } from '../plan';
+import type { VmMethod } from './vmProperties';
+
+/** The gentlest method for each kind of difference. Settings and the properties of a VM have tables of their own. */
+const GENTLEST = {
+  /** The digest in the VM's description. The settings behind it are differences, too. */
+  'boot patch': 'none',
+  'larger disk': 'reboot',
+  kubernetes: 'kubernetes',
+  talos: 'upgrade',
+  schematic: 'upgrade',
+  installer: 'upgrade',
+  /** The stack file no longer describes an adopted VM. An upgrade gives it our description. */
+  adoption: 'upgrade',
+  'secure boot': 'replace',
+  address: 'replace',
+  /** An earlier run has begun to replace the node. */
+  begun: 'replace',
+  requested: 'replace',
+} as const;
+
+/** One thing in which a node differs from the stack file. */
+export type Difference =
+  | { kind: 'talos' | 'kubernetes'; from: string; to: string }
+  | { kind: 'vm'; path: string; method: VmMethod }
+  | ({ kind: 'setting' } & SettingChange)
+  | { kind: Exclude<keyof typeof GENTLEST, 'talos' | 'kubernetes'> };
+
+export type Method = VmMethod | (typeof GENTLEST)[keyof typeof GENTLEST] | (typeof METHODS)[keyof typeof METHODS];
+
+export function methodOf(difference: Difference): Method {
+  if (difference.kind === 'setting') return METHODS[difference.effect];
+  return difference.kind === 'vm' ? difference.method : GENTLEST[difference.kind];
+}
+
+export function needing(differences: Difference[], ...methods: Method[]): Difference[] {
+  return differences.filter((one) => methods.includes(methodOf(one)));
+}
+
+export function ofKind<Kind extends Difference['kind']>(
+  differences: Difference[],
+  kind: Kind,
+): (Difference & { kind: Kind })[] {
+  return differences.filter((one): one is Difference & { kind: Kind } => one.kind === kind);
+}
+
+/** How far apart two releases are. */
+export function stepOf({ from, to }: { from: string; to: string }): 'patch' | 'minor' | 'major' {
+  const [old, next] = [semver.parse(from), semver.parse(to)];
+  return old?.major !== next?.major ? 'major' : old?.minor === next?.minor ? 'patch' : 'minor';
+}
+
+/** The description of a VM, and the versions of its node. Those count where the description has none. */
+export type Described = { description?: unknown } & Partial<Record<'talos' | 'kubernetes', string | undefined>>;
+
+/** An adopted VM has another description, and a preview does not know the description for a new schematic. */
+export function releaseDifferences(before: Described, after: Described): Difference[] {
+  const [old, next] = [readDescription(before.description), readDescription(after.description)];
+  const version = (kind: 'talos' | 'kubernetes', from?: string, to?: string): Difference | false =>
+    from !== undefined && to !== undefined && from !== to && { kind, from, to };
+  const [isOurs, isKnown] = [old.talos !== undefined, next.talos !== undefined];
+  const image = isOwnInstaller(old.schematic) || isOwnInstaller(next.schematic) ? 'installer' : 'schematic';
+  const hasOtherKeys = describesSecureBoot(before.description) !== describesSecureBoot(after.description);
+  const found: (Difference | false)[] = [
+    version('talos', old.talos ?? before.talos, next.talos ?? after.talos),
+    isOurs
+      ? old.schematic !== next.schematic && { kind: image }
+      : before.description !== after.description && { kind: 'adoption' },
+    version('kubernetes', before.kubernetes ?? old.kubernetes, after.kubernetes ?? next.kubernetes),
+    isKnown && old.boot !== next.boot && { kind: 'boot patch' },
+    isOurs && isKnown && hasOtherKeys && { kind: 'secure boot' },
+  ];
+  return found.filter((one) => one !== false);
+}

@@ -1,0 +1,57 @@
+import { watchTimes } from '@prox-ops/operations/runtime/watchTimes';
+import type { StackConfig } from '../schema';
+import { changesSettings, isDrained, settingsAction, type NodeChange } from './change';
+import { ofKind } from './differences';
+
+/** @param changes with control planes first. */
+export function inOrder<T extends NodeChange>(changes: T[]): T[] {
+  const settings = settingsOrder(changes.filter(changesSettings));
+  const releases = changes.filter((change) => !changesSettings(change));
+  const last = releases.filter(({ keepsRelease }) => !keepsRelease);
+  const servers = last.filter(({ action, role }) => action === 'kubernetes' && role === 'controlplane');
+  return [
+    // A new release may need its settings.
+    ...[...settings, ...releases].filter(({ keepsRelease }) => keepsRelease),
+    // No kubelet may ever be newer than an API server.
+    ...servers.map((change): T => ({ ...change, part: 'control plane' })),
+    ...last,
+    // The settings of other nodes do not keep a broken node from its replacement.
+    ...settings.filter(({ keepsRelease }) => !keepsRelease),
+  ];
+}
+
+/** A mistake costs less on a worker. But workers follow the control planes to another endpoint. */
+function settingsOrder<T extends NodeChange>(changes: T[]): T[] {
+  const workers = changes.filter(({ role }) => role === 'worker');
+  const settings = workers.flatMap(({ differences }) => ofKind(differences, 'setting'));
+  if (settings.some(({ name }) => name === 'cluster.controlPlane.endpoint')) return changes;
+  return [...workers, ...changes.filter(({ role }) => role !== 'worker')];
+}
+
+/** Moves the driver's own node to the end of its role, so that all others are finished when the driver has to leave it. */
+export function ownNodeLast<T extends NodeChange>(nodes: T[], own: string | undefined): T[] {
+  const ours = nodes.filter((node) => node.name === own && isDrained(node));
+  const [first] = ours;
+  // The changes of one node keep their order.
+  if (!first || nodes.some(({ name, action }) => name === own && action === 'kubernetes')) return nodes;
+  const others = nodes.filter((node) => !ours.includes(node));
+  const after = others.findLastIndex(({ role }) => role === first.role) + 1;
+  const at = after > 0 ? after : nodes.indexOf(first);
+  return [...others.slice(0, at), ...ours, ...others.slice(at)];
+}
+
+/** The first node of each role and variant is watched longer, and only that one reboots to prove a setting. */
+export function firstOfEachKind<T extends NodeChange>(changes: T[], { rollout, nodes }: StackConfig): T[] {
+  const [watchOf, proven] = [watchTimes(rollout), new Set<string>()];
+  return changes.map((change) => {
+    const { name, role, action, differences, part = 'release' } = change;
+    // No checks run for a node that joins for the first time, or leaves for good.
+    if (action === 'add' || action === 'remove') return change;
+    const kind = `${role} ${nodes[name]?.variant}`;
+    if (!changesSettings(change)) return { ...change, watch: watchOf(`${kind} ${part}`) };
+    const unproven = ofKind(differences, 'setting').filter(({ effect }) => effect === 'unproven');
+    const left = differences.filter((one) => !unproven.some((own) => own === one && proven.has(`${kind} ${own.name}`)));
+    for (const one of unproven) proven.add(`${kind} ${one.name}`);
+    return { ...change, action: settingsAction(left), watch: watchOf(kind) };
+  });
+}

@@ -1,0 +1,134 @@
+import { refusals } from '@prox-ops/operations/methods/settings/permanent';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { foundNode } from '../adopted';
+import { noDiskFor, noNewVm } from '../images';
+import type { StackConfig } from '../schema';
+import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
+import { methodOf, needing, ofKind, stepOf, type Difference } from './differences';
+import { firstOfEachKind, inOrder, ownNodeLast } from './order';
+import { reasonsOf } from './reasons';
+
+/** The options of `roll` and `plan` that change the plan. */
+export interface PlanOptions {
+  /** Default: rollout.strategy of the stack file. */
+  strategy?: StackConfig['rollout']['strategy'];
+  /** Whether the user approved a new major release of Talos. */
+  approveMajor?: boolean;
+  /** Only these nodes, only those of this role, and at most this many. */
+  nodes?: string[];
+  role?: NodeChange['role'];
+  maxNodes?: number;
+  /** The node that the driver itself runs on. */
+  ownNode?: string | undefined;
+}
+
+export interface Planned<T> {
+  /** The changes of this run, in their order. A node may have several. */
+  nodes: T[];
+  /** Settings that no method can change. They block the run, whichever nodes it has. */
+  refused: Finding[];
+  /** Why the options or the stack file leave no method for a node, as sentences. */
+  impossible: string[];
+}
+
+/** Says what happens to each node. It reads and changes nothing. @param pending one for each node that differs. */
+export function planChanges<T extends NodeChange>(pending: T[], config: StackConfig, options: PlanOptions): Planned<T> {
+  const refused = pending.flatMap(({ name, differences, metal }) =>
+    refusals(name, ofKind(differences, 'setting'), metal ? 'never' : 'now'),
+  );
+  const decided = pending
+    .filter(({ name, role }) => (options.nodes?.includes(name) ?? true) && role === (options.role ?? role))
+    .filter(({ name }) => !refused.some(({ node }) => node === name))
+    .slice(0, options.maxNodes)
+    .map((node) => {
+      const [inPlace, choice] = decide(node, config, options);
+      const changes = inPlace ? changesInPlace(node, choice) : [{ ...node, choice }];
+      return { changes, obstacle: obstacleOf(node, inPlace, config, options) };
+    });
+  const ordered = ownNodeLast(inOrder(decided.flatMap(({ changes }) => changes)), options.ownNode);
+  return {
+    nodes: firstOfEachKind(ordered, config),
+    refused,
+    impossible: decided.flatMap(({ obstacle = [] }) => obstacle),
+  };
+}
+
+/** Whether the node keeps its VM, and why, if both were possible. */
+function decide(node: NodeChange, config: StackConfig, options: PlanOptions): [inPlace: boolean, choice?: string] {
+  const { strategy = config.rollout.strategy } = options;
+  const { name, role, differences } = node;
+  if (node.action !== 'replace') return [keepsVm(node)];
+  if (node.metal) return [true, 'it has no VM'];
+  if (needNewVm(node, config).length > 0) return [false];
+  if (strategy !== 'auto') return [strategy === 'in-place', `the strategy is ${strategy}`];
+  const noDisk = noDiskFor(config, name);
+  if (noDisk) return [true, `in place, because ${noDisk.because}`];
+  const [talos] = ofKind(differences, 'talos').map(stepOf);
+  if (talos === 'patch') return [true, 'a patch release is installed in place'];
+  if (needing(differences, 'upgrade').length === 0 && !differences.some(isMinorOfKubernetes)) return [true];
+  const isOnly = Object.values(config.nodes).filter((other) => other.role === 'controlplane').length === 1;
+  if (role === 'controlplane' && isOnly && talos !== 'major')
+    return [true, 'the only control plane keeps its VM, so that the API is down for less time'];
+  return [false, 'a new VM, because only patch releases are installed in place'];
+}
+
+function isMinorOfKubernetes(one: Difference): boolean {
+  return one.kind === 'kubernetes' && stepOf(one) !== 'patch';
+}
+
+/** The differences for which no strategy can keep the VM. */
+export function needNewVm({ name, differences }: NodeChange, config: StackConfig): Difference[] {
+  const upgrades = needing(differences, 'upgrade').length > 0;
+  // An adopted VM gets our description with an upgrade, and no other change can come before or after that.
+  const isAdopted = ofKind(differences, 'adoption').length > 0;
+  return differences.filter((one) => {
+    if (one.kind === 'kubernetes') return isAdopted || (upgrades && isMinorOfKubernetes(one));
+    if (one.kind === 'boot patch') return isAdopted && foundNode(config, name) === undefined;
+    return methodOf(one) === 'replace';
+  });
+}
+
+/** One change for its settings, one for Talos and one for Kubernetes, so that a failure has one cause and one way back. */
+function changesInPlace<T extends NodeChange>(node: T, choice: string | undefined): T[] {
+  const settings = needing(node.differences, ...OF_SETTINGS);
+  const all: T[] = [
+    { ...node, action: settingsAction(settings), differences: settings, to: node.from ?? node.to },
+    { ...node, action: 'upgrade', differences: needing(node.differences, 'upgrade'), choice },
+    { ...node, action: 'kubernetes', differences: needing(node.differences, 'kubernetes'), part: 'kubelet' },
+  ];
+  const due = all.filter(({ differences }) => differences.length > 0);
+  // Without any, only the state is behind the machine.
+  if (due.length === 0) return all.slice(0, 1);
+  return due.map((change) => (change === due.at(-1) ? change : { ...change, keepsRelease: true }));
+}
+
+function obstacleOf(node: NodeChange, inPlace: boolean, config: StackConfig, options: PlanOptions): string | undefined {
+  const { strategy = config.rollout.strategy, approveMajor = false } = options;
+  const { name, from, to, action, metal, differences } = node;
+  const needs = ofKind(differences, 'requested').length > 0 ? [] : needNewVm(node, config);
+  const replaces = action === 'replace' && !inPlace;
+  const noDisk = noDiskFor(config, name);
+  if (noDisk && from === undefined && action !== 'remove') return noNewVm(name, noDisk);
+  if (noDisk && replaces) return `${noNewVm(name, noDisk)} Or ${toKeepVm(needs)}.`;
+  const isMajor = action === 'replace' && ofKind(differences, 'talos').map(stepOf).includes('major');
+  if (isMajor && !approveMajor)
+    return `${name} would go from Talos ${from} to ${to}, a new major release. To approve that, add --approve-major`;
+  if (metal) return undefined;
+  if (isMajor && inPlace)
+    return `${name} cannot get a new major release in place. Replace the node: ${proxOps('roll --strategy replace')}`;
+  if (replaces && strategy === 'in-place' && needs.length > 0)
+    return `${name} cannot keep its VM for this change: ${reasonsOf(needs)}. Replace the node: ${proxOps(`roll --strategy replace --nodes ${name}`)}`;
+  const [kubernetes] = ofKind(differences, 'kubernetes');
+  if (!kubernetes || !inPlace || config.adopted.nodes[name]?.keepConfiguration !== true) return undefined;
+  return (
+    `${name} cannot get Kubernetes ${kubernetes.to}, because that needs a change of the machine configuration, which the stack ` +
+    `file forbids. Remove adopted.nodes.${name}.keepConfiguration from it, or replace the node first.`
+  );
+}
+
+function toKeepVm(needs: Difference[]): string {
+  if (needs.length === 0) return 'let it keep its VM: use neither --replace nor the strategy replace';
+  if (needs.some(({ kind }) => kind !== 'kubernetes')) return `take back what needs one: ${reasonsOf(needs)}`;
+  return 'roll out Talos first and Kubernetes afterwards, which keeps the VM';
+}

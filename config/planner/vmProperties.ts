@@ -1,0 +1,47 @@
+const below = (parent: string, keys: string): string[] => keys.split(' ').map((key) => `${parent}.${key}`);
+
+/** The real provider powers a VM off for these. */
+export const WHILE_OFF =
+  `agent audioDevice cpu hostpcis initialization keyboardLayout machine memory numas operatingSystem
+  scsiHardware serialDevices smbios tabletDevice usbs vga virtiofs watchdog disks[*].aio`.split(/\s+/);
+
+/**
+ * The properties of a VM by their gentlest method. The first list that has a property decides. An update without a rollout
+ * replaces the VM for `restart`, too, because it would otherwise stop all affected nodes at once, without a drain.
+ */
+export const VM_PROPERTIES = {
+  replace: [
+    'bios',
+    'efiDisk',
+    'tpmState',
+    'smbios.uuid',
+    'networkDevices[0].macAddress',
+    ...below('disks[*]', 'datastoreId interface'),
+  ],
+  restart: [
+    ...WHILE_OFF,
+    ...below('disks[*]', 'cache discard iothread ssd'),
+    // For these, Proxmox unplugs a NIC from the running machine or from its bridge.
+    ...below('networkDevices[*]', 'firewall model mtu queues'),
+    ...below('networkDevices[0]', 'bridge vlanId'),
+  ],
+  apply: ['networkDevices'],
+  none: ['tags', 'onBoot', 'poolId', 'started', ...below('disks[*]', 'size speed backup replicate')],
+};
+
+export type VmMethod = keyof typeof VM_PROPERTIES;
+
+/** Whether a path like `disks[1].cache` is one of these properties, or a part of one. */
+export function isAmong(path: string, properties: string[]): boolean {
+  const forms = [path, path.replace(/\[\d+\]/, '[*]')];
+  return properties.some((one) => forms.some((form) => form.startsWith(one) && !/\w/.test(form.charAt(one.length))));
+}
+
+export function vmMethodsOf(path: string): VmMethod[] {
+  return (Object.keys(VM_PROPERTIES) as VmMethod[]).filter((method) => isAmong(path, VM_PROPERTIES[method]));
+}
+
+/** `disks[0].cache` -> `disks` */
+export function propertyOf(path: string): string {
+  return path.replace(/[[.].*/, '');
+}

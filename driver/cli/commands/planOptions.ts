@@ -1,0 +1,21 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { PlanOptions } from '../../../config/planner/planner';
+import { ownNode } from '../../rollout/ownNode';
+import { overrideSettings, settingsFrom } from '../../stack/settings';
+
+/** The flags that `roll` and `plan` share. */
+export interface PlanFlags extends Omit<PlanOptions, 'ownNode'> {
+  /** Replace only these nodes, even if they are up to date. */
+  replace?: string[];
+  /** Replace up to this many workers at once; default 1. */
+  parallel?: number;
+  onNode?: string;
+  set?: string[];
+}
+
+/** Gives the stack the settings of `--set`. @returns the flags with the options of the planner. */
+export function withPlanOptions<Flags extends PlanFlags>(stack: Stack, flags: Flags): Flags & PlanOptions {
+  if (flags.set) overrideSettings(stack, settingsFrom(flags.set));
+  // In a pod, the environment has the name of its node.
+  return { ...flags, ownNode: flags.onNode ?? ownNode(), ...(flags.replace && { nodes: flags.replace }) };
+}

@@ -1,0 +1,49 @@
+import { keepsVm, type NodeChange } from '../../config/planner/change';
+import { methodOf, type Difference } from '../../config/planner/differences';
+import { reasonOf } from '../../config/planner/reasons';
+import { propertyOf } from '../../config/planner/vmProperties';
+
+const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
+
+/** Why a node changes, as `plan --json` and the event log have it. */
+export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | [] = reasonOf): string[] {
+  const { action, differences, choice = [], part } = node;
+  if (action === 'add' || action === 'remove')
+    return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
+  const all = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));
+  const shown = all.filter(({ kind }) => kind !== 'adoption' || all.length === 1);
+  const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
+  const none = keepsVm(node) ? 'only its record in the state changes' : 'continues an interrupted replacement';
+  return [why.length > 0 ? why : none, choice].flat();
+}
+
+/** A new VM gets all settings anyway, and its properties show another address or size. */
+function isAboutVm(one: Difference): boolean {
+  return one.kind === 'setting' ? methodOf(one) === 'replace' : !['address', 'larger disk', 'begun'].includes(one.kind);
+}
+
+/** By the argument of the Proxmox provider, or by the kind of difference. */
+const FOR_PEOPLE: Record<string, string> = {
+  clone: 'another template',
+  nodeName: 'another host',
+  vmId: 'another VM id',
+  cpu: 'CPU changed',
+  hostpcis: 'PCI devices changed',
+  usbs: 'USB devices changed',
+  networkDevices: 'NICs changed',
+  initialization: 'address, DNS or cloud-init disk changed',
+  smbios: 'UUID or SMBIOS changed',
+  schematic: 'other extensions or kernel arguments',
+  'boot patch': 'a patch that needs a reboot',
+};
+
+/** The same for people. Each release, schematic and host has its own template, so that is no further reason. */
+export function reasonsText(node: NodeChange): string {
+  const keyOf = (one: Difference): string => (one.kind === 'vm' ? propertyOf(one.path) : one.kind);
+  const implied = node.differences.some(
+    (one) => methodOf(one) === 'upgrade' || ['kubernetes', 'nodeName'].includes(keyOf(one)),
+  );
+  return whyOf(node, (one) =>
+    implied && keyOf(one) === 'clone' ? [] : (FOR_PEOPLE[keyOf(one)] ?? reasonOf(one)),
+  ).join('; ');
+}

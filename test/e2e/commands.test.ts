@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { editStack, generations } from '../support/engine-cluster';
+import { EngineLab } from '../support/engine-lab';
+import { REPOSITORY } from '../support/stack-files';
+import { atTerminal } from '../support/terminal';
+
+const [FIRST, SECOND] = ['k8s-work-1', 'k8s-work-2'];
+
+describe('the commands that read the planner', () => {
+  let engine: EngineLab;
+
+  const set = (path: string, value: unknown, node = FIRST) =>
+    editStack(engine, (document, nodes) => document.setIn([...nodes, node, ...path.split('.')], value));
+
+  async function run(exitCode: number, ...args: string[]): Promise<string> {
+    const { code, output, stdout } = await engine.proxOps(...args);
+    assert.equal(code, exitCode, output);
+    return stdout;
+  }
+
+  async function withEdits<T>(act: () => Promise<T>): Promise<T> {
+    const text = readFileSync(engine.stackFile, 'utf8');
+    return act().finally(() => writeFileSync(engine.stackFile, text));
+  }
+
+  async function updatesOf(...args: string[]): Promise<number> {
+    const count = async () =>
+      (JSON.parse((await engine.pulumi(['stack', 'history', '--json', '--page-size', '99'])).stdout) as unknown[])
+        .length;
+    const before = await count();
+    await run(0, ...args);
+    return (await count()) - before;
+  }
+
+  before(async () => {
+    const nodes = ['k8s-ctrl-1', FIRST, SECOND];
+    engine = await EngineLab.start({ base: 123, nodes, rollout: { healthPasses: 1 }, linstor: { placeCount: 1 } });
+    await run(0, 'up');
+  });
+
+  after(() => engine?.close());
+
+  it('preview --replace and --set', async () => {
+    const plan = await run(0, 'plan', '--json', '--replace', FIRST, '--set', 'rollout.firstWatchTime=77');
+    const { nodes } = JSON.parse(plan) as { nodes: { name: string; action: string; watch: number }[] };
+    assert.deepEqual(
+      nodes.map(({ name, action, watch }) => [name, action, watch]),
+      [[FIRST, 'replace', 77]],
+    );
+  });
+
+  for (const [path, value, warns] of [
+    ['hardware.memory', 40960, true],
+    ['patches', [{ machine: { env: { TZ: 'UTC' } } }], true],
+    ['bios', 'ovmf', false],
+  ] as const)
+    it(`${warns ? 'warn' : 'do not warn'} in a direct preview that roll would keep the VM for ${path}`, () =>
+      withEdits(async () => {
+        set(path, value);
+        const { code, output } = await engine.pulumi(['preview']);
+        assert.deepEqual([code, output.includes(`deletes the VM of ${FIRST}`)], [0, warns], output);
+      }));
+
+  it('name check --roll if only that passes, and what the planner refuses', () =>
+    withEdits(async () => {
+      for (const node of [FIRST, SECOND]) set('hardware.memory', 40960, node);
+      assert.match(await run(2, 'check'), /check --roll/);
+      set('patches', [{ cluster: { network: { dnsDomain: 'home.arpa' } } }]);
+      assert.match(await run(0, 'check', '--roll'), /cluster\.network\.dnsDomain/);
+    }));
+
+  it('need one update for one setting', async () => {
+    for (const [command, count] of [
+      ['up', '262144'],
+      ['roll', '524288'],
+    ] as const) {
+      set('patches', [{ machine: { sysctls: { 'vm.max_map_count': count } } }]);
+      assert.equal(await updatesOf(command, '--yes'), 1);
+    }
+  });
+
+  it('offer roll for an up that needs a drain, but only at a terminal', async () => {
+    const before = generations(engine);
+    set('hardware.memory', 40960);
+    await run(2, 'up');
+    const place = { cwd: engine.project, env: engine.lab.processEnvironment() };
+    const up = `${process.execPath} ${join(REPOSITORY, 'driver/bin/prox-ops.js')} up`;
+    const { code, output } = await atTerminal(up, place, [[/Restart k8s-work-1\?\s+Type 'yes': $/, 'yes']]);
+    assert.equal(code, 0, output);
+    if (process.env.SHOW) console.log(output);
+    assert.deepEqual(generations(engine), before);
+  });
+
+  it('need no update for an up right after that', async () => {
+    assert.equal(await updatesOf('up'), 0);
+  });
+});

@@ -170,7 +170,7 @@ export class KubernetesCluster implements Kubernetes {
     const diskStorage = new DiskStorage(this.world, session, this.kubelets);
     applyBudgetFault(this.world, session);
     const heldPods = new HeldPods(this.world, session);
-    const connectingPods = new ConnectingPods(this.world, session, this.kubelets);
+    const connectingPods = new ConnectingPods(this.world, session, this.kubelets, this.deps.machines());
     const proxies = new KubeletProxies(this.world, controlPlane.kubeletServer);
     const ingress = new IngressAddress(this.world, session);
     const cluster = {

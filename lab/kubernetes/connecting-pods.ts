@@ -1,5 +1,5 @@
 import type { V1Container, V1ContainerStatus, V1Pod, V1Service } from '@kubernetes/client-node';
-import type { World } from '../world/world.js';
+import type { Machine, Machines, World } from '../world/world.js';
 import { ifExists } from './connection.js';
 import { isReady, podPath, type Kubelets } from './kubelets.js';
 import type { Session } from './session.js';
@@ -29,24 +29,34 @@ const RESOLVER = { timeout: 5, attempts: 2 };
 export class ConnectingPods {
   /** UIDs of pods whose containers were started. */
   private readonly connected = new Set<string>();
+  /** The machine as each pod found it, by UID. A pod keeps those name servers until the next boot. */
+  private readonly startedOn = new Map<string, Machine>();
 
   constructor(
     private readonly world: World,
     private readonly session: Session,
     private readonly kubelets: Kubelets,
+    private readonly machines: Pick<Machines, 'byNode'>,
   ) {
     session.onPod((pod, gone) => this.onPod(pod, gone));
   }
 
   private onPod(pod: V1Pod, gone: boolean): void {
     const uid = pod.metadata!.uid!;
-    if (gone) this.connected.delete(uid);
+    if (gone) for (const known of [this.connected, this.startedOn]) known.delete(uid);
+    else if (pod.spec?.dnsPolicy === 'Default' && pod.status?.phase === 'Running') this.noteStart(pod);
     if (gone || this.connected.has(uid) || pod.status?.phase !== 'Running' || !connects(pod)) return;
     this.connected.add(uid);
     this.end(pod).catch((error: unknown) => {
       if (this.session.signal.aborted) return;
       this.world.events.emit({ type: 'lab.failure', part: 'connecting-pods', message: String(error) });
     });
+  }
+
+  private noteStart({ metadata, spec }: V1Pod): void {
+    const machine = this.machines.byNode(spec!.nodeName!);
+    if (machine && this.startedOn.get(metadata!.uid!)?.bootId !== machine.bootId)
+      this.startedOn.set(metadata!.uid!, machine);
   }
 
   private async end(pod: V1Pod): Promise<void> {
@@ -70,9 +80,9 @@ export class ConnectingPods {
     const after = this.world.durations.podStart;
     const down = this.isDown(pod.spec!.nodeName);
     if (!/^[\d.]+$|:/.test(host)) {
-      const resolved = down ? undefined : await this.resolved(host);
+      const resolved = down ? undefined : await this.resolved(host, pod);
       if (resolved === undefined)
-        return { exitCode: 1, message: `DNS: lookup ${host}: i/o timeout`, after: resolverTimeout(pod) };
+        return { exitCode: 1, message: `DNS: lookup ${host}: i/o timeout`, after: resolverTimeout(pod, host) };
       if (!resolved) return { exitCode: 1, message: `DNS: lookup ${host}: no such host`, after };
       return { exitCode: 0, message: '', after };
     }
@@ -91,13 +101,28 @@ export class ConnectingPods {
   }
 
   /** @returns undefined if no DNS server answers, false if there is no such service. */
-  private async resolved(name: string): Promise<boolean | undefined> {
+  private async resolved(name: string, client: V1Pod): Promise<boolean | undefined> {
+    const { dnsPolicy, dnsConfig } = client.spec!;
+    if (dnsPolicy === 'Default') return this.reachesUpstream(client) ? false : undefined;
     const { spec } = await this.service(DNS_SERVICE);
-    const servers = this.session.pods.list().filter((pod) => fits(pod, spec?.selector ?? {}) && this.isReached(pod));
+    const servers = this.session.pods
+      .list()
+      .filter((pod) => fits(pod, spec?.selector ?? {}) && this.isReached(pod))
+      .filter(({ status }) => dnsPolicy !== 'None' || dnsConfig?.nameservers?.includes(status?.podIP ?? ''));
     if (servers.length === 0) return undefined;
+    // The lab's name servers have no outside name.
+    if (!/\.svc\b/.test(name)) return servers.some((pod) => this.reachesUpstream(pod)) ? false : undefined;
     const [service, namespace] = name.split('.');
     const path = `/api/v1/namespaces/${namespace}/services/${service}`;
     return (await ifExists(this.session.connection.get(path))) !== undefined;
+  }
+
+  /** Talos' resolver stops listening to pods when forwardKubeDNSToHost is turned off. */
+  private reachesUpstream({ metadata, spec }: V1Pod): boolean {
+    const now = this.machines.byNode(spec!.nodeName!)?.dns;
+    const atStart = this.startedOn.get(metadata!.uid!)?.dns ?? now;
+    if (!now || !atStart) return true;
+    return atStart.forwardsToHost ? now.forwardsToHost && now.answers : atStart.answers;
   }
 
   private async answers(address: string, port: number): Promise<boolean> {
@@ -135,13 +160,15 @@ function secondsOf(flags: string[]): number {
 }
 
 /** Milliseconds until a resolver has given up on all names. */
-function resolverTimeout({ spec }: V1Pod): number {
+function resolverTimeout({ spec }: V1Pod, host: string): number {
   const option = (name: string): number | undefined => {
     const value = spec?.dnsConfig?.options?.find((one) => one.name === name)?.value;
     return value === undefined ? undefined : Number(value);
   };
   const { timeout, attempts } = RESOLVER;
-  return NAMES_TRIED * (option('timeout') ?? timeout) * (option('attempts') ?? attempts) * 1000;
+  return (
+    (host.endsWith('.') ? 1 : NAMES_TRIED) * (option('timeout') ?? timeout) * (option('attempts') ?? attempts) * 1000
+  );
 }
 
 /** The last status of a pod that is not restarted. */

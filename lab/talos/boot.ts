@@ -220,6 +220,10 @@ export class EmulatedBoot implements Boot {
       nodeTaints: configuration?.nodeTaints ?? {},
       uuid: guest.hardware.uuid,
       bootId: this.id,
+      dns: {
+        forwardsToHost: configuration?.forwardsDnsToHost ?? false,
+        answers: this.network.lookupError('example.org') === undefined,
+      },
       hardware: guest.hardware,
     };
   }

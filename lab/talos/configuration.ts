@@ -45,6 +45,10 @@ interface Encryption {
   keys?: Partial<ConfiguredKey>[];
 }
 
+interface HostDns {
+  forwardKubeDNSToHost?: boolean;
+}
+
 /** The fields of a v1alpha1 document that the lab uses. `talosctl validate` has already checked the document. */
 interface V1Alpha1 {
   machine?: {
@@ -60,6 +64,7 @@ interface V1Alpha1 {
     };
     files?: { op: string; path: string }[];
     systemDiskEncryption?: Record<string, Encryption>;
+    features?: { hostDNS?: HostDns };
     sysctls?: Record<string, string>;
     registries?: { mirrors?: Record<string, Mirror> };
     nodeLabels?: Record<string, string>;
@@ -149,6 +154,11 @@ export class MachineConfiguration {
       ...this.interfaces.flatMap(({ addresses = [] }) => addresses),
       ...listed.flatMap(({ address }) => address ?? []),
     ].map((cidr) => cidr.split('/')[0]!);
+  }
+
+  get forwardsDnsToHost(): boolean {
+    const own = this.documentOf('ResolverConfig')?.['hostDNS'] as HostDns | undefined;
+    return (own ?? this.v1alpha1.machine?.features?.hostDNS)?.forwardKubeDNSToHost === true;
   }
 
   get nameservers(): string[] {

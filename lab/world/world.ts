@@ -110,6 +110,8 @@ export interface Machine {
   nodeTaints: Record<string, string>;
   /** The kubelet sets these only when it creates the Node. */
   registerWithTaints?: { key: string; value?: string; effect: string }[];
+  /** Whether a new CoreDNS pod forwards to Talos' resolver, and whether the machine's name servers answer. */
+  dns?: { forwardsToHost: boolean; answers: boolean };
   /** SMBIOS UUID. `bootId` changes with every boot. */
   uuid: string;
   bootId: string;

@@ -17,6 +17,7 @@ export function clusterDns(): Manifest[] {
       replicas: 2,
       labels: { 'k8s-app': 'kube-dns' },
       pod: {
+        dnsPolicy: 'Default',
         priorityClassName: 'system-cluster-critical',
         tolerations: ON_CONTROL_PLANES,
         topologySpreadConstraints: ratherApart('coredns'),

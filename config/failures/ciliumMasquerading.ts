@@ -5,12 +5,16 @@ import { valueAt } from '../reading/values';
 import { textsIn, type Failure, type Machine } from './machine';
 
 /**
- * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so a
- * running cluster can have other values. @returns the rule, after reading the files once.
+ * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so the
+ * settings of a running one count instead. @returns the rule, after reading the files once.
  */
-export function masqueradingRule(machines: Machine[], directory: string): (machine: Machine) => Failure[] {
+export function masqueradingRule(
+  machines: Machine[],
+  directory: string,
+  running?: object,
+): (machine: Machine) => Failure[] {
   const controlPlane = machines.find(({ node }) => node.role === 'controlplane');
-  const at = controlPlane && placeOfBpfRouting(controlPlane, directory);
+  const at = controlPlane && placeOfBpfRouting(controlPlane, directory, running);
   if (!at) return () => [];
   const failure: Failure = {
     // Another CoreDNS than that of Talos can have its own upstream servers.
@@ -26,7 +30,12 @@ export function masqueradingRule(machines: Machine[], directory: string): (machi
   return ({ setting }) => (setting('machine.features.hostDNS.forwardKubeDNSToHost') === true ? [failure] : []);
 }
 
-function placeOfBpfRouting({ config, setting, placeOf }: Machine, directory: string): PropertyKey[] | undefined {
+function placeOfBpfRouting(
+  { config, setting, placeOf }: Machine,
+  directory: string,
+  running?: object,
+): PropertyKey[] | undefined {
+  if (running) return inManifest(JSON.stringify(running)) ? placeOf('forwardKubeDNSToHost') : undefined;
   if (inValues(ciliumValues(config, directory))) return ['cilium', 'values'];
   const index = (config.bootstrap ?? []).findIndex((entry, position) => {
     if (entry.chart?.includes('cilium') === false) return false;

@@ -16,11 +16,11 @@ export interface NodesFailure extends Failure {
 
 /**
  * What fails on the machines. These are no rules of the stack file, because those also stop `health`, `backup` and
- * `rollback`. @param directory of the stack file.
+ * `rollback`. @param directory of the stack file. @param cilium the settings of the running Cilium, if they are known.
  */
-export function failuresOf(config: StackConfig, directory: string): NodesFailure[] {
+export function failuresOf(config: StackConfig, directory: string, cilium?: object): NodesFailure[] {
   const machines = machinesOf(config);
-  const masquerading = masqueradingRule(machines, directory);
+  const masquerading = masqueradingRule(machines, directory, cilium);
   const rules = [refusedFiles, waitingExtensions, missingOptions, foreignDnsAddress, masquerading, disksByName];
   const all = new Map<string, NodesFailure>();
   for (const machine of machines)

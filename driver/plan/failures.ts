@@ -9,13 +9,22 @@ import type { StackState } from '../engine/state';
 import { isEncrypted } from '../stack/talosCheck';
 import { withPlaintexts } from './machines/render';
 import type { PlannedNode } from './plan';
+import type { RolloutContext } from './rolloutContext';
 
 const { blocker, warning } = findingsAbout('node');
 
 /** What `config check` names. It blocks where the state and the planned changes make it certain. */
 export async function failureFindings(
   stack: ReadableStack,
-  { config, state }: { config: StackConfig; state: Pick<StackState, 'joinedNodes' | 'isBootstrapped'> },
+  {
+    config,
+    state,
+    snapshot,
+  }: {
+    config: StackConfig;
+    snapshot?: RolloutContext['snapshot'];
+    state: Pick<StackState, 'joinedNodes' | 'isBootstrapped'>;
+  },
   planned: Pick<PlannedNode, 'name' | 'action'>[] = [],
 ): Promise<Finding[]> {
   const joined = new Set(state.joinedNodes().map(({ name }) => name));
@@ -28,7 +37,9 @@ export async function failureFindings(
     never: () => false,
   };
   const readable = isEncrypted(config) ? withPlaintexts(config, await nestedSecrets(stack)) : config;
-  return failuresOf(readable, stack.workspace.workDir).map((failure) => {
+  const live =
+    snapshot && 'kubernetes' in snapshot && 'value' in snapshot.kubernetes ? snapshot.kubernetes.value : undefined;
+  return failuresOf(readable, stack.workspace.workDir, live?.cilium).map((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
     const { path, expected, found } = problemOf(failure);

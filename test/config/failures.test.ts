@@ -162,6 +162,13 @@ describe('what fails on a machine', () => {
     assert.equal(failures({ ...own, all: [direct] }, wrong), '');
   });
 
+  it('names the masquerading of a running Cilium that no file describes', () => {
+    const running = { 'enable-bpf-masquerade': 'true', 'kube-proxy-replacement': 'true' };
+    const found = (cilium: object): string[] => failuresOf(stack({}), REPOSITORY, cilium).map((one) => one.found);
+    assert.deepEqual(found(running), ['bpf.masquerade: true']);
+    assert.deepEqual(found({ ...running, 'enable-host-legacy-routing': 'true' }), []);
+  });
+
   it('reads the same settings as talosctl renders', async () => {
     const config = stack({
       all: [

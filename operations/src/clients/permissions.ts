@@ -125,6 +125,8 @@ const TABLE = [
   ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
   // Versions of kube-proxy and flannel.
   ['kube-system', '/apis/apps/v1', 'daemonsets', 'list'],
+  // Plan: whether the running Cilium keeps CoreDNS from Talos' resolver.
+  ['kube-system', '/api/v1', 'configmaps', 'list', 'cilium-config'],
   // Health of CoreDNS.
   ['kube-system', '/apis/discovery.k8s.io/v1', 'endpointslices', 'list'],
   // `orphans`: names that lead to a machine that no longer exists. Plan: the pods of webhooks.

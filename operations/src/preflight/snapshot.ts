@@ -17,6 +17,7 @@ import type {
 } from '../clients/kubernetesObjects.js';
 import { fewAtOnce } from '../clients/askNodes.js';
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
+import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
@@ -41,6 +42,8 @@ export interface KubernetesState extends SceneObjects {
   controllers: Controllers;
   attachments: VolumeAttachment[];
   exposed?: Exposed;
+  /** The settings of the running Cilium. */
+  cilium?: Record<string, string> | undefined;
   slices?: Serving['slices'];
   removedKinds: RemovedKinds;
   /** What each node keeps on its disks. */
@@ -172,19 +175,25 @@ async function readKubernetes(source: StorageSource, leaseNamespace: string): Pr
     ],
   );
   const cluster = { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
-  const [controllers, attachments = [], exposed] = await Promise.all([
+  const [controllers, attachments = [], exposed, [cilium]] = await Promise.all([
     readControllers(kubernetes, [
       ...cluster.pods.map(workloadOf),
       ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
     ]),
     kubernetes.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
     readExposed(kubernetes),
+    listIfAllowed<KubeObject & { data?: Record<string, string> }>(
+      kubernetes,
+      '/api/v1/namespaces/kube-system/configmaps',
+      { fieldSelector: 'metadata.name=cilium-config' },
+    ),
   ]);
   return {
     ...cluster,
     controllers,
     attachments,
     exposed,
+    cilium: cilium?.data,
     slices: await slicesFor(kubernetes, lease?.earlier ?? []),
     storage: await readStorage(source, cluster),
     namespaces: namespaces ?? [],

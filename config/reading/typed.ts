@@ -1,22 +1,14 @@
+import { secondsOf } from '@prox-ops/operations/runtime/values';
 import { urlHost } from '../ip';
 
 /* Single values as people type them, in the stack file, in options and in answers. */
 
 export type Unit = 'MiB' | 'GiB' | 'seconds';
 
-const SECONDS: Record<string, number> = { s: 1, m: 60, h: 3600 };
-const TIME = /(\d+(?:\.\d+)?) ?(h(?:ours?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?) ?/g;
-
 /** `8G` in MiB, or `1h30m` in seconds. As in Proxmox, G and GB mean GiB. */
 export function amountIn(unit: Unit, typed: string): number | undefined {
   const text = typed.trim().toLowerCase();
-  if (unit === 'seconds') {
-    if (text === '' || text.replaceAll(TIME, '') !== '') return undefined;
-    const parts = [...text.matchAll(TIME)].map(
-      ([, count, name = '']) => Number(count) * (SECONDS[name.charAt(0)] ?? 0),
-    );
-    return Number(parts.reduce((sum, part) => sum + part).toFixed(3));
-  }
+  if (unit === 'seconds') return secondsOf(text);
   const [, count, prefix] = /^(\d+(?:\.\d{1,2})?) ?([mgt])i?b?$/.exec(text) ?? [];
   return prefix === undefined ? undefined : Number(count) * 1024 ** ('mgt'.indexOf(prefix) - (unit === 'GiB' ? 1 : 0));
 }

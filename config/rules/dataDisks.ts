@@ -1,3 +1,4 @@
+import { bytesOf } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hasSecureBoot } from '../images';
 import { receivedPatches, type Patch, type Received } from '../patches/receivers';
@@ -151,11 +152,4 @@ function keysAt(patch: Patch, at: string[]): Patch[] {
 
 function isInTpm(key: Patch): boolean {
   return 'tpm' in key;
-}
-
-/** `10GB`, `1.5 TiB`, or a number of bytes. 0 for anything else, which talosctl validates later. */
-export function bytesOf(size: unknown): number {
-  const [, number = '0', unit = '', binary] = /^([\d.]+) *(?:([kmgtp])(i)?)?b?$/i.exec(String(size)) ?? [];
-  const power = unit === '' ? 0 : 'kmgtp'.indexOf(unit.toLowerCase()) + 1;
-  return (Number(number) || 0) * (binary ? 1024 : 1000) ** power;
 }

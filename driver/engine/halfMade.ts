@@ -52,19 +52,16 @@ export function refuseInUse(halfMade: HalfMade[]): void {
 export function halfMadeFindings(halfMade: HalfMade[]): Finding[] {
   const { blocker, warning } = findingsAbout('proxmox');
   return halfMade.map(({ vm, inUse }) =>
-    (inUse === undefined ? warning : blocker)({
+    (inUse === undefined ? warning : blocker)('half-made-vm', {
       ...(vm.node && { node: vm.node.name }),
       object: `VM ${vm.vmId} (${vm.name})`,
       message:
         inUse === undefined
           ? `An earlier run has left VM ${vm.vmId} (${vm.name}) half made.`
           : `The state has VM ${vm.vmId} (${vm.name}) as half made, but it is not removed, because it may be in use: ${ended(inUse)}`,
-      expected: inUse === undefined ? 'a complete VM' : 'a half-made VM, as in the state',
-      found: inUse ?? 'a half-made VM of an earlier run',
-      ...(inUse === undefined && { advice: 'A rollout removes it after you confirm.' }),
       remedy:
         inUse === undefined
-          ? 'none: a roll removes it after you confirm'
+          ? 'a rollout removes it after you confirm'
           : `the state may be older than the cluster: restore its newest version, see ${LOST_STATE}`,
     }),
   );

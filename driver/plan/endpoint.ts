@@ -26,23 +26,17 @@ export function endpointFindings(
   // The other nodes get their new configuration only after the last replacement.
   if (address !== vmAddress)
     return [
-      blocker({
+      blocker('endpoint-lost', {
         ...about,
-        expected: 'a control plane at the address by which the other nodes reach the Kubernetes API',
-        found: address === undefined ? `${node} leaves` : `${node} moves to ${address}`,
         message: `The other nodes would lose the Kubernetes API, because they reach it at ${vmAddress}, and ${node} ${address === undefined ? 'leaves' : `moves to ${address}`}.`,
-        remedy:
-          'undo this change, give the cluster another cluster.endpoint or a cluster.vip with npx prox-ops up, then repeat it',
         advice: `Undo this change, set cluster.vip or another cluster.endpoint, and run: ${proxOps('up')}\nThen repeat the change.`,
       }),
     ];
   // The only control plane has its own warning.
   if (Object.values(nodes).filter(({ role }) => role === 'controlplane').length === 1) return [];
   return [
-    warning({
+    warning('endpoint-down', {
       ...about,
-      expected: 'an endpoint that does not depend on one node',
-      found: `kubectl and other clients get no answer while ${node} is away`,
       message: `kubectl and other clients will get no answer while ${node} is away, because cluster.endpoint is its address.`,
       remedy: 'to avoid it, set cluster.vip instead of cluster.endpoint',
     }),

@@ -27,7 +27,7 @@ export function etcdPathFindings(
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own))
       return [
-        blocker({
+        blocker('etcd-too-old', {
           ...about,
           expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
           found: `etcd ${own} with Talos ${to}`,
@@ -37,10 +37,9 @@ export function etcdPathFindings(
       ];
     if (!isOlderEtcd(before, versions.cluster)) return [];
     return [
-      warning({
+      warning('etcd-no-way-back', {
         ...about,
-        expected: 'a way back to the previous release',
-        found: `etcd ${before} -> ${versions.cluster}: from this node on, no control plane can be rolled back`,
+        found: `etcd ${before} -> ${versions.cluster}`,
         message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
         remedy: `try the release on the other nodes first (--nodes): ${RUNBOOK}`,
       }),

@@ -43,7 +43,7 @@ export async function failureFindings(
     const failing = failure.nodes.filter(fails[failure.certain]);
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, failure.nodes];
     const { path, expected, found } = problemOf(failure);
-    const { remedy } = failure;
-    return make({ object: path, expected, found, message: failure.message(named(nodes)), remedy, advice: remedy });
+    const message = failure.message(named(nodes));
+    return make('failing-configuration', { object: path, expected, found, message, advice: failure.remedy });
   });
 }

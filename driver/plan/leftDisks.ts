@@ -22,9 +22,8 @@ export function leftDiskFindings(
   const planned = planCluster(config).nodes;
   return owners.flatMap(({ name, host }): Finding[] => {
     const left = (message: string): Finding[] => {
-      const remedy = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
-      const about = { node: name, object: 'data disk', expected: 'a node that uses it', found: `it stays on ${host}` };
-      return [warning({ ...about, message, remedy, advice: remedy })];
+      const advice = `When you no longer need that disk, this shows how to delete it: ${proxOps('orphans')}`;
+      return [warning('data-disk-left', { node: name, object: 'data disk', message, advice })];
     };
     const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
     if (actions.includes('remove'))

@@ -1,4 +1,3 @@
-import { listed } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
 import { whyNoDisk } from '../../config/images';
@@ -18,12 +17,10 @@ export function previousDiskFindings(
     const noDisk = node && whyNoDisk(config, { slot, variant: node.variant });
     if (!noDisk || action !== 'replace' || config.releases[slot]?.talos !== from) return [];
     return [
-      warning({
+      warning('previous-image-missing', {
         topic: 'template',
         node: name,
         object: `releases.${slot}`,
-        expected: 'a disk image of the previous release, as the way back',
-        found: noDisk.because,
         message: `If the new VM of ${name} fails, it cannot be rolled back, because ${noDisk.because}.`,
         remedy: 'upgrade it in place with --strategy in-place, or give that slot a disk image',
       }),
@@ -44,10 +41,8 @@ export function previousReleaseFindings(
   const lost = new Set(replaced.flatMap(({ from }) => (from === undefined || inSlots.includes(from) ? [] : [from])));
   const namesWith = (talos: string): string[] => replaced.filter(({ from }) => from === talos).map(({ name }) => name);
   return [...lost].map((talos) =>
-    warning({
+    warning('previous-release-missing', {
       object: `Talos ${talos}`,
-      expected: 'it in a release slot, as the way back',
-      found: `it in none, so these nodes cannot be rolled back: ${listed(namesWith(talos))}`,
       message: `${named(namesWith(talos))} cannot be rolled back, because no release slot has the previous release, Talos ${talos}.`,
       remedy: `write ${talos} and its Kubernetes version into releases.${releases.active === 'a' ? 'b' : 'a'}`,
     }),

@@ -99,11 +99,9 @@ export function lostAccess(
   const { names } = effective({ ...granted, [`/vms/${vmId}`]: undefined }, `/vms/${vmId}`);
   if (names.includes('Permissions.Modify')) return [];
   return (memberships.get(vmId)?.access ?? []).map(({ ugid, roleid }) =>
-    (roleid === 'NoAccess' ? blocker : warning)({
+    (roleid === 'NoAccess' ? blocker : warning)('vm-role-lost', {
       node: name,
       object: `role ${roleid} of ${ugid} on VM ${vmId}`,
-      expected: 'the next VM to get it',
-      found: `the API token ${id} lacks Permissions.Modify, without which Proxmox refuses to restore most roles`,
       message: `${ugid} may lose the role ${roleid} on the VM of ${name}, because the API token ${id} needs Permissions.Modify to restore most roles.`,
       remedy:
         `on a Proxmox host: pveum role add ${ROLE}Access --privs Permissions.Modify && ` +
@@ -145,10 +143,9 @@ export function missingPrivileges({ id, granted }: Pick<TokenAccess, 'id' | 'gra
     if (!names.includes(privilege)) missing.set(place, (missing.get(place) ?? new Set()).add(privilege));
   }
   return [...missing].map(([place, names]) =>
-    blocker({
+    blocker('privileges-missing', {
       object: `privileges of the API token ${id} on ${place}`,
       expected: [...names].sort().join(', '),
-      found: 'a token without them',
       message: `Proxmox would refuse requests of prox-ops, because the API token ${id} lacks ${named([...names].sort(), Infinity)} on the path ${place}.`,
       remedy:
         // A token that was created in another way may not have the role yet.

@@ -15,11 +15,9 @@ export function offlineTargets(
   return replication
     .filter(({ target }) => !hosts.some(({ name, online }) => name === target && online))
     .map(({ id, target }) =>
-      blocker({
+      blocker('replication-target-offline', {
         node,
         object: `replication job ${id}`,
-        expected: `${target} to be online, because Proxmox must delete the replicated disks there`,
-        found: 'it is not',
         message: `The VM of ${node} cannot be deleted while ${target} is offline, because Proxmox must first delete the disks of the replication job ${id} there.`,
         remedy: `start ${target}. ${withoutTarget(vmId)}`,
       }),

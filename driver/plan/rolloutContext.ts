@@ -96,14 +96,9 @@ async function stackLocks(stack: Stack): Promise<Finding[]> {
   return (await readLocks(stack)).map((lock): Finding => {
     const state = backendPorts(stack).ownership(lock);
     const ends = state === 'gone' || state === 'orphaned';
-    return (ends ? warning : blocker)({
+    return (ends ? warning : blocker)('state-locked', {
       object: "the stack's lock",
-      expected: 'no other run',
-      found: `held by ${describeLock(lock)}${ends ? `, ${state}` : ''}`,
       message: `${ends ? 'A run that was killed has left its lock on the state' : 'Another run has locked the state'}: ${describeLock(lock)}.`,
-      remedy: ends
-        ? 'none: a roll waits for it to end, and clears the lock'
-        : 'wait until that run has ended. When you are sure that it is gone: npx prox-ops unlock',
       advice: ends
         ? 'The next rollout waits until its processes have ended, and clears the lock.'
         : `Wait until that run has ended. When you are sure that it is gone: ${proxOps('unlock')}`,

@@ -76,10 +76,8 @@ function neededImages({ prepare, nodes }: Plan, config: StackConfig): ImageKey[]
 }
 
 function unknownRelease(factory: string, slot: Slot, release: string): Finding {
-  return blocker({
+  return blocker('release-unknown', {
     object: `releases.${slot}`,
-    expected: 'a Talos release that the image factory has',
-    found: `${factory} has no Talos ${release}`,
     message: `The images of releases.${slot} cannot be downloaded, because ${factory} has no Talos ${release}.`,
     remedy: correctRelease(slot),
   });
@@ -88,10 +86,8 @@ function unknownRelease(factory: string, slot: Slot, release: string): Finding {
 function unknownExtension({ talos, releases }: StackConfig, { slot, variant }: ImageKey, name: string): Finding {
   const found = `${talos.imageFactory} has no extension ${name} for Talos ${releases[slot]?.talos}`;
   const orDelete = slot === releases.active ? '' : `, or delete releases.${slot} if only that release lacks it`;
-  return blocker({
+  return blocker('extension-unknown', {
     object: `talos.extensions.${variant}`,
-    expected: 'an extension that the image factory has',
-    found,
     message: `The image of the variant ${variant} cannot be built, because ${found}.`,
     remedy: `correct its name in the stack file${orDelete}`,
   });

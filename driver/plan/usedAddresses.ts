@@ -34,17 +34,11 @@ export async function usedAddresses(
     const [all, ...answers] = await Promise.all([UNUSED_PORT, ...PORTS].map((port) => accepts(address, port)));
     const port = PORTS[answers.indexOf(true)];
     if (all === true || port === undefined) return [];
-    const remedy =
-      `set another address for ${name} in the stack file, or give that device another one. ` +
-      'If it is a node that leaves or gets another address: npx prox-ops roll --nodes NAME for that one first';
     return [
-      blocker({
+      blocker('address-in-use', {
         node: name,
         object: `address ${address}`,
-        expected: 'no other device',
-        found: `one that answers on port ${port}`,
         message: `${name} cannot get the address ${address}, because another device answers there on port ${port}.`,
-        remedy,
         advice: `Set another address for ${name} in the stack file, or give that device another one. If it is a node that leaves or gets another address, change that node first: ${proxOps('roll --nodes NAME')}`,
       }),
     ];

@@ -58,6 +58,7 @@ const runNode = z.object({
 });
 
 const finding = z.object({
+  code: z.string().exactOptional().describe('the kind of problem; it never changes'),
   severity: z.enum(['blocker', 'warning']),
   topic: z.enum(TOPICS),
   node: z.string().optional().describe('the affected node; absent: all nodes'),

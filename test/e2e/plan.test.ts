@@ -107,7 +107,7 @@ describe('a new cluster', () => {
     const pinned = found.warnings.find(({ node, topic }) => node === 'k8s-work-4' && topic === 'scheduling');
     assert.match(pinned?.object ?? '', /ai\/inference-k8s-work-4/);
     assert.ok(
-      found.warnings.some(({ object, found: text }) => object === 'unmanaged pods' && /shop\/debug/.test(text)),
+      found.warnings.some(({ code: kind, found: text }) => kind === 'unmanaged-pod-lost' && /shop\/debug/.test(text)),
     );
     await assertInvariants(engine);
   });

@@ -1,6 +1,7 @@
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { typeToken } from '@prox-ops/operations/runtime/table';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
@@ -171,7 +172,7 @@ function logProgress(session: Session, event: EngineEvent): boolean {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
   if (text !== undefined) session.log.progress(text);
-  const [lock] = /A Proxmox .* has locked VM .* to end\./.exec(event.diagnosticEvent?.message ?? '') ?? [];
+  const lock = lockWaitIn(event.diagnosticEvent?.message ?? '');
   if (lock !== undefined) session.log.progress(lock);
   return text !== undefined;
 }

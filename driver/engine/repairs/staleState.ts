@@ -103,12 +103,12 @@ function sizes({ name, hardware }: NodePlan, { cpu, memory }: KnownVm, options: 
 }
 
 function difference(blocks: boolean, node: string, object: string, has: string, had: string): Finding {
-  return (blocks ? blocker : warning)({
+  return (blocks ? blocker : warning)('stale-state', {
     node,
     object,
+    expected: had,
+    found: has,
     message: `The state may be older than the cluster: ${node} has ${has}, but the state has ${had}.`,
-    expected: 'a VM as the state describes it',
-    found: `${node} has ${has}, but the state has ${had}`,
     remedy: catchUp(),
   });
 }
@@ -120,8 +120,7 @@ function grownDisks({ name: node, dataDisks }: NodePlan, options: VmOptions): Fi
     if (!(has > size)) return [];
     const found = `the data disk scsi${slot} of ${node} has ${has} GiB, but the stack file has ${size}`;
     const remedy = `set its size to ${has} in nodes.${node}.hardware.dataDisk`;
-    const expected = 'the size of the stack file';
     const message = `${sentence(found)} If the disk is ever lost, the new one would be too small.`;
-    return [warning({ node, object: `scsi${slot}`, message, expected, found, remedy })];
+    return [warning('data-disk-grown', { node, object: `scsi${slot}`, message, found, remedy })];
   });
 }

@@ -1,6 +1,5 @@
 import { kindOf, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
-import type { Mapping } from '../../../config/reading/values';
-import { bytesOf } from '../../../config/rules/dataDisks';
+import { bytesOf, type Mapping } from '@prox-ops/operations/runtime/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
 import { at, text } from './liveCluster';
 import type { Pair } from './pairing';

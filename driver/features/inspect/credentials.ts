@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { parse } from 'yaml';
+import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
 import { CommandError, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 
@@ -19,8 +20,7 @@ export interface Credential {
   text: string;
 }
 
-type Fields = Record<string, unknown>;
-type Entry = { name?: string } & Partial<Record<'cluster' | 'user' | 'context', Fields>>;
+type Entry = { name?: string } & Partial<Record<'cluster' | 'user' | 'context', Mapping>>;
 
 /** Fields of a cluster or a user with a path, which is relative to their file. */
 const PATHS = ['certificate-authority', 'client-certificate', 'client-key', 'tokenFile'];
@@ -63,7 +63,7 @@ export function findTalosconfig(options: CredentialOptions, env = process.env): 
   if (!existsSync(path))
     throw new CommandError(`There is no talosconfig at ${path}. Pass --talosconfig FILE, or set TALOSCONFIG.`);
   const { context: current, contexts } = readYaml(path);
-  const all = isFields(contexts) ? contexts : {};
+  const all = mapping(contexts);
   const context = chosen(options.talosContext ?? current, Object.keys(all), path, ['talosconfig', '--talos-context']);
   return credential(context, { context, contexts: { [context]: all[context] } });
 }
@@ -82,7 +82,7 @@ function credential(context: string, document: object): Credential {
 }
 
 /** The error of a parser quotes the file, which has keys. So an invalid file counts as one without contexts. */
-function readYaml(path: string): Fields {
+function readYaml(path: string): Mapping {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -90,14 +90,10 @@ function readYaml(path: string): Fields {
     throw new CommandError(`Could not read ${path}: ${messageOf(error)}`);
   }
   const document = orUndefined((): unknown => parse(text, { logLevel: 'error' }));
-  return isFields(document) ? document : {};
+  return mapping(document);
 }
 
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function withFullPaths(fields: Fields, file: string): Fields {
+function withFullPaths(fields: Mapping, file: string): Mapping {
   return Object.fromEntries(
     Object.entries(fields).map(([key, value]) => [
       key,

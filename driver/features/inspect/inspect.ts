@@ -99,12 +99,12 @@ function unsupported(nodes: InspectedNode[], target: Target): Finding[] {
       if (verdict.ok) return [];
       const { expected, found } = verdict;
       return verdict.wrong === 'talos'
-        ? blocker({
+        ? blocker('talos-unsupported', {
             ...{ object: 'Talos', expected, found },
             message: `prox-ops does not support Talos ${talos}. It needs ${expected}.`,
             remedy: 'upgrade an older cluster with talosctl first; for a newer release, update prox-ops',
           })
-        : blocker({
+        : blocker('kubernetes-unsupported', {
             ...{ object: 'Kubernetes', expected, found },
             message: `Talos ${talos} does not support Kubernetes ${kubernetes}.`,
             remedy: `use ${expected}`,

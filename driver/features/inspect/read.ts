@@ -67,8 +67,7 @@ export async function readLiveCluster(clients: Clients, clock: Clock): Promise<L
   const gaps: Gap[] = [];
   const findings = new Findings();
   const found = await readLinstor(kubernetes, undefined, findings);
-  for (const problem of findings.problems)
-    gaps.push({ what: 'The volumes in LINSTOR', why: problem.replace(/^.*?, found: /, ''), essential: true });
+  for (const problem of findings.problems) gaps.push({ what: 'The volumes in LINSTOR', why: problem, essential: true });
   const { namespace = '', clientSecret, pools = [] } = found ?? {};
   const linstor = found && { namespace, selector: CONTROLLER, ...(clientSecret !== undefined && { clientSecret }) };
   const settings: Settings = {

@@ -64,11 +64,9 @@ export async function renamedNics(sources: NicSources, node: NodePlan, change: N
     const subject = subjectOn(node.name, name);
     const isAccepted = sources.config.rollout.acceptMissing.includes(subject);
     return [
-      (isAccepted ? warning : blocker)({
+      (isAccepted ? warning : blocker)('nic-renamed', {
         node: node.name,
         object: `NIC ${name}`,
-        expected: 'the NIC to keep its name',
-        found: `${because}; used by ${users}`,
         message: `The NIC ${name} of ${node.name} will lose its name, because ${because}. That breaks ${users}.`,
         remedy: isAccepted
           ? 'nothing to do: rollout.acceptMissing lets it go'

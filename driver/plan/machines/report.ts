@@ -114,11 +114,9 @@ function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {
 /** No blocker: a replacement is the cure for a machine that does not answer. */
 function unread(node: string, found: string): Finding {
   const remedy = 'if you changed it with talosctl, add these changes to the stack file first';
-  return findingsAbout('node').warning({
+  return findingsAbout('node').warning('configuration-unread', {
     node,
     object: 'machine configuration',
-    expected: 'to read it',
-    found,
     message: `${node} would lose settings that were made outside of prox-ops, because its machine configuration could not be read (${found}).`,
     remedy,
   });

@@ -1,5 +1,5 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
-import { type Mismatch, PreconditionFailed } from '../runtime/errors.js';
+import { PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
   attachedVolume,
@@ -99,12 +99,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
     if (owner && attached !== undefined) throw await withoutHolder(api, user, attached, owner);
     const next = restoreHolder(user, attached);
     const message = `the VM ${holderName(user)} that keeps it does not exist`;
-    throw wouldBeLost(
-      user,
-      attached,
-      { message, expected: `VM ${holderName(user)}, which owns it`, found: 'no such VM' },
-      next,
-    );
+    throw wouldBeLost(user, attached, message, next);
   }
   const held = await heldVolume(api, holder);
   const isOwn = attached !== undefined && ownerOf(attached) === vmId;
@@ -114,7 +109,7 @@ async function check(api: Api, user: DiskUser, present: Present): Promise<HandOv
     const remove = `on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`;
     const next = `save what you need of the old disk ${held}, then delete it ${remove}`;
     const message = `VM ${vmid}, which should keep it, already has the disk ${held}`;
-    throw wouldBeLost(user, attached, { message, expected: `VM ${vmid} without another disk`, found: held }, next);
+    throw wouldBeLost(user, attached, message, next);
   }
   if (volume === undefined || (!isOwn && held !== volume)) {
     const next = held === undefined ? restoreHolder(user, attached, holder) : undefined;
@@ -133,8 +128,6 @@ export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskU
   if (!other) return;
   throw new PreconditionFailed({
     message: sharedDiskText(user.node, volume, other.row),
-    expected: `no other VM to use the data disk of ${user.node} (${volume}), because two running VMs destroy its file system`,
-    found: `VM ${other.row.vmid} on ${other.row.node}`,
     remedy: { fix: other.detach },
   });
 }
@@ -210,8 +203,6 @@ function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
   const disks = others.map(({ key, volume }) => `${key} (${volume})`);
   throw new PreconditionFailed({
     message: `${node} would lose ${named(disks)}, because its next VM gets only a system disk and the data disks of the stack file.`,
-    expected: `no other disks of VM ${vmId} than the system disk and the data disk of ${node}, because its next VM does not get them`,
-    found: disks.join(', '),
     remedy: { fix },
   });
 }
@@ -230,8 +221,6 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
   const disks = dropped.map((key) => `${key} (${fileIn(config[key])})`);
   throw new PreconditionFailed({
     message: `The next VM of ${node} would lack ${named(disks)}, which VM ${vmId} uses and the stack file does not have.`,
-    expected: `the next VM of ${node} to get all data disks that VM ${vmId} uses`,
-    found: `${disks.join(', ')}, which the stack file does not have`,
     remedy: { fix: `list it in dataDisk again. Or move its data away, and detach it on ${host}: ${detach}` },
   });
 }
@@ -247,8 +236,6 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
   const disks = found.map((key) => `${key} (${fileIn(config[key])})`);
   throw new PreconditionFailed({
     message: `Proxmox would delete ${counted(disks.length, 'detached disk')} with VM ${vmId}: ${named(disks)}.`,
-    expected: `no detached disk of VM ${vmId}, because Proxmox deletes it with the VM`,
-    found: disks.join(', '),
     remedy: {
       fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it',
     },
@@ -272,11 +259,7 @@ async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: Pr
     wouldBeLost(
       user,
       volume,
-      {
-        message: `it belongs to VM ${vmid} on ${found}, and not to the VM ${holderName(user)} on ${host} that should keep it`,
-        expected: `VM ${holderName(user)} on ${host}, which owns it`,
-        found: `VM ${vmid} on ${found}`,
-      },
+      `it belongs to VM ${vmid} on ${found}, and not to the VM ${holderName(user)} on ${host} that should keep it`,
       next,
     );
   const { name } = await readConfig(api, owner);
@@ -312,8 +295,6 @@ export async function refuseSnapshots(api: Api, { node, vmId, host }: DiskUser, 
   if (names.length === 0) return;
   throw new PreconditionFailed({
     message: `VM ${vmId} has ${counted(names.length, 'snapshot')} of the data disk of ${node} (${volume}), which no VM could delete afterwards: ${named(names)}.`,
-    expected: `no snapshot of VM ${vmId} that includes the data disk of ${node} (${volume})`,
-    found: names.join(', '),
     remedy: { fix: `delete them on ${host}: ${names.map((name) => `qm delsnapshot ${vmId} ${name}`).join('; ')}` },
   });
 }
@@ -358,23 +339,20 @@ export function driveOf(volume: string, slot: number | undefined, backup: boolea
   return `${volume},backup=${Number(backup)},discard=on,iothread=1,ssd=1,serial=${serialOf(slot)}`;
 }
 
-function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): Required<Mismatch> {
-  const message = `VM ${vmid}, which should keep it as unused0, has ${found}`;
-  return { message, expected: `it as unused0 of VM ${vmid}`, found };
+function notHeld({ vmid }: ProxmoxRow, found = 'no disk'): string {
+  return `VM ${vmid}, which should keep it as unused0, has ${found}`;
 }
 
-/** @param message follows "because". */
+/** @param why follows "because". */
 function wouldBeLost(
   { node }: DiskUser,
   disk: string | undefined,
-  { message, expected, found }: Required<Mismatch>,
+  why: string,
   fix = 'correct this in Proxmox',
 ): PreconditionFailed {
   const what = `data disk of ${node} (${disk ?? 'not attached'})`;
   return new PreconditionFailed({
-    message: `The ${what} could be lost with its VM, because ${message}.`,
-    expected: `the ${what} to outlive its VM: ${expected}`,
-    found,
+    message: `The ${what} could be lost with its VM, because ${why}.`,
     remedy: { fix },
   });
 }

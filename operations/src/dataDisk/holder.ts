@@ -281,8 +281,6 @@ export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string |
   if (!/vm-\d+-pvc-/.test(volume ?? '')) return volume;
   throw new PreconditionFailed({
     message: `VM ${holder.vmid} has ${volume}, a volume of Proxmox CSI, instead of a data disk. Do not delete this VM: Proxmox would delete all such volumes with it.`,
-    expected: `a data disk in VM ${holder.vmid}`,
-    found: `${volume}, a volume of Proxmox CSI. Do not delete this VM: Proxmox would delete all such volumes with it`,
     remedy: { fix: `on ${holder.node}: qm set ${holder.vmid} --delete tags`, next: 'retry' },
   });
 }

@@ -14,15 +14,12 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
     .filter(({ id }) => /^[ur]-/.test(id))
     .flatMap(({ id, encryption }) => {
       const trouble = encryption && troubleWith(encryption, hasNewUuid);
-      const about = { node, object: `volume ${id.slice(2)}`, expected: 'a key that the next machine has, too' };
+      const about = { node, object: `volume ${id.slice(2)}` };
       if (!trouble) return [];
       const { why, fix, afterwards } = trouble;
-      const remedy = `${fix}, and run npx prox-ops up and npx prox-ops reboot ${node}${afterwards ? `. ${afterwards}` : ''}`;
       const advice = `${adviceOf({ remedy: fix })} Then run: ${proxOps('up')} && ${proxOps(`reboot ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`;
       const message = `The next VM of ${node} could not open the encrypted ${about.object}, because ${why}.`;
-      return [
-        blocker({ ...about, found: `the next machine could not open it, because ${why}`, message, remedy, advice }),
-      ];
+      return [blocker('volume-key-lost', { ...about, message, advice })];
     });
 }
 

@@ -26,11 +26,9 @@ export function nextBootFindings(
   const blocks = bootsWith !== 'none' && !isAccepted(subject, settings);
   const lines = [...cures(node, met), ...(blocks ? [`To continue anyway: ${howToAccept([subject])}`] : [])];
   return [
-    (blocks ? blocker : warning)({
+    (blocks ? blocker : warning)('next-boot-fails', {
       node,
       object: 'its next boot',
-      expected: 'volumes that match the machine configuration',
-      found,
       message: `${node} ${outcome}: ${found}.`,
       remedy: lines.join('\n'),
     }),

@@ -40,25 +40,18 @@ export async function admissionFindings(
     found.push(await refusedProbe(kubernetes, request));
   } catch (error) {
     if (!(error instanceof KubernetesUnreachable)) throw error;
-    const about = { object: 'admission', expected: 'answers to dry runs', found: error.message };
+    const about = { topic: 'reachability', object: 'admission', found: error.message } as const;
     const message = `The plan cannot show whether a webhook refuses evictions, because a dry run got no answer: ${ended(error.message)}`;
     const advice = 'Check your admission webhooks: one that hangs also stops the drain.';
-    found.push(
-      warning({
-        ...about,
-        message,
-        advice,
-        topic: 'reachability',
-        remedy: 'a webhook may hang, and then stops the drain',
-      }),
-    );
+    found.push(warning('admission-unanswered', { ...about, message, advice }));
   }
   const isInterrupted = Boolean(state.lease?.inProgress.length) || changes.some(({ action }) => action === 'finish');
   const isRepair = state.nodes.some((node) => node.metadata.name === changes[0]?.name && isBroken(node));
   return found.flat().map((finding) => {
     if (isInterrupted) return asWarning(finding);
     // The webhook may return with the broken node.
-    return isRepair && WEBHOOK_DOWN.test(finding.found) ? { ...finding, severity: 'warning' } : finding;
+    const isWebhookDown = finding.code === 'eviction-webhook-down' || finding.code === 'probe-webhook-down';
+    return isRepair && isWebhookDown ? { ...finding, severity: 'warning' } : finding;
   });
 }
 
@@ -67,27 +60,21 @@ async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain):
   const asked = evict.map(async (pod): Promise<Found> => {
     const error = await refusalOf(kubernetes.dryRun(...evictionOf(pod)));
     if (!error) return [];
-    const about = {
-      node,
-      object: workloadOf(pod),
-      expected: 'admission to allow its eviction',
-      found: error.explanation,
-    };
+    const about = { node, object: workloadOf(pod) };
     if (WEBHOOK_DOWN.test(error.explanation))
-      return blocker({
+      return blocker('eviction-webhook-down', {
         ...about,
         object: 'evictions',
-        expected: 'an answer from each webhook',
         message: `The drain of ${node} cannot evict pods, because an admission webhook does not answer: ${ended(error.explanation)}`,
         remedy: 'repair that webhook, or delete its configuration if it is a leftover',
       });
     if (mayPass(error))
-      return warning({
+      return warning('eviction-delayed', {
         ...about,
         message: `The drain of ${node} will take longer, because the eviction of ${about.object} is refused for now: ${ended(error.explanation)}`,
         remedy: 'the drain waits until its operator has moved the pod (rollout.drainTimeout)',
       });
-    return blocker({
+    return blocker('eviction-denied', {
       ...about,
       message: `The drain of ${node} would stop at ${about.object}, because an admission rule refuses its eviction: ${ended(error.explanation)}`,
       remedy: `exempt it from that rule; or move it yourself: kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`,
@@ -104,11 +91,9 @@ async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: Prefl
   const job = probeJob({ name: 'prox-ops-probe-plan', namespace, node, image, seconds: Math.ceil(healthCheckTimeout) });
   const error = await refusalOf(kubernetes.dryRun(`/apis/batch/v1/namespaces/${namespace}/jobs`, job));
   if (!error) return [];
-  return blocker({
+  return blocker(WEBHOOK_DOWN.test(error.explanation) ? 'probe-webhook-down' : 'probe-denied', {
     topic: 'health',
     object: 'the network probe',
-    expected: `admission to allow its Job in ${namespace}`,
-    found: error.explanation,
     message: `The health checks cannot test the network, because admission refuses their Job in ${namespace}: ${ended(error.explanation)}`,
     remedy: `allow Jobs with the label prox-ops.io/probe, or set rollout.probeImage; or skip it: ${withSetting('rollout.networkProbe=false')}`,
   });

@@ -29,13 +29,10 @@ function withoutAnnouncer(drains: Drain[], state: KubernetesState): Finding[] {
       ({ announcers }) => announcers[0] === node && announcers.every((one) => together.includes(one)),
     );
     if (silent.length === 0) return [];
-    const found = `${named(silent.map(({ text }) => text))} will not answer until ${node} is back, because no remaining node announces ${silent.length > 1 ? 'these addresses' : 'this address'}`;
-    return warning({
+    return warning('address-unannounced', {
       node,
       object: 'addresses of Services',
-      expected: 'another node that announces them',
-      found,
-      message: `${found}.`,
+      message: `${named(silent.map(({ text }) => text))} will not answer until ${node} is back, because no remaining node announces ${silent.length > 1 ? 'these addresses' : 'this address'}.`,
       remedy:
         "to avoid this, allow a second node in Cilium's announcement policy, or for MetalLB's speakers and advertisement",
     });
@@ -57,10 +54,8 @@ function announcedWithoutPod(drains: Drain[], state: KubernetesState): Finding[]
       serves(node) &&
       (!announcers.every(serves) || serving.some((pod) => evict.includes(pod)));
     if (!drains.some(isAtRisk)) return [];
-    return warning({
+    return warning('address-without-pod', {
       object: `Service ${fullName(service)}`,
-      expected: 'a pod on every node that may announce its address',
-      found: `${address} may stop answering after a drain: it has externalTrafficPolicy: Local, and Cilium may announce it from a node without its pod`,
       message: `The Service ${fullName(service)} may stop answering at ${address} after a drain. It has externalTrafficPolicy: Local, and Cilium may announce the address from a node without its pod.`,
       remedy: `set externalTrafficPolicy: Cluster, or update Cilium to ${FOLLOWS_PODS} or later`,
     });

@@ -10,13 +10,10 @@ const { blocker, warning } = findingsAbout('node');
 export function apiServerFindings(problems: Symptom[], changes: Change[]): Finding[] {
   return problems.map(({ node = '', text, message = ended(text) }) => {
     const option = changes.some(({ name }) => name === node) ? '--nodes' : '--replace';
-    return (blocksRollout(node, changes) ? blocker : warning)({
+    return (blocksRollout(node, changes) ? blocker : warning)('api-server-down', {
       object: `node ${node}`,
-      expected: 'all other API servers ready before a node is drained',
-      found: text,
       message: `No other node is drained until ${node} serves the Kubernetes API. ${message}`,
       advice: `If a patch is the cause, correct it and run: ${proxOps('roll')}\nOtherwise, replace ${node} first: ${proxOps(`roll ${option} ${node}`)}`,
-      remedy: `correct its patches, then ${proxOps('roll')}; or replace it first: ${proxOps(`roll ${option} ${node}`)}`,
     });
   });
 }

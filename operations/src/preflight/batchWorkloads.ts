@@ -19,7 +19,7 @@ const CEPH = ['rook-ceph-osd', 'rook-ceph-mon'];
 export function workloadAlone({ node, evict }: LeavingPods, closed: string[], scene: Scene): string | undefined {
   const emptied = withoutPods(evict, closed, scene);
   const recreated = evict.filter(isRecreated);
-  const fits = recreated.map((pod) => ({ pod, nodes: fitOf(pod, emptied).nodes }));
+  const fits = recreated.map((pod) => ({ pod, nodes: fitOf(pod, emptied) }));
   const unplaceable = fits.filter(({ nodes }) => nodes.length === 0).map(({ pod }) => fullName(pod));
   if (unplaceable.length > 0) return `${listed(unplaceable)} cannot run on another node`;
   const returning = fits.filter(({ nodes }) => nodes.includes(node)).map(({ pod }) => fullName(pod));

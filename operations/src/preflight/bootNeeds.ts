@@ -66,20 +66,14 @@ export function bootFindings(node: string, needs: BootNeed[], drains: Drain[], c
     if (!servers || answers(servers, away, stays)) return [];
     const words = NEED_WORDS[need.what];
     const names = listed(servers.map(({ name }) => name));
-    const about = {
-      node,
-      object: need.setting,
-      expected: `a ${words} that answers while ${node} boots`,
-      remedy: bootRemedy(node, need),
-    };
+    const about = { node, object: need.setting, remedy: bootRemedy(node, need) };
     if (answers(servers, away, (pod) => stays(pod) || moving.includes(pod))) {
-      const found = `the drain moves its only ${words}, ${names}, which may need itself to pull its image on another node`;
       const message = `${node} may not boot, because the drain moves its only ${words}, ${names}. That server may need itself to pull its image on another node.`;
-      return need.what === 'time' || need.hasFallback ? [] : warning({ ...about, found, message });
+      return need.what === 'time' || need.hasFallback ? [] : warning('boot-server-moves', { ...about, message });
     }
     const down = `no other node can serve its only ${words}, ${names}`;
-    const found = `${node} ${need.hasFallback ? 'must pull its images from the internet' : 'would not boot'}, because ${down}`;
-    return (need.hasFallback ? warning : blocker)({ ...about, found, message: `${found}.` });
+    const message = `${node} ${need.hasFallback ? 'must pull its images from the internet' : 'would not boot'}, because ${down}.`;
+    return (need.hasFallback ? warning : blocker)('boot-server-down', { ...about, message });
   });
 }
 

@@ -61,11 +61,9 @@ function switchover(budget: Budget, primary: Pod, leaving: Leaving, pods: Pod[],
     ...brokenPods(others, leaving, now),
   ];
   if (wrong.length === 0) return [];
-  return blocker({
+  return blocker('switchover-impossible', {
     node: leaving.node,
     object: `PodDisruptionBudget ${fullName(budget)}`,
-    expected: `Ready instances on other nodes, so that CloudNativePG can switch over from ${fullName(primary)}`,
-    found: wrong.join('; '),
     message: `The drain of ${leaving.node} would never end, because CloudNativePG cannot switch over from its primary ${fullName(primary)}: ${ended(wrong.join('; '))}`,
     remedy: `${others.length === 0 ? 'add an instance' : 'fix these instances'}; or accept the downtime: set enablePDB: false in ${workloadOf(primary)}`,
   });
@@ -88,11 +86,9 @@ function isAdapted({ metadata }: Pod): boolean {
 function twoBudgets(pod: Pod, node: string, budgets: Budget[]): Found {
   const names = budgets.filter((budget) => covers(budget, pod)).map(fullName);
   if (names.length < 2) return [];
-  return blocker({
+  return blocker('budgets-overlap', {
     node,
     object: `pod ${fullName(pod)}`,
-    expected: 'at most one PodDisruptionBudget for a pod',
-    found: `${names.length}: ${names.join(', ')}; the API cannot evict it`,
     message: `The drain of ${node} would never end, because Kubernetes evicts no pod that has several PodDisruptionBudgets. The pod ${fullName(pod)} has ${named(names)}.`,
     remedy: 'change the selector of one of them',
   });
@@ -103,12 +99,9 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
   const object = `PodDisruptionBudget ${fullName(budget)}`;
   const about = { node, object };
   const { disruptionsAllowed: allowed = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {};
-  const names = covered.map(fullName).join(', ');
   if (allowed === 0 && expectedPods <= desiredHealthy)
-    return blocker({
+    return blocker('budget-never-allows', {
       ...about,
-      expected: `a budget that allows to evict ${names}`,
-      found: `${ruleOf(budget)} with ${expectedPods} pods never allows it`,
       message: `The drain of ${node} would never end, because the ${object} never allows an eviction. It has ${ruleOf(budget)}, and covers ${counted(expectedPods, 'pod')}.`,
       remedy: wayOut(budget, covered),
     });
@@ -125,10 +118,8 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
     );
   const stuck = covered.filter((pod) => unplaceable.includes(pod));
   if (covered.length <= allowed || stuck.length < allowed) return [];
-  return blocker({
+  return blocker('budget-without-room', {
     ...about,
-    expected: `room on other nodes for the new pods of ${names}`,
-    found: `it allows ${allowed} of ${covered.length} evictions at a time, and ${stuck.length} new pod(s) cannot start on other nodes: the drain would never end`,
     message: `The drain of ${node} would never end, because the ${object} allows ${allowed} of ${covered.length} evictions at a time, and ${counted(stuck.length, 'new pod')} cannot start on other nodes.`,
     remedy: 'make room on other nodes, or move some of these pods to another node first',
   });
@@ -162,21 +153,14 @@ function isGuarded(pod: Pod, { spec, status }: Budget): boolean {
 /** Waiting helps if a pod is still starting, but not if one is broken. */
 function notNow(about: { node: string; object: string }, budget: Budget, covered: Pod[], broken: string[]): Finding {
   const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
-  const names = covered.map(fullName).join(', ');
-  const state = `${currentHealthy} of at least ${desiredHealthy} pods healthy, so no eviction is allowed now`;
-  const expected = `permission to evict ${names}`;
   if (broken.length === 0)
-    return warning({
+    return warning('budget-waits', {
       ...about,
-      expected,
-      found: state,
       message: `The drain of ${about.node} will have to wait, because the ${about.object} allows no eviction now. It has ${counted(currentHealthy, 'healthy pod')}, and must keep ${desiredHealthy}.`,
       remedy: 'the drain waits until a pod is ready again (rollout.drainTimeout)',
     });
-  return blocker({
+  return blocker('budget-pods-broken', {
     ...about,
-    expected,
-    found: `${state}; ${broken.join('; ')}`,
     message: `The drain of ${about.node} would never end, because the ${about.object} allows no eviction while its pods are broken (${broken.join('; ')}).`,
     remedy: `fix these pods first, or ${covered.some(isServing) ? 'relax the budget during the rollout' : EVICT_UNHEALTHY}`,
   });

@@ -14,12 +14,11 @@ export function creationProblems(
   { name: node, vmId, cpuType }: Pick<NodeChange, 'name' | 'vmId' | 'cpuType'>,
 ): Finding[] {
   const cpu = cpuTypeProblem(cpuType ?? '');
-  const remedy = 'set proxmox.cpuType in the stack file';
   const message = `${node} would not boot on a new VM, because Talos does not run on the CPU type ${cpuType}.`;
   const advice = 'Set proxmox.cpuType in the stack file, for example to host or x86-64-v2-AES.';
   return [
     ...refusedId(site, vmId, node),
-    ...(cpu ? [blocker({ node, object: 'CPU type', ...cpu, message, remedy, advice })] : []),
+    ...(cpu ? [blocker('cpu-type-unsupported', { node, object: 'CPU type', ...cpu, message, advice })] : []),
   ];
 }
 
@@ -37,5 +36,7 @@ export function refusedId({ idRules }: ProxmoxSite, vmId: number, node?: string)
     ? 'allows each VM id only once'
     : `allows only ids from ${idRules?.lower} to ${(idRules?.upper ?? 0) - 1}`;
   const message = `Proxmox would refuse to create ${node === undefined ? 'the templates' : `a VM for ${node}`}, because the datacenter option next-id ${why}.`;
-  return [blocker({ ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem, message })];
+  return [
+    blocker('vm-id-refused', { ...(node !== undefined && { node }), object: `VM id ${vmId}`, ...problem, message }),
+  ];
 }

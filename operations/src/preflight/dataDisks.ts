@@ -20,21 +20,17 @@ export async function dataDiskFindings(
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
     const problem = await handOverProblem(api, user).catch(unreadable);
     if (!problem)
-      return !backedUp && (await losesBackups(api, user).catch(unreadable)) === true
-        ? [withoutBackups(node, vmId)]
-        : [];
-    const { expected, found, message, next = '' } = problem;
-    return [blocker({ node, object: 'data disk', expected, found, message, remedy: next })];
+      return !backedUp && (await losesBackups(api, user).catch(unreadable)) === true ? [withoutBackups(node)] : [];
+    const { message, next: remedy = '' } = problem;
+    return [blocker('data-disk-not-transferable', { node, object: 'data disk', message, remedy })];
   });
   return (await Promise.all(found)).flat();
 }
 
-function withoutBackups(node: string, vmId: number): Finding {
-  return warning({
+function withoutBackups(node: string): Finding {
+  return warning('data-disk-backup-lost', {
     node,
     object: 'data disk',
-    expected: 'backups that do not depend on the VM',
-    found: `Proxmox backs the disk up with VM ${vmId}, if at all. After the replacement it does not`,
     message: `After the replacement of ${node}, a Proxmox backup of its VM no longer includes its data disk.`,
     remedy:
       'set proxmox.backupDataDisks, or back up its volumes from inside the cluster, for example with Velero or VolSync',

@@ -49,12 +49,10 @@ export function drainWaitFindings(
 }
 
 function silentKubelet(node: string, metal = false): Finding {
-  return blocker({
+  return blocker('kubelet-silent', {
     topic: 'node',
     node,
     object: `node ${node}`,
-    expected: 'a kubelet that stops its pods, or a VM that is off',
-    found: `its kubelet does not report, but its ${metal ? 'machine may still run' : 'VM runs'}`,
     message: `${node} cannot be drained, because its kubelet does not report, and its ${metal ? 'machine may still be' : 'VM is still'} running. Its pods may still write to their volumes.`,
     remedy: remedyText(metal ? stopItsMachine(node) : STOP_ITS_VM),
   });
@@ -64,29 +62,22 @@ function silentKubelet(node: string, metal = false): Finding {
 function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Settings, now: number): Found {
   const { name, deletionTimestamp = '', finalizers = [] } = pod.metadata;
   const overdue = now - Date.parse(deletionTimestamp);
-  const about = {
-    node,
-    object: `pod ${fullName(pod)}`,
-    expected: 'a deleted pod to end, because the drain waits for it',
-  };
+  const about = { node, object: `pod ${fullName(pod)}` };
   if (finalizers.length > 0 && overdue > FINALIZED_WITHIN)
-    return blocker({
+    return blocker('pod-held-by-finalizer', {
       ...about,
-      found: `still terminating, with the finalizers ${finalizers.join(', ')}`,
       message: `The drain of ${node} would never end, because the deleted pod ${fullName(pod)} is held by ${finalizers.length === 1 ? 'the finalizer' : 'the finalizers'} ${named(finalizers)}.`,
       remedy: `fix their operator. If it is gone: kubectl patch pod -n ${namespaceOf(pod)} ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
     });
   if (overdue > STOPPED_WITHIN)
-    return blocker({
+    return blocker('pod-stuck-terminating', {
       ...about,
-      found: `still terminating, although its grace period ended at ${deletionTimestamp}`,
       message: `The drain of ${node} would never end, because the pod ${fullName(pod)} is still terminating. Its grace period ended at ${deletionTimestamp}.`,
       remedy: `if it no longer writes to a volume: ${deleteCommand(pod)} --force`,
     });
   if (-overdue <= drainTimeout * drainAttempts * 1000) return [];
-  return warning({
+  return warning('pod-ends-late', {
     ...about,
-    found: `it may run until ${deletionTimestamp}`,
     message: `The drain of ${node} may time out, because the deleted pod ${fullName(pod)} may run until ${deletionTimestamp}.`,
     remedy: 'wait for it, or raise rollout.drainTimeout',
   });
@@ -94,14 +85,12 @@ function stuckPod(node: string, pod: Pod, { drainTimeout, drainAttempts }: Setti
 
 /** The drain evicts such a pod again and again: see `EvictionOrder.returned`. */
 function returningWithVolume({ node, recreated, fits }: Drain, { claims }: KubernetesState): Finding[] {
-  const pods = recreated.filter((pod) => fits.get(pod)?.nodes.join() === node && boundClaims(pod, claims).length > 0);
+  const pods = recreated.filter((pod) => fits.get(pod)?.join() === node && boundClaims(pod, claims).length > 0);
   return [...byWorkload(pods).keys()].map((object) =>
-    blocker({
+    blocker('writer-ignores-cordon', {
       topic: 'scheduling',
       node,
       object,
-      expected: 'no pod that writes to a volume when its machine stops',
-      found: `its pods return to ${node} despite the cordon, through nodeName or a toleration`,
       message: `${object} would write to its volume while ${node} stops, because nodeName or a toleration lets its pods return despite the cordon.`,
       remedy:
         'use a nodeSelector instead of nodeName, and do not tolerate node.kubernetes.io/unschedulable; or scale it to 0 during the rollout',
@@ -114,11 +103,9 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
     const awaited = others.filter((pod) => isOnItsWay(pod, node));
     const isStuck = awaited.length > 0 && awaited.every((pod) => notReadyFor(pod, now) >= STARTS_WITHIN);
     if (!required || ready.length > 1 || !isStuck || isAccepted(subjectOf(workload), settings)) return [];
-    return blocker({
+    return blocker('last-ready-pod', {
       node,
       object: workload,
-      expected: 'a Ready pod on another node before its last one is evicted',
-      found: listed(awaited.map(whyNotReady)),
       message: `The drain of ${node} would not evict the last Ready pod of ${workload}, because no other one becomes Ready (${listed(awaited.map(whyNotReady))}).`,
       remedy: `fix that pod; or accept the downtime: ${howToAccept([subjectOf(workload)])}`,
     });
@@ -131,21 +118,18 @@ function lostMajorities({ node, recreated, fits, emptied }: Drain, { pods }: Kub
   return [...membersOf(recreated)].flatMap(([object, here]) => {
     const size = all.get(object)?.length ?? 0;
     const ready = here.filter(isServing);
-    const bound = ready.filter((pod) => fits.get(pod)?.nodes.length === 0);
+    const bound = ready.filter((pod) => fits.get(pod)?.length === 0);
     const staying = elsewhere.get(object)?.filter(isServing).length ?? 0;
     const moving = ready.length - bound.length;
     // One of those that can move may be on its way while the bound ones are down.
     const left = staying + Math.max(moving - 1, 0);
     if (size < FEWEST_MEMBERS || bound.length === 0 || left > size / 2) return [];
-    return warning({
+    return warning('workload-quorum-lost', {
       topic: 'scheduling',
       node,
       object,
-      expected: 'a majority of its pods to stay Ready',
-      found: `only ${left} of ${size} may stay Ready, because no other node can run ${listed(bound.map(fullName))}`,
       message: `${object} may lose its quorum until ${node} is back. Only ${left} of its ${size} pods may stay Ready, because no other node can run ${named(bound.map(fullName))}.`,
       advice: 'If it needs a quorum, spread its pods over more nodes.',
-      remedy: `if it needs a quorum, it may be down until ${node} is back. To avoid that, spread its pods over more nodes`,
     });
   });
 }
@@ -163,12 +147,10 @@ function leftoverAttachments(node: string, state: KubernetesState, now: number):
     if (used.includes(volume) || now - Date.parse(creationTimestamp) < READ_WITHIN) return [];
     const found = volumes.find(({ metadata }) => metadata.name === volume);
     if (known.includes(`kubernetes.io/csi/${spec.attacher}^${found?.spec?.csi?.volumeHandle}`)) return [];
-    return blocker({
+    return blocker('attachment-left-over', {
       topic: 'storage',
       node,
       object: `VolumeAttachment ${name}`,
-      expected: `volume ${volume} to be detached, because the drain waits for that`,
-      found: `Kubernetes will not detach it, because ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}`,
       message: `The drain of ${node} would wait forever for the volume ${volume} to be detached. Its VolumeAttachment is a leftover: ${found ? `no pod on ${node} uses the volume` : 'the volume no longer exists'}.`,
       remedy: `delete the leftover: kubectl delete volumeattachment ${name}`,
     });
@@ -181,12 +163,10 @@ function stuckVolumes(node: string, { attachments }: KubernetesState, now: numbe
     if (spec?.nodeName !== node || deletionTimestamp === undefined) return [];
     const error = status?.detachError?.message;
     if (error === undefined && now - Date.parse(deletionTimestamp) < DETACHED_WITHIN) return [];
-    return blocker({
+    return blocker('attachment-stuck', {
       topic: 'storage',
       node,
       object: `VolumeAttachment ${name}`,
-      expected: `volume ${spec.source?.persistentVolumeName ?? name} to be detached, because the drain waits for that`,
-      found: error ?? `detaching since ${deletionTimestamp}`,
       message: `The drain of ${node} would never end, because Kubernetes cannot detach the volume ${spec.source?.persistentVolumeName ?? name}${error === undefined ? `. It has tried since ${deletionTimestamp}.` : `: ${ended(error)}`}`,
       remedy: `fix its CSI driver. If the volume or the driver is gone: kubectl patch volumeattachment ${name} --type merge -p '{"metadata":{"finalizers":null}}'`,
     });

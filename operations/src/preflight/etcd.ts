@@ -40,21 +40,16 @@ function withoutMember(view: EtcdView, change: Change, runner: Runner): Found {
         : 'restore the other members first';
     const { expected, found, reason, next: remedy = usual } = error;
     const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
-    return blocker({ node: name, object: 'etcd', expected, found, message, remedy });
+    return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, message, remedy });
   }
 }
 
 function interruption({ name: node, keepsVm }: Change): Finding {
-  const until = keepsVm ? 'it is back' : 'its new VM has restored etcd from a snapshot, which takes some minutes';
-  return warning({
+  return warning('only-control-plane', {
     node,
     object: 'the Kubernetes API',
     effect: 'downtime',
-    expected: 'another control plane that answers meanwhile',
-    found: `${node} is the only one`,
     message: `The Kubernetes API will be down until ${keepsVm ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
-    advice: '',
-    remedy: `kubectl and controllers stop until ${until}; pods on other nodes keep running`,
   });
 }
 
@@ -66,18 +61,15 @@ export function majorityFindings(view: EtcdView, host: string, nodes: readonly s
   const needed = Math.floor(all.length / 2) + 1;
   if (staying.length === all.length || healthy.length >= needed) return [];
   return [
-    blocker({
+    blocker('etcd-majority-on-host', {
       object: 'etcd',
       expected: `${needed} of its ${all.length} member(s) healthy on other hosts than ${host}`,
       found: `${healthy.length}, so Kubernetes would stop`,
       message: `Kubernetes would stop while ${host} is down. etcd needs ${needed} of its ${counted(all.length, 'member')}, and the other hosts have ${counted(healthy.length, 'healthy one')}.`,
-      remedy:
+      advice:
         staying.length >= needed
-          ? 'fix the other control planes first'
-          : 'stop the whole cluster instead: npx prox-ops shutdown, and afterwards npx prox-ops start',
-      ...(staying.length < needed && {
-        advice: `Stop the whole cluster instead: ${proxOps('shutdown')}\nAfterwards, start it again: ${proxOps('start')}`,
-      }),
+          ? 'Fix the other control planes first.'
+          : `Stop the whole cluster instead: ${proxOps('shutdown')}\nAfterwards, start it again: ${proxOps('start')}`,
     }),
   ];
 }
@@ -116,28 +108,17 @@ export function memberFindings(
   const unhealthy = view.members.flatMap((member) =>
     unhealthyMembers({ ...view, members: [member] }, own).map((found) => {
       const { trouble } = silent.find(({ address }) => memberAt(view, address) === member) ?? {};
-      return {
-        found,
-        trouble,
-        name: member.hostname,
-        why: trouble === undefined ? found : `${found}: it does not answer at ${trouble}`,
-      };
+      const why = trouble === undefined ? found : `${found}: it does not answer at ${trouble}`;
+      return { trouble, name: member.hostname, why };
     }),
   );
-  // A member that does not answer has both findings. With one message, they are shown once.
-  const unanswered = silent.map(({ trouble }) => ({
-    name: '',
-    why: `etcd does not answer at ${trouble}`,
-    ...unhealthy.find((one) => one.trouble === trouble),
-    found: `no etcd member answers at ${trouble}`,
-  }));
-  return [...unhealthy, ...unanswered].map(({ found, name, why }) =>
-    blocker({
+  const unanswered = silent
+    .filter(({ trouble }) => !unhealthy.some((one) => one.trouble === trouble))
+    .map(({ trouble }) => ({ name: '', why: `etcd does not answer at ${trouble}` }));
+  return [...unhealthy, ...unanswered].map(({ name, why }) =>
+    blocker('etcd-member-unhealthy', {
       object: 'etcd',
-      expected: 'all other members healthy voters before a node is drained',
-      found,
       message: `No node is drained while ${ended(why)}`,
-      remedy: `fix that control plane, or replace it first: ${proxOps('roll --replace NODE')}`,
       advice: `Fix that control plane, or replace it first: ${proxOps(`roll --replace ${name || 'NODE'}`)}`,
     }),
   );

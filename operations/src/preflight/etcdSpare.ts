@@ -34,8 +34,6 @@ export function assertCanSpare(
   if (isRestored && isOnlyMember(view, member) && runner.temporaryHost !== undefined)
     throw new PreconditionFailed({
       message: `${name} cannot be replaced from ${runner.temporaryHost}, because it is the only control plane. Its etcd would be saved on a disk that ends with this run.`,
-      expected: 'a run on a machine that keeps its disk, because etcd of the only control plane is saved there',
-      found: `this command runs in ${runner.temporaryHost}`,
       remedy: `run ${proxOps('roll')} on your own machine, at least for ${name}`,
     });
 }

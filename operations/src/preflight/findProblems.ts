@@ -184,9 +184,8 @@ function moving(changes: NodeChange[]): NodeChange[] {
  */
 export function asWarning(finding: Finding): Finding {
   if (finding.severity === 'warning') return finding;
-  const remedy = `${finding.remedy}; the replacement in progress may cause it, and each replacement checks it again`;
   const advice = `${adviceOf(finding)}\nThe node in progress may be the cause, so this does not block yet. It is checked again before the next node.`;
-  return { ...finding, severity: 'warning', remedy, advice: advice.trimStart() };
+  return { ...finding, severity: 'warning', remedy: advice.trimStart(), advice: advice.trimStart() };
 }
 
 /**
@@ -226,7 +225,7 @@ function resumed(changes: NodeChange[], inProgress: string[]): NodeChange[] {
 
 export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): Finding[] {
   const silent = (object: string, read: Read<unknown> | undefined): Silent[] =>
-    read && 'trouble' in read ? [{ object, trouble: read.trouble }] : [];
+    read && 'trouble' in read ? [{ object, trouble: read.trouble, isRefused: read.status === 401 }] : [];
   const [api, members] = [silent('the Kubernetes API', kubernetes), silent('etcd', etcd)];
   const controller = silent("LINSTOR's controller", linstor);
   // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
@@ -240,27 +239,25 @@ export function unreachable({ kubernetes, etcd, proxmox, linstor }: Snapshot): F
 interface Silent {
   object: string;
   trouble: string;
+  isRefused: boolean;
 }
 
 /** One finding for each system, all with the same message. */
 function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
   const [first, ...others] = systems;
   if (!first) return [];
-  const isRefused = ({ trouble }: Silent): boolean => trouble.includes(': 401 ');
   const name = first.object.replace(/^the/, 'The');
   const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
-  const message = `${name} ${isRefused(first) ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
+  const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
   const reach = mayBeOff
     ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
     : 'Make it reachable from this machine, and try again.';
   return systems.map((system) =>
-    blocker({
+    blocker('unreachable', {
       object: system.object,
-      expected: 'an answer. Without one, the rollout is not safe',
       found: system.trouble,
       message,
-      remedy: `${isRefused(system) ? 'correct its credentials' : 'make it reachable from this machine'}, then run npx prox-ops plan again`,
-      advice: isRefused(first) ? 'Correct the credentials, and try again.' : reach,
+      advice: first.isRefused ? 'Correct the credentials, and try again.' : reach,
     }),
   );
 }

@@ -6,22 +6,20 @@ const { blocker, warning } = findingsAbout('health');
 
 /** Health checks that already fail. They run again before each replacement. @param first the node that leaves first. */
 export function healthFindings(health: HealthReport, first?: string): Finding[] {
-  const ignored = 'ignored by the health checks after each replacement; fix it first if they should include it';
   const usual = 'fix it first. Details: npx prox-ops health';
   return [
     ...blockingFailures(health, first).map((failure) =>
-      blocker({
+      blocker('health-check-fails', {
         ...failure,
         message: `No node is drained while the health check '${failure.object}' fails. ${failure.message}`,
         remedy: failure.remedy || usual,
       }),
     ),
     ...ignoredFailures(health).map((failure) =>
-      warning({
+      warning('health-check-ignored', {
         ...failure,
         message: `The health check '${failure.object}' already fails, so the rollout will ignore this problem. ${failure.message}`,
-        remedy: ignored,
-        advice: 'Fix it first if the health checks should cover it.',
+        remedy: 'fix it first if the health checks should cover it',
       }),
     ),
   ];

@@ -119,15 +119,12 @@ function misplaced(nodes: NodeTarget[], host: string): Finding[] {
   return nodes
     .filter((node) => node.host !== host)
     .map(({ name, vmId, host: planned }) =>
-      blocker({
+      blocker('vm-of-other-host', {
         topic: 'proxmox',
         node: name,
         object: `VM ${vmId}`,
-        expected: `it on ${planned}, as in the stack file`,
-        found: `it on ${host}`,
         message: `${host} cannot be drained, because it has VM ${vmId} of ${name}, which the stack file puts on ${planned}.`,
         advice: `Move the VM back to ${planned} in Proxmox.`,
-        remedy: `move it back to ${planned} in Proxmox`,
       }),
     );
 }
@@ -136,13 +133,12 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
   const { node } = drain;
   const { systems } = storage;
   const others = names.filter((name) => name !== node);
-  const expected = 'to be available while the host is away';
   const departure = departureOf({ keepsVm: true, keepsDataDisk: true, returns: true }, { paths: [] });
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others }).map(
-    ({ object, found, message, remedy, temporary }) =>
+    ({ code, temporary, ...details }) =>
       temporary
-        ? warning({ node, object, expected, found, message, remedy: 'nothing to do: the drain waits for it' })
-        : blocker({ node, object, expected, found, message, remedy }),
+        ? warning(code, { node, ...details, remedy: 'nothing to do: the drain waits for it' })
+        : blocker(code, { node, ...details }),
   );
   const directories = directoriesOn(node, systems);
   const last = systems.flatMap((system) => system.lastCopies(node, others));
@@ -152,14 +148,10 @@ function volumeFindings(drain: Drain, names: string[], { storage }: KubernetesSt
     const separated = isNeeded ? separatedFrom(copy, node, movingPods(drain)) : [];
     if (separated.length > 0 || copy.dispensable !== undefined) return separated;
     if (isReportedDown(copy, down)) return [];
-    return warning({
+    return warning('volume-waits-for-host', {
       node,
       object: describeCopy(copy),
-      expected,
-      found: 'no other host has a copy',
       message: `${copyName(copy)} will be unavailable until the host is back, because no other host has a copy. Its data is kept.`,
-      remedy: 'its data stays on the host, and its workload waits until the host is back',
-      advice: '',
     });
   });
   return [...obstacles, ...waiting];
@@ -181,7 +173,7 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
     ...drainWaitFindings(drain, state, settings, { now, vmRuns: runs(drain.node) }),
     ...bootFindings(drain.node, needsOf(drain.node, settings, true), drains, state),
   ]);
-  const unplaceable = (drain: Drain): Pod[] => drain.recreated.filter((pod) => drain.fits.get(pod)?.nodes.length === 0);
+  const unplaceable = (drain: Drain): Pod[] => drain.recreated.filter((pod) => drain.fits.get(pod)?.length === 0);
   const all = { evict: drains.flatMap(({ evict }) => evict), unplaceable: drains.flatMap(unplaceable) };
   // A budget that allows each drain may not allow all of them.
   const together = [
@@ -190,12 +182,11 @@ function workloadFindings(drains: Drain[], { state, scene, site, now }: Cluster,
   ].filter(({ object, severity }) => !each.some((one) => one.object === object && one.severity === severity));
   const ceph = cephConflict(drains, scene);
   const remedy = 'Rook drains one node at a time. Stop the whole cluster instead: npx prox-ops shutdown';
-  const expected = 'its daemons on only one node of the host';
   const message = `${host} cannot be drained, because ${ceph}.`;
   return [
     ...each,
     ...together,
-    ...(ceph === undefined ? [] : [blocker({ object: 'Ceph', expected, found: ceph, message, remedy })]),
+    ...(ceph === undefined ? [] : [blocker('rook-nodes-share-host', { object: 'Ceph', message, remedy })]),
     ...podWarnings(drains),
     ...announcedAddressFindings(drains, state),
     ...volumeServerFindings(drains, state),

@@ -50,7 +50,7 @@ export async function cephBeforeDelete(proxmox: Source, vms: Deleted[], settings
   const grave = checks.filter(stopsDisks);
   if (grave.length === 0) return onlyWarn(checks);
   const mute = `If no pool of these VMs is affected: ${grave.map(({ code }) => `ceph health mute ${code}`).join('; ')}`;
-  return [refuse(refusal, 'Ceph may be unable to delete and create disks', grave.map(inWords), `${REPAIR}. ${mute}`)];
+  return [refuse('ceph-unusable', refusal, grave.map(inWords), `${REPAIR}. ${mute}`)];
 }
 
 /** Whether Ceph can do without the monitors and OSDs of a host. @throws ProxmoxError if Proxmox does not answer. */
@@ -71,16 +71,13 @@ export async function cephBeforeHostDrain(proxmox: Source, host: string, setting
   ];
   const orStop = `Or stop the whole cluster: ${proxOps('shutdown')}`;
   if (grave.length > 0)
-    return [refuse(refusal, 'Ceph is already weakened', grave.map(inWords), `${REPAIR}${toAccept(grave)}. ${orStop}`)];
+    return [refuse('ceph-weakened', refusal, grave.map(inWords), `${REPAIR}${toAccept(grave)}. ${orStop}`)];
   if (needed.length > 0)
-    return [
-      refuse(refusal, 'all disks on Ceph would hang without it', needed, `add copies or monitors elsewhere. ${orStop}`),
-    ];
+    return [refuse('ceph-needs-host', refusal, needed, `add copies or monitors elsewhere. ${orStop}`)];
   const osds = own.filter(({ kind, isUp }) => kind === 'osd' && isUp).map(({ id }) => id);
   if (ceph.crowdedPools?.length && !settings.acceptedCephWarnings?.includes(COPIES_ON_ONE_HOST)) {
-    const why = 'the disks in pools that allow several copies on one host may hang without it';
     const remedy = `give these pools a CRUSH rule with the failure domain host. If ceph osd ok-to-stop ${osds.join(' ')} agrees, you can add ${COPIES_ON_ONE_HOST} to rollout.acceptedCephWarnings instead. ${orStop}`;
-    return [refuse(refusal, why, ceph.crowdedPools, remedy)];
+    return [refuse('ceph-copies-share-host', refusal, ceph.crowdedPools, remedy)];
   }
   const rebuilds = osds.length > 0 && !hasNoout(ceph, host);
   return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
@@ -124,20 +121,28 @@ function lacksCopiesElsewhere({ code }: CephCheck, { daemons }: HostCeph, host: 
 
 /** A token that may not read the status blocks nothing: earlier releases did not ask Ceph. */
 function unread({ reason, isDenied }: NonNullable<HostCeph['unread']>, refusal: string, settings: Accepted): Finding[] {
-  const about = { object: OBJECT, expected: 'its status', found: reason };
+  const about = { object: OBJECT, found: reason };
   if (isDenied) {
     const message = 'Ceph is not checked, because the API token may not read its status.';
-    return [warning({ ...about, message, remedy: 'check it with ceph status, or give the token Sys.Audit on /' })];
+    const remedy = 'check it with ceph status, or give the token Sys.Audit on /';
+    return [warning('ceph-status-denied', { ...about, message, remedy })];
   }
   if (settings.acceptedCephWarnings?.includes(NO_STATUS)) return [];
   const message = `${refusal}, because Ceph does not report its status: ${ended(reason)}`;
-  return [blocker({ ...about, message, remedy: `repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}` })];
+  const remedy = `repair Ceph (ceph status)${toAccept([{ code: NO_STATUS }])}`;
+  return [blocker('ceph-status-missing', { ...about, message, remedy })];
 }
 
-function refuse(refusal: string, why: string, facts: string[], remedy: string): Finding {
-  const found = listed(facts);
-  const message = `${refusal}, because ${why}: ${found}.`;
-  return blocker({ object: OBJECT, expected: 'a Ceph that keeps serving its disks', found, message, remedy });
+const CAUSES = {
+  'ceph-unusable': 'Ceph may be unable to delete and create disks',
+  'ceph-weakened': 'Ceph is already weakened',
+  'ceph-needs-host': 'all disks on Ceph would hang without it',
+  'ceph-copies-share-host': 'the disks in pools that allow several copies on one host may hang without it',
+};
+
+function refuse(code: keyof typeof CAUSES, refusal: string, facts: string[], remedy: string): Finding {
+  const message = `${refusal}, because ${CAUSES[code]}: ${listed(facts)}.`;
+  return blocker(code, { object: OBJECT, message, remedy });
 }
 
 function onlyWarn(checks: CephCheck[]): Finding[] {
@@ -145,25 +150,21 @@ function onlyWarn(checks: CephCheck[]): Finding[] {
   const found = listed(checks.map(inWords));
   const message = `Ceph has warnings, but its disks stay usable: ${found}.`;
   return [
-    warning({
+    warning('ceph-warns', {
       object: OBJECT,
       expected: 'HEALTH_OK',
       found,
       message,
-      remedy: 'ceph health detail shows why',
       advice: 'To see why, run on a Proxmox host: ceph health detail',
     }),
   ];
 }
 
 function withoutNoout(host: string): Finding {
-  return warning({
+  return warning('ceph-noout-unset', {
     object: OBJECT,
-    expected: 'the flag noout',
-    found: 'it is not set',
     message: `If ${host} is down for more than ten minutes, Ceph copies its data to the other hosts.`,
     advice: 'To prevent that, run before the reboot: ceph osd set noout\nAfterwards, run: ceph osd unset noout',
-    remedy: 'to prevent that, run ceph osd set noout before you reboot it, and ceph osd unset noout afterwards',
   });
 }
 

@@ -59,21 +59,16 @@ function missingMappings(
   return wanted.flatMap((name) => {
     const about = { node, object: `${KINDS[kind]} mapping ${name}` };
     if (!mappings.get(name)?.includes(host))
-      return blocker({
+      return blocker('mapping-missing', {
         ...about,
-        expected: `a device on ${host}`,
-        found: mappings.has(name) ? `devices only on ${mappings.get(name)?.join(', ')}` : 'no such mapping',
         message: `The VM of ${node} could not start, because ${mappings.has(name) ? `the ${about.object} has no device on ${host}` : `Proxmox has no ${about.object}`}.`,
         advice: `Create the mapping for ${host} in Proxmox (Datacenter, Resource Mappings).`,
-        remedy: 'create the mapping first (Datacenter, Resource Mappings), or the new VM cannot start',
       });
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
     if (found === undefined) return [];
     // A reboot of Talos does not stop the VM.
-    return (keepsVm && !restartsVm ? warning : blocker)({
+    return (keepsVm && !restartsVm ? warning : blocker)('mapped-device-unusable', {
       ...about,
-      expected: `its device on ${host}, because Proxmox does not start the VM of ${node} without it`,
-      found,
       message: `Once the VM of ${node} is off, Proxmox cannot start it again, because the device of the ${about.object} is not usable on ${host}: ${ended(found)}`,
       remedy: `connect the device, correct the mapping (Datacenter, Resource Mappings), or remove ${name} from ${node} in the stack file`,
     });
@@ -83,14 +78,11 @@ function missingMappings(
 function missingPool({ pools }: ProxmoxSite, { name: node, pool }: VmDevices): Finding[] {
   if (pool === undefined || !pools || pools.includes(pool)) return [];
   return [
-    blocker({
+    blocker('pool-missing', {
       node,
       object: `pool ${pool}`,
-      expected: 'a pool that exists and that the API token may see',
-      found: pools.length === 0 ? 'none' : `only ${pools.join(', ')}`,
       message: `The VM of ${node} could not be created, because the pool ${pool} does not exist, or the API token may not see it.`,
       advice: `Create it on a Proxmox host: pveum pool add ${pool}`,
-      remedy: `on a Proxmox host: pveum pool add ${pool}`,
     }),
   ];
 }
@@ -100,7 +92,7 @@ function smallBridges({ hosts }: ProxmoxSite, { name: node, host, mtus = [] }: V
   return mtus
     .filter(({ bridge, mtu }) => mtu > (known[bridge] ?? Infinity))
     .map(({ bridge, mtu }) =>
-      blocker({
+      blocker('bridge-mtu-too-small', {
         node,
         object: `bridge ${bridge} on ${host}`,
         expected: `an MTU of at least ${mtu}, or the new VM cannot start`,

@@ -16,11 +16,9 @@ export function leaseFindings(record: RolloutLease | undefined, now: number, gon
 
 /** Not about a lock: a rollout would wait for that, or take it over. */
 function drainedHost({ inProgress }: RolloutLease, host: string): Finding {
-  return blocker({
+  return blocker('host-drained', {
     topic: 'node',
     object: `host ${host}`,
-    expected: 'all nodes in service',
-    found: `it is drained: ${inProgress.map(({ node }) => node).join(', ')}`,
     message: `No node can be changed while the host ${host} is drained. ${named(inProgress.map(({ node }) => node))} must return to service first.`,
     remedy: `when the work on it is done: ${proxOps(`host resume ${host}`)}`,
   });
@@ -36,32 +34,26 @@ export function isHeld(record: RolloutLease | undefined, now: number, gone: Proc
 function holderFindings(record: RolloutLease, now: number, gone: Processes['gone']): Found {
   if (record.holder === '') return [];
   const age = `renewed ${Math.max(0, Math.round((now - record.renewedAt) / 1000))} s ago`;
-  const found = `held by ${record.holder}, run ${record.run || 'unknown'}, ${age}`;
-  const about = { object: OBJECT, expected: 'no other run', found };
   const holder = `${record.holder} (run ${record.run || 'unknown'}, ${age})`;
   if (isHeld(record, now, gone))
-    return blocker({
-      ...about,
+    return blocker('lease-held', {
+      object: OBJECT,
       message: `Another run is changing the cluster: ${holder} holds the rollout lease.`,
       remedy: 'wait until that run ends, or stop it',
     });
-  return warning({
-    ...about,
+  return warning('lease-abandoned', {
+    object: OBJECT,
     message: `The rollout lease is still held by ${holder}, but that run has probably ended.`,
     advice: 'The next rollout takes the lease over when this is certain.',
-    remedy: 'that run has probably ended. npx prox-ops roll takes over the lease when this is certain',
   });
 }
 
 function unfinishedNodes(record: RolloutLease): Finding[] {
   return record.inProgress.map(({ node, step }) =>
-    warning({
+    warning('node-unfinished', {
       object: `node ${node}`,
-      expected: 'all nodes in service',
-      found: `out of service since run ${record.run || 'unknown'} (last step: ${step})`,
       message: `${node} is out of service, because ${record.run ? `the run ${record.run}` : 'an earlier run'} did not finish it. Its last step was '${step}'.`,
       advice: `The next rollout finishes or restores it first. To only restore it: ${proxOps('abort')}`,
-      remedy: `${proxOps('roll')} finishes or restores this node first; ${proxOps('abort')} only restores it`,
     }),
   );
 }

@@ -3,7 +3,7 @@ import { acceptedBy, isAccepted, wayOutOfSilence, waysOut } from '../storage/acc
 import type { LastCopy } from '../storage/backend.js';
 import { mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { describeCopy, copyName } from '../storage/guard.js';
-import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
+import { findingsAbout, type Finding } from '../runtime/finding.js';
 import { ended, named } from '../runtime/words.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -18,18 +18,15 @@ export function lossFindings(
   settings: Settings,
   isSilent: boolean,
 ): Finding[] {
-  const expected = 'another copy of the data';
   const effect = 'data loss';
-  const about = (copy: LastCopy): Pick<Finding, 'object' | 'found'> => ({
-    object: describeCopy(copy),
-    found: copy.why,
-  });
   const refused = lost.filter((copy) => !isAccepted(copy, settings));
   const unconfirmed = refused.filter((copy) => isSilent && mayBeOnDataDisk(copy));
   const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
   for (const copy of lost.filter((one) => !refused.includes(one))) {
     const reason =
-      isSilent && mayBeOnDataDisk(copy) ? 'accepted; it stays if it is on the data disk' : reasonOf(copy, settings);
+      isSilent && mayBeOnDataDisk(copy)
+        ? 'this is accepted; it stays if it is on the data disk'
+        : reasonOf(copy, settings);
     accepted.set(reason, [...(accepted.get(reason) ?? []), copy]);
   }
   return [
@@ -37,13 +34,9 @@ export function lossFindings(
       const remedy = unconfirmed.includes(copy) ? wayOutOfSilence(unconfirmed) : waysOut([copy]);
       const loss = copy.place === 'unknown' || unconfirmed.includes(copy) ? 'may' : 'would';
       const message = `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`;
-      return blocker({ node, expected, message, remedy, effect, ...about(copy) });
+      return blocker('last-copy', { node, message, remedy, effect, object: describeCopy(copy) });
     }),
     ...[...accepted].map(([remedy, copies]) => {
-      const all = {
-        object: `${copies.length} volumes`,
-        found: `no other copy is known of ${copies.map(({ name }) => name).join(', ')}`,
-      };
       const names = `The ${copies.length} volumes ${named(
         copies.map(({ name }) => name),
         Infinity,
@@ -51,23 +44,15 @@ export function lossFindings(
       const what = copies.length === 1 ? copyName(copies[0]) : names;
       const isSure = copies.every((copy) => copy.place !== 'unknown' && !(isSilent && mayBeOnDataDisk(copy)));
       const message = `${what} ${isSure ? 'will' : 'may'} be deleted with the VM of ${node}, and no other copy is known.`;
-      const advice = adviceOf({ remedy: remedy.replace(/^accepted/, 'this is accepted') });
-      return warning({
-        node,
-        expected,
-        message,
-        remedy,
-        advice,
-        effect,
-        ...(copies.length === 1 ? about(copies[0]) : all),
-      });
+      const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
+      return warning('last-copy-accepted', { node, object, message, remedy, effect });
     }),
   ];
 }
 
 function reasonOf(copy: LastCopy, settings: Settings): string {
   const entry = acceptedBy(copy, settings);
-  const reason = entry === undefined ? (copy.dispensable ?? '') : `accepted by ${entry}`;
+  const reason = entry === undefined ? (copy.dispensable ?? '') : `this is accepted by ${entry}`;
   // The volume of a safe driver is not lost, and its claim must stay.
   const isSafe = copy.driver !== undefined && settings.safeDrivers?.includes(copy.driver) === true;
   return copy.afterLoss === undefined || isSafe ? reason : `${reason}; ${copy.afterLoss}`;

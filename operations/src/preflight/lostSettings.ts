@@ -28,18 +28,19 @@ export function lostSettingFindings(
     const details = {
       ...about,
       object: setting,
-      expected: 'the node to keep it',
       found: `${live} on the machine, and ${next ?? 'none'} in the stack file`,
       message: `${node} would lose its setting ${setting}, because the machine has ${live}, and the stack file ${next === undefined ? 'does not have it' : `has ${next}`}.`,
     };
     const subjects = [setting.replaceAll(/[^\w./-]/g, '-'), ...resources].map((name) => subjectOn(node, name));
     if (isAccepted(subjects[0], settings))
-      return [warning({ ...details, remedy: 'nothing to do: rollout.acceptMissing lets it go' })];
+      return [
+        warning('setting-loss-accepted', { ...details, remedy: 'nothing to do: rollout.acceptMissing lets it go' }),
+      ];
     const keep = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
     const only = resources.length > 1 ? ' (leave out the resources of other devices)' : '';
     const accept = howToAccept(subjects);
     const advice = `${adviceOf({ remedy: keep })}\nTo let it go${only}: ${accept}`;
-    return [blocker({ ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice })];
+    return [blocker('setting-lost', { ...details, remedy: `${keep}. To let it go: ${accept}${only}`, advice })];
   });
 }
 
@@ -61,8 +62,7 @@ export async function refuseLostDevices({ session, node, settings, ctx, report }
   for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
     const found = `${lost.object}: ${lost.found}`;
     const { message = found, remedy } = lost;
-    if (lost.severity === 'blocker')
-      throw new PreconditionFailed({ message, expected: 'only devices that the next VM gets, too', found, remedy });
+    if (lost.severity === 'blocker') throw new PreconditionFailed({ message, remedy });
     report(`the next VM lacks ${found}`);
   }
 }

@@ -1,13 +1,12 @@
 import { hasEnded } from '../clients/podLife.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
-import { listed } from '../runtime/errors.js';
 import { isAccepted } from '../storage/acceptance.js';
 import type { Departure, Earlier, LastCopy, Replicas, StorageSystem } from '../storage/backend.js';
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
 import { describeCopy, copyName } from '../storage/guard.js';
 import { uses } from '../workloads/objects.js';
-import { distinct, findingsAbout, type Finding } from '../runtime/finding.js';
+import { adviceOf, distinct, findingsAbout, type Finding } from '../runtime/finding.js';
 import { fullName, holds, type Pod } from '../clients/kubernetesObjects.js';
 import { lossFindings } from './losses.js';
 import type { NodeChange, PreflightRequest } from './request.js';
@@ -124,18 +123,12 @@ export function nodeStorageFindings(
     ...lossFindings(lost, node, settings, keepsDataDisk === true && snapshot.dataDisks[node] === undefined),
     ...systems
       .flatMap((system) => system.notices?.(node, departure) ?? [])
-      .filter((notice) => !obstacles.some(({ found }) => found === notice.found))
-      .map(({ object, expected, found, message, remedy, advice }) =>
-        warning({ node, object, expected, found, message, remedy, ...(advice !== undefined && { advice }) }),
-      ),
-    ...obstacles.map(({ object, found, message, remedy, advice, temporary }) =>
-      (temporary ? warning : blocker)({
-        ...unavailable(node, object),
-        found,
-        message,
-        remedy: temporary ? `nothing to do: the rollout waits for it` : remedy,
-        ...(advice !== undefined && { advice }),
-      }),
+      .filter((notice) => !obstacles.some(({ code, object }) => code === notice.code && object === notice.object))
+      .map(({ code, object, message, ...todo }) => warning(code, { node, object, message, advice: adviceOf(todo) })),
+    ...obstacles.map(({ code, temporary, ...details }) =>
+      temporary
+        ? warning(code, { node, ...details, remedy: 'nothing to do: the rollout waits for it' })
+        : blocker(code, { node, ...details }),
     ),
     ...separated,
     ...waiting
@@ -145,13 +138,11 @@ export function nodeStorageFindings(
           ![...obstacles, ...separated].some(({ object }) => [copy.object, describeCopy(copy)].includes(object)),
       )
       .map((copy) =>
-        warning({
-          ...unavailable(node, describeCopy(copy)),
+        warning('volume-waits-for-node', {
+          node,
+          object: describeCopy(copy),
           effect: 'downtime',
-          found: copy.why,
           message: `${copyName(copy)} will be unavailable until ${node} is back, because ${ended(copy.why)} Its data stays on the data disk.`,
-          advice: '',
-          remedy: 'its data stays on the data disk, and its workload waits until the node is back',
         }),
       ),
   ];
@@ -198,7 +189,7 @@ export function movedReplicas(changes: NodeChange[], snapshot: Snapshot, setting
 
 /** About whole storage systems. */
 export function storageWarnings(snapshot: Snapshot): Finding[] {
-  return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map(warning));
+  return systemsOf(snapshot).flatMap(({ warnings = [] }) => warnings.map((notice) => warning(notice.code, notice)));
 }
 
 function departureIn({ name, action, keepsVm, keepsDataDisk }: NodeChange, snapshot: Snapshot): Departure {
@@ -215,10 +206,6 @@ function afterBrokenNode(finding: Finding, first: NodeChange | undefined, { kube
   return { ...finding, remedy, advice: remedy };
 }
 
-function unavailable(node: string, object: string): Pick<Finding, 'node' | 'object' | 'expected'> {
-  return { node, object, expected: 'to be available while the node is away' };
-}
-
 function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
   if (!('value' in kubernetes)) return [];
   const isElsewhere = ({ spec: { nodeName } = {} }: Pod): boolean => nodeName !== undefined && nodeName !== node;
@@ -232,11 +219,10 @@ function runningElsewhere(node: string, { kubernetes }: Snapshot): Pod[] {
 export function separatedFrom(copy: LastCopy, node: string, away: readonly Pod[]): Finding[] {
   const pods = away.filter((pod) => uses(pod, copy.name)).map(fullName);
   if (pods.length === 0) return [];
-  const found = `only ${node} has its data, but ${listed(pods)} would run on another node during the drain`;
   return [
-    blocker({
-      ...unavailable(node, describeCopy(copy)),
-      found,
+    blocker('pod-leaves-volume', {
+      node,
+      object: describeCopy(copy),
       message: `${named(pods)} would run without the volume ${copy.name}, because the drain moves the workload to another node, and only ${node} has the data.`,
       remedy: `give it a copy on another node; or stop its workload during the rollout, or bind it to ${node} (nodeSelector)`,
     }),

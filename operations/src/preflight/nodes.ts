@@ -73,10 +73,8 @@ function notReady(
   const off = guests.find((guest) => guest.name === name && !guest.running);
   const planned = changes.find((change) => change.name === name);
   const found = `${type === 'Ready' ? 'not Ready' : pressures.join(', ')}${message ? `: ${message}` : ''}`;
-  return finding({
+  return finding('node-unhealthy', {
     object: `node ${name}`,
-    expected: 'all other nodes Ready and without pressure before a node is drained',
-    found,
     message: `No healthy node is drained while ${name} ${type === 'Ready' ? 'is' : 'has'} ${ended(found)}`,
     // prox-ops itself stops the VM of a node that it replaces.
     remedy: off && !planned ? `start its VM ${off.vmid} in Proxmox; if that does not help, ${repair}` : repair,
@@ -86,27 +84,23 @@ function notReady(
 function cordons(node: Node, changes: Change[]): Found {
   const isCordoned = node.spec?.unschedulable === true;
   const { name } = node.metadata;
-  const about = { object: `node ${name}`, expected: 'no node cordoned' };
+  const about = { object: `node ${name}` };
   if (cordonedByUs(node))
-    return (blocksRollout(name, changes) ? blocker : warning)({
+    return (blocksRollout(name, changes) ? blocker : warning)('cordon-left-over', {
       ...about,
-      found: 'still cordoned by prox-ops',
       message: `No other node is drained while ${name} is still ${isCordoned ? 'cordoned' : 'marked as cordoned'} by an earlier run of prox-ops.`,
-      ...(changes[0]?.name === name && isCordoned && { advice: 'This rollout continues with that node.' }),
       remedy:
         changes[0]?.name === name && isCordoned
-          ? 'nothing: this rollout continues with it'
+          ? 'this rollout continues with that node'
           : isCordoned
             ? `return it to service first: ${proxOps(`abort ${name}`)}`
             : `it was uncordoned by hand. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
     });
   if (!isCordoned) return [];
   // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.
-  return (changes.some((change) => change.name !== name) ? blocker : warning)({
+  return (changes.some((change) => change.name !== name) ? blocker : warning)('cordoned-by-others', {
     ...about,
-    found: 'not cordoned by prox-ops',
     message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
     advice: `When it may run pods again: kubectl uncordon ${name}`,
-    remedy: `prox-ops does not uncordon it. When it may run pods again: kubectl uncordon ${name}`,
   });
 }

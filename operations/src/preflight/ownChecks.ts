@@ -16,16 +16,15 @@ export function ownCheckFindings({ ownChecks, kubernetes }: Snapshot, changes: r
     const about = { object: `rollout.${id}`, expected };
     if (result.outcome === 'pass') return [];
     if (result.outcome === 'skipped')
-      return warning({
+      return warning('own-check-skipped', {
         ...about,
-        found: result.why,
         message: `Your check ${about.object} (${expected}) did not run, because ${result.why}.`,
         remedy: 'the rollout runs it',
       });
     const { found } = result;
     const message = `Your check ${about.object} (${expected}) fails. ${result.message ?? ended(found)}`;
-    if (!isRepair) return blocker({ ...about, found, message, remedy: FIX_OWN_CHECK });
-    const remedy = `${first} is not healthy, which may be the cause. It must pass when ${first} is back`;
-    return warning({ ...about, found, message, remedy, advice: `${remedy}.` });
+    if (!isRepair) return blocker('own-check-fails', { ...about, found, message, remedy: FIX_OWN_CHECK });
+    const advice = `${first} is not healthy, which may be the cause. It must pass when ${first} is back.`;
+    return warning('own-check-deferred', { ...about, found, message, advice });
   });
 }

@@ -1,9 +1,8 @@
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
-import { listed } from '../runtime/errors.js';
 import { ownerOf, workloadOf } from '../workloads/objects.js';
 import { byWorkload } from '../workloads/replicas.js';
-import { findingsAbout, type Finding, adviceOf } from '../runtime/finding.js';
+import { findingsAbout, type Details, type Finding, adviceOf } from '../runtime/finding.js';
 import { type Drain, whyPending } from './pods.js';
 import { named } from '../runtime/words.js';
 
@@ -27,7 +26,7 @@ export function podWarnings(drains: Drain[]): Finding[] {
     ...(unclear.length > 0 ? [lostFiles(unclear)] : []),
     ...(unmanaged.length > 0 ? [notRecreated(unmanaged)] : []),
     ...each((pod) => down.has(pod)).map((pods) => pending(pods, down.get(pods[0]!)!)),
-    ...each((pod) => fits.get(pod)?.nodes.includes(pod.spec?.nodeName ?? '') === true).map(returning),
+    ...each((pod) => fits.get(pod)?.includes(pod.spec?.nodeName ?? '') === true).map(returning),
     ...each((pod) => fits.has(pod) && isPlacedOtherwise(pod)).map(notEvaluated),
   ]);
 }
@@ -35,7 +34,7 @@ export function podWarnings(drains: Drain[]): Finding[] {
 /** Pods that wait for their node, and whose workload is down meanwhile. It is routine if others keep serving. */
 function downDuring({ recreated, fits, emptied }: Drain): Pod[] {
   const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
-  return recreated.filter((pod) => fits.get(pod)?.nodes.length === 0 && !available.has(workloadOf(pod)));
+  return recreated.filter((pod) => fits.get(pod)?.length === 0 && !available.has(workloadOf(pod)));
 }
 
 export function workloadsDown(drain: Drain): Set<string> {
@@ -50,18 +49,23 @@ function merged(warnings: Finding[]): Finding[] {
   const byObject = new Map<string, Finding>();
   for (const next of warnings) {
     const first = byObject.get(next.object);
-    const both = first && {
-      ...first,
-      expected: `${first.expected}, and ${next.expected}`,
-      found: `${first.found}; ${next.found}`,
-      message: `${first.message} ${next.message}`,
-      remedy: `${first.remedy}; ${next.remedy}`,
-      advice: `${adviceOf(first)} ${adviceOf(next)}`.trim(),
-    };
-    if (!next.effect) delete both?.effect;
-    byObject.set(next.object, both ?? next);
+    byObject.set(next.object, first ? joined(first, next) : next);
   }
   return [...byObject.values()];
+}
+
+/** It has the code of the first one. */
+function joined({ effect, ...first }: Finding, next: Finding): Finding {
+  const message = `${first.message} ${next.message}`;
+  const advice = `${adviceOf(first)} ${adviceOf(next)}`.trim();
+  return {
+    ...first,
+    found: message,
+    message,
+    remedy: advice || first.remedy,
+    advice,
+    ...(effect && next.effect && { effect }),
+  };
 }
 
 /** Rook and Longhorn bind these to their node, and recreate them when it is back. */
@@ -101,22 +105,18 @@ function about(pods: Pod[]): Pick<Finding, 'node' | 'object'> {
   return { ...(node !== undefined && others.length === 0 && { node }), object };
 }
 
-type Text = Partial<Finding> & Required<Pick<Finding, 'expected' | 'found' | 'message' | 'remedy'>>;
-
 function nameOf(pods: Pod[]): string {
   return [...byWorkload(pods).keys()].join();
 }
 
-function warningAbout(pods: Pod[], text: Text): Finding {
-  return warning({ ...about(pods), ...text });
+function warningAbout(pods: Pod[], code: string, text: Partial<Details> & { message: string }): Finding {
+  return warning(code, { ...about(pods), ...text });
 }
 
 function lostData(pods: Pod[]): Finding {
-  return warningAbout(pods, {
+  return warningAbout(pods, 'empty-dir-data-lost', {
     topic: 'pod',
     effect: 'data loss',
-    expected: 'its data on a PersistentVolume',
-    found: `an emptyDir, whose data is deleted (deleteEmptyDirData): ${listed(pods.map(fullName))}`,
     message: `The drain deletes the emptyDir volumes of ${nameOf(pods)}, and they seem to hold data.`,
     remedy: 'if you need the data, copy it or give the workload a volume first',
   });
@@ -124,59 +124,45 @@ function lostData(pods: Pod[]): Finding {
 
 /** The list is never cut: any of them may have data. */
 function lostFiles(groups: Pod[][]): Finding {
-  return warningAbout(groups.flat(), {
+  return warningAbout(groups.flat(), 'empty-dir-files-lost', {
     topic: 'pod',
     object: 'emptyDir volumes',
     effect: 'data loss',
-    expected: 'only temporary files in them',
-    found: `their data is deleted (deleteEmptyDirData): ${groups.map((pods) => about(pods).object).join('; ')}`,
     message: `The drain deletes the files in the emptyDir volumes of ${named(groups.map(nameOf), Infinity)}.`,
     advice: 'That is harmless if the files are temporary.',
-    remedy: 'nothing to do if the data is temporary',
   });
 }
 
 function notRecreated(pods: Pod[]): Finding {
   const names = named(pods.map(fullName), Infinity);
   const isOne = pods.length === 1;
-  return warningAbout(pods, {
+  return warningAbout(pods, 'unmanaged-pod-lost', {
     topic: 'pod',
     object: 'unmanaged pods',
-    expected: 'no pod lost',
-    found: `evicted, and no controller recreates them (evictUnmanagedPods): ${pods.map(fullName).join('; ')}`,
     message: isOne
       ? `The pod ${names} has no controller, so it will not come back after the drain.`
       : `The pods ${names} have no controller, so they will not come back after the drain.`,
     advice: `Recreate ${isOne ? 'it' : 'them'} afterwards.`,
-    remedy: 'recreate them manually',
   });
 }
 
 function pending(pods: Pod[], drain: Drain): Finding {
   const node = about(pods).node ?? 'its node';
-  return warningAbout(pods, {
+  return warningAbout(pods, 'workload-down', {
     effect: 'downtime',
-    expected: 'another node that can run it',
-    found: drain.fits.get(pods[0]!)?.why ?? '',
     message: `${nameOf(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
-    remedy: `it stays Pending until ${node} is back`,
-    advice: '',
   });
 }
 
 function returning(pods: Pod[]): Finding {
-  return warningAbout(pods, {
-    expected: 'pods that stay off a cordoned node',
-    found: 'nodeName or a toleration lets it return during the drain. Then it stops with the machine',
+  return warningAbout(pods, 'pod-ignores-cordon', {
     message: `${nameOf(pods)} may be stopped with its machine, because nodeName or a toleration lets its pods return during the drain.`,
     remedy: 'for a clean stop, use a nodeSelector and limit its tolerations, or scale it down during the rollout',
   });
 }
 
 function notEvaluated(pods: Pod[]): Finding {
-  return warningAbout(pods, {
-    expected: 'pods placed by the default scheduler, without dynamic resource claims',
-    found: 'another scheduler or resource claims, which prox-ops cannot evaluate',
+  return warningAbout(pods, 'placement-unknown', {
     message: `${nameOf(pods)} may be down while its node is away. Its pods use another scheduler or resource claims, which prox-ops cannot evaluate.`,
     remedy: 'check yourself whether they can run on other nodes',
   });

@@ -9,11 +9,10 @@ import type { Controllers } from '../workloads/controllers.js';
 import { budgetFindings } from './budgets.js';
 import { type Finding, findingsAbout, type Found } from '../runtime/finding.js';
 import type { PreflightRequest } from './request.js';
-import { type Fit, fitOf, withoutRoom } from '../scheduler/fit.js';
+import { fitOf, withoutRoom } from '../scheduler/fit.js';
 import { namespaceOf, type Scene } from '../scheduler/scene.js';
 import { selects } from '../scheduler/selectors.js';
 import type { KubernetesState } from './snapshot.js';
-import { listed } from '../runtime/errors.js';
 import { whyNowhereElse } from '../scheduler/causes.js';
 import { named } from '../runtime/words.js';
 
@@ -30,7 +29,7 @@ export interface Drain {
   terminating: Pod[];
   /** Those of the evicted pods that get a successor. */
   recreated: Pod[];
-  fits: Map<Pod, Fit>;
+  fits: Map<Pod, string[]>;
   /** The cluster without the evicted pods. */
   emptied: Scene;
 }
@@ -58,10 +57,8 @@ export function drainOf(
     together,
   );
   // A nodeName in the template bypasses the scheduler, and so the cordon.
-  const fit = (pod: Pod): Fit =>
-    sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node
-      ? { nodes: [node], why: '' }
-      : fitOf(pod, emptied);
+  const fit = (pod: Pod): string[] =>
+    sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node ? [node] : fitOf(pod, emptied);
   return {
     node,
     together,
@@ -76,7 +73,7 @@ export function drainOf(
 
 /** Pods that start on other nodes while this one is away. */
 export function movingPods({ node, recreated, fits }: Drain): Pod[] {
-  return recreated.filter((pod) => fits.get(pod)?.nodes.some((other) => other !== node));
+  return recreated.filter((pod) => fits.get(pod)?.some((other) => other !== node));
 }
 
 /** Why no other node can run these pods of one workload, to follow "because". */
@@ -92,17 +89,16 @@ export function podFindings(
   now: number,
 ): Finding[] {
   const { node, pods, evict, recreated, fits, emptied } = drain;
-  const unplaceable = recreated.filter((pod) => fits.get(pod)?.nodes.length === 0);
+  const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
   const own = emptied.node(node);
   const first = emptied.node(changes[0]?.name);
   const repaired = first && first !== own && !holds(first, 'Ready') ? first.metadata.name : undefined;
-  const movable = recreated.filter((pod) => fits.get(pod)?.nodes.some((other) => other !== node));
   return [
     refusedPods(node, pods, settings),
     // Kubernetes deletes the pods of a machine that is off, whatever their budgets allow.
     own && isSilent(own) ? [] : budgetFindings({ node, evict, unplaceable, repaired }, state, settings, now),
     unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController)),
-    crowding(node, movable, emptied),
+    crowding(node, movingPods(drain), emptied),
   ].flat();
 }
 
@@ -122,14 +118,11 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
     const giveUp = ownerOf(pod)
       ? `kubectl cordon ${node}; ${deleteCommand(pod)}; kubectl uncordon ${node}`
       : deleteCommand(pod);
-    return blocker({
+    return blocker('pod-not-evictable', {
       topic: 'pod',
       node,
       object: `pod ${fullName(pod)}`,
-      expected: 'a pod that a drain may evict',
-      found: verdict.why,
       message: `The drain of ${node} would stop at the pod ${fullName(pod)}, because ${cause}.`,
-      remedy: `that setting applies to all pods. To give up only this one: ${giveUp}`,
       advice: `To give up only this pod: ${giveUp}\nTo accept that for all pods, set rollout.${setting} to true.`,
     });
   });
@@ -139,11 +132,9 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
 function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest['linstorController']): Found {
   if (namespaceOf(pod) !== controller?.namespace || !selects(selectorOf(controller.selector), pod.metadata.labels))
     return [];
-  return blocker({
+  return blocker('linstor-controller-down', {
     node: drain.node,
     object: `pod ${fullName(pod)}`,
-    expected: 'another node that can run it',
-    found: drain.fits.get(pod)?.why ?? '',
     message: `The LINSTOR controller ${fullName(pod)} would be down until ${drain.node} is back, because ${whyPending([pod], drain)}.`,
     remedy: 'allow the LINSTOR controller to run on another node: the evacuation needs it',
   });
@@ -159,14 +150,11 @@ function selectorOf(text: string) {
 export function crowding(node: string, movable: Pod[], emptied: Scene): Found {
   const left = withoutRoom(movable, emptied, [node]);
   if (left.length === 0) return [];
-  return warning({
+  return warning('nodes-crowded', {
     node,
     object: `${movable.length} pods`,
-    expected: 'room for all of them on the other nodes at once',
-    found: `no room left for ${listed(left.map(fullName))} (an estimate: the scheduler may place them better)`,
     message: `${named(left.map(fullName))} may stay Pending until ${node} is back, because the other nodes seem to have no room for all of its ${movable.length} pods.`,
     advice: 'To avoid this, scale a workload down.',
-    remedy: `these stay Pending until ${node} is back; to avoid this, scale a workload down`,
   });
 }
 

@@ -32,13 +32,10 @@ export function proxmoxFindings(site: ProxmoxSite, changes: NodeChange[], prepar
 
 function quorum({ quorate }: ProxmoxSite): Found {
   if (quorate) return [];
-  return blocker({
+  return blocker('proxmox-quorum-lost', {
     object: 'the Proxmox cluster',
-    expected: 'a quorum, because Proxmox refuses changes without one',
-    found: 'not quorate',
     message: 'Proxmox would refuse every change, because its cluster has no quorum.',
     advice: 'Start the other hosts. To see which are missing, run on a host: pvecm status',
-    remedy: 'pvecm status; start the other hosts',
   });
 }
 
@@ -46,11 +43,9 @@ function host({ hosts }: ProxmoxSite, change: NodeChange): Found {
   if (change.host === undefined) return [];
   if (hosts.some(({ name, online }) => name === change.host && online)) return [];
   const known = hosts.find(({ name }) => name === change.host);
-  return blocker({
+  return blocker('host-unavailable', {
     node: change.name,
     object: `host ${change.host}`,
-    expected: 'online',
-    found: known ? 'offline' : 'the Proxmox cluster has no such host',
     message: `${change.name} cannot be changed, because its host ${change.host} ${known ? 'is offline' : 'is not in the Proxmox cluster'}.`,
     remedy: known
       ? `start the host, or choose other nodes with --nodes; if it never returns: ${DEAD_HOST}`
@@ -63,10 +58,8 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
   const guest = guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, object: `VM ${change.vmId}` } as const;
   if (change.action === 'add' && guest)
-    return blocker({
+    return blocker('vm-id-in-use', {
       ...about,
-      expected: 'an unused id',
-      found: `used by ${guest.name || 'a guest'} on ${guest.host}`,
       message: `${change.name} cannot be created, because its VM id ${change.vmId} belongs to ${guest.name === change.name ? 'a VM of that name' : guest.name || 'another guest'} on ${guest.host}.`,
       remedy:
         guest.name === change.name
@@ -81,53 +74,40 @@ function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): Found {
 
 /** A person deleted it. Never suggest `pulumi refresh`: then the next update creates a VM, but does not let it join. */
 function deletedMachine({ name, action, keepsVm }: NodeChange, about: Pick<Finding, 'node' | 'object'>): Found {
-  const details = { ...about, expected: `the VM of ${name}`, found: 'no VM with this id' } as const;
   return keepsVm
-    ? blocker({
-        ...details,
+    ? blocker('vm-missing-in-place', {
+        ...about,
         message: `${name} cannot be changed in place, because its ${about.object} no longer exists.`,
         remedy: `recreate the node: ${proxOps(`roll --replace ${name}`)}`,
       })
-    : warning({
-        ...details,
+    : warning('vm-missing', {
+        ...about,
         message: `${about.object} of ${name} no longer exists. The rollout ${action === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`,
-        remedy: action === 'remove' ? 'nothing to do' : 'nothing to do: the node gets a new VM',
-        advice: '',
       });
 }
 
 function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): Found {
   if (guest.name !== (change.vmName ?? change.name) || guest.template)
-    return blocker({
+    return blocker('vm-id-reused', {
       ...about,
-      expected: `the VM of ${change.name}`,
-      found: `${guest.name || 'a guest without a name'} on ${guest.host}${guest.template ? ', a template' : ''}`,
       message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
       advice: 'Find out why before you delete anything.',
-      remedy: 'another machine has this id now: find out why before you delete anything',
     });
   if (change.vmHost !== undefined && guest.host !== change.vmHost)
-    return blocker({
+    return blocker('vm-moved', {
       ...about,
-      expected: `on host ${change.vmHost}`,
-      found: `it was moved to ${guest.host}`,
       message: `${change.name} cannot be changed, because its VM ${change.vmId} was moved from ${change.vmHost} to ${guest.host}.`,
       remedy: `migrate it back to ${change.vmHost} in Proxmox`,
     });
   if (guest.lock === undefined) return [];
   if (guest.lock === 'backup')
-    return warning({
+    return warning('vm-in-backup', {
       ...about,
-      expected: 'a VM without a lock',
-      found: 'a Proxmox backup has locked it',
       message: `${change.name} will be drained later, because a Proxmox backup has locked its VM ${change.vmId}.`,
       advice: `The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`,
-      remedy: `nothing to do: the run waits up to ${LOCK_MINUTES} minutes for the backup before it drains ${change.name}`,
     });
-  return blocker({
+  return blocker('vm-locked', {
     ...about,
-    expected: 'a VM without a lock',
-    found: `lock ${guest.lock}`,
     message: `${change.name} cannot be changed, because its VM ${change.vmId} has the lock '${guest.lock}' in Proxmox.`,
     remedy: `wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
   });
@@ -164,18 +144,13 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
   if (guest?.template && guest.name === wanted.name && guest.host === wanted.host) return [];
-  return blocker({
+  return blocker('template-missing', {
     topic: 'template',
     node: change.name,
     object: `template ${wanted.vmId}`,
-    expected: `${wanted.name} on ${wanted.host}`,
-    found: guest
-      ? `${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}`
-      : 'nothing with this id',
     message: `${change.name} cannot get a new VM, because its template ${wanted.name} is not on ${wanted.host}. ${guest ? `The id ${wanted.vmId} belongs to ${guest.name || 'a guest'} on ${guest.host}${guest.template ? '' : ', which is not a template'}` : `Nothing has the id ${wanted.vmId}`}.`,
-    ...(!guest && { advice: `To recreate the template before any node is drained: ${proxOps('roll')}` }),
     remedy: !guest
-      ? `${proxOps('roll')}, which recreates it before any node is drained`
+      ? `to recreate the template before any node is drained: ${proxOps('roll')}`
       : guest.template && guest.name === wanted.name
         ? `migrate it back to ${wanted.host} in Proxmox`
         : OTHER_TEMPLATE_IDS,
@@ -189,11 +164,9 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
 function preparedTemplate(site: ProxmoxSite, wanted: PreparedTemplate): Finding[] {
   const guest = site.guests.find(({ vmid }) => vmid === wanted.vmId);
   const foreign = guest && !(guest.template && guest.name.startsWith('talos-'));
-  const taken = blocker({
+  const taken = blocker('template-id-in-use', {
     topic: 'template',
     object: `template ${wanted.vmId}`,
-    expected: `an unused id for ${wanted.name}`,
-    found: `used by ${guest?.name || 'a guest'} on ${guest?.host}`,
     message: `The template ${wanted.name} cannot be created, because its id ${wanted.vmId} belongs to ${guest?.name || 'a guest'} on ${guest?.host}.`,
     remedy: OTHER_TEMPLATE_IDS,
   });
@@ -223,16 +196,11 @@ function storage(
     : found.available
       ? `does not accept the content type '${content}'`
       : 'is not available';
-  return blocker({
+  return blocker('storage-unusable', {
     ...(node !== undefined && { node }),
     object: `storage ${name} on ${onHost}`,
-    expected: `available, for content ${content}`,
-    found: found
-      ? `${found.available ? 'available' : 'not available'}, for ${found.content.filter((one) => canStore(found, one)).join(', ') || 'reading only'}`
-      : 'the host has no such storage',
     message: `${node === undefined ? 'A template' : `The VM of ${node}`} cannot be created, because the storage ${name} on ${onHost} ${why}.`,
     advice: `Correct the storage in Proxmox, or set another one in the stack file. To see its state, run on ${onHost}: pvesm status`,
-    remedy: 'pvesm status; make it available, or set another one in the stack file',
   });
 }
 
@@ -240,20 +208,17 @@ function storage(
 function sharedImages({ storages, hosts }: ProxmoxSite, { host: onHost, imageStorage }: PreparedTemplate): Found {
   const found = storages.find((one) => one.name === imageStorage && one.host === onHost);
   if (hosts.length === 1 || found?.shared !== true) return [];
-  return warning({
+  return warning('image-storage-shared', {
     object: `storage ${imageStorage} on ${onHost}`,
-    expected: 'a storage that the hosts do not share, like local',
-    found: 'a shared one, where a host can delete the image that another one reads',
     message: `One host may delete a Talos image that another one reads, because the hosts share the storage ${imageStorage}.`,
     advice: 'Set proxmox.imageStorage in the stack file to a storage that is not shared, like local.',
-    remedy: 'set proxmox.imageStorage in the stack file',
   });
 }
 
 function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedTemplate): Found {
   const found = storages.find((one) => one.name === disk.storage && one.host === onHost);
   if (found?.free === undefined || found.free >= disk.size * GIB) return [];
-  return warning({
+  return warning('template-may-not-fit', {
     object: `storage ${disk.storage} on ${onHost}`,
     expected: `${disk.size} GiB for template ${vmId}`,
     found: `${gib(found.free)} free`,
@@ -266,7 +231,7 @@ function room({ storages }: ProxmoxSite, { host: onHost, disk, vmId }: PreparedT
 function cores({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }: NewVm): Found {
   const found = hosts.find(({ name }) => name === onHost)?.cores;
   if (found === undefined || hardware.cores <= found) return [];
-  return blocker({
+  return blocker('too-few-cores', {
     node,
     object: `cores of host ${onHost}`,
     expected: `at least the ${hardware.cores} cores of the new VM, or it cannot start`,
@@ -282,11 +247,9 @@ function bridges({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }:
   if (!found) return [];
   const missing = [...new Set(hardware.bridges)].filter((name) => !found.includes(name));
   return missing.map((name) =>
-    blocker({
+    blocker('bridge-missing', {
       node,
       object: `bridge ${name} on ${onHost}`,
-      expected: 'a bridge that exists and that the API token may use, or the new VM cannot start',
-      found: found.length === 0 ? 'none' : `only ${found.join(', ')}`,
       message: `The new VM of ${node} could not start, because ${onHost} has no bridge ${name} that the API token may use${found.length === 0 ? '' : `, only ${named(found)}`}.`,
       remedy: 'create the bridge in Proxmox, or set another one in the stack file',
     }),
@@ -311,7 +274,7 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): Found {
     remedy: 'stop or move another VM, or give this one less memory',
   } as const;
   // Used memory includes caches. The new VM surely cannot start only if the VMs need more than the host has.
-  return total > found.memory ? blocker(details) : warning(details);
+  return total > found.memory ? blocker('memory-too-small', details) : warning('memory-scarce', details);
 }
 
 /**
@@ -333,6 +296,6 @@ function diskSpace({ storages, guests }: ProxmoxSite, change: NodeChange): Found
   } as const;
   // Others may be thin: their disks need space only for what is written.
   return found.kind === 'lvm'
-    ? blocker({ ...details, remedy: 'free some space, or give the node a smaller disk' })
-    : warning({ ...details, remedy: 'free some space; thin storage may need less' });
+    ? blocker('disk-does-not-fit', { ...details, remedy: 'free some space, or give the node a smaller disk' })
+    : warning('disk-may-not-fit', { ...details, remedy: 'free some space; thin storage may need less' });
 }

@@ -51,10 +51,9 @@ export function removedFromApi(node: string, step: Step, kinds: RemovedKinds): F
     .flatMap(([minor, paths]) => (Number(minor) > step.from && Number(minor) <= step.to ? paths : []))
     .flatMap((path) => ((kinds[path] ?? 0) > 0 ? [`${kinds[path]} ${kindOf(path)}`] : []));
   if (found.length === 0) return [];
-  return blocker({
+  return blocker('kubernetes-kind-removed', {
     node,
     object: 'Kubernetes',
-    expected: `no objects of kinds that v1.${step.to} has removed`,
     found: listed(found),
     message: `After the update of ${node}, some objects could no longer be read or deleted, because Kubernetes v1.${step.to} has removed their kind: ${named(found)}.`,
     remedy: 'before the update, delete them or migrate them to the newer kind',
@@ -88,10 +87,9 @@ function findings(node: string, step: Step, started: Started[]): Found {
       .map((option) => `${component.name}: ${optionText(option)}`),
   );
   if (found.length === 0) return [];
-  return blocker({
+  return blocker('kubernetes-setting-removed', {
     node,
     object: 'Kubernetes',
-    expected: `no settings that v1.${step.to} has removed, because it does not start with them`,
     found: listed(found),
     message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed or locked (${listed(found)}).`,
     remedy: 'first remove them from the machine configuration patches, and roll that out with the current release',

@@ -30,10 +30,8 @@ export function earlierNodeFindings(
   const next = state.nodes.find(({ metadata }) => metadata.name === first?.name);
   const records = (state.lease?.earlier ?? []).map((record) => withoutAccepted(record, settings));
   return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ subject, text, message = ended(text) }) =>
-    blocker({
+    blocker('earlier-service-missing', {
       object: subject,
-      expected: 'everything that earlier nodes of this rollout served',
-      found: text,
       message: `The rollout would wait for something that an earlier node served, and that is not back. ${message}`,
       remedy: `fix it, or continue without it: ${howToAccept([subject])}`,
     }),
@@ -54,19 +52,14 @@ export function returnFindings(
   // After a removal, only the next node waits. An added node may be the place that is missing now.
   if (!node || (isRemoved && at === changes.length - 1)) return [];
   const grows = changes.slice(0, at).some(({ action }) => action === 'add');
-  const whyNoPlace = (pod: Pod): { found: string; cause: string } | undefined => {
-    const fit = drain.fits.get(pod);
-    if (grows || fit?.nodes.length !== 0) return undefined;
+  const whyNoPlace = (pod: Pod): string | undefined => {
+    if (grows || drain.fits.get(pod)?.length !== 0) return undefined;
     const back = afterReturn(node);
-    const here = isRemoved ? 'it is removed' : whyNotAgain(pod, back, drain.emptied);
-    if (here === undefined) return undefined;
+    if (!isRemoved && whyNotAgain(pod, back, drain.emptied) === undefined) return undefined;
     const own = (nodes: string): string =>
       isRemoved ? `${drain.node} is removed` : whyNotOn(pod, [back], drain.emptied, nodes);
     const elsewhere = whyPending([pod], drain);
-    return {
-      found: `${drain.node} cannot run it again (${here}), and no other node can (${fit.why})`,
-      cause: own('the other nodes') === elsewhere ? own('all nodes') : `${own(drain.node)}, and ${elsewhere}`,
-    };
+    return own('the other nodes') === elsewhere ? own('all nodes') : `${own(drain.node)}, and ${elsewhere}`;
   };
   const { workloads } = withoutAccepted(servedBy(node, state, now), settings);
   return [...byWorkload(drain.recreated.filter((pod) => isWorking(pod, now)))].flatMap(([object, pods]) => {
@@ -74,14 +67,11 @@ export function returnFindings(
     if (!(object in workloads) || !state.controllers.sets.has(object)) return [];
     const [why] = pods.flatMap((pod) => whyNoPlace(pod) ?? whyNotCreated(pod, state, now) ?? []);
     if (why === undefined) return [];
-    const { found, cause } = typeof why === 'string' ? { found: why, cause: why } : why;
-    return blocker({
+    return blocker('workload-cannot-return', {
       topic: 'scheduling',
       node: drain.node,
       object,
-      expected: 'a successor for each evicted pod',
-      found,
-      message: `${object} would not come back after the drain of ${drain.node}, because ${cause}.`,
+      message: `${object} would not come back after the drain of ${drain.node}, because ${why}.`,
       remedy: `fix that, or continue without it: ${howToAccept([subjectOf(object)])}`,
     });
   });

@@ -23,6 +23,7 @@ import { readExposed, type Exposed } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract.js';
 import { messageOf } from '../runtime/errors.js';
+import { mapping } from '../runtime/values.js';
 import type { StorageSource } from '../storage/backend.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
@@ -34,8 +35,8 @@ import { slicesFor, type Serving } from '../workloads/missing.js';
 import { countRemovedKinds, type RemovedKinds } from './removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
 
-/** The state of one system, or the error if it could not be read. */
-export type Read<T> = { value: T } | { trouble: string };
+/** The state of one system, or the error and its HTTP status if it could not be read. */
+export type Read<T> = { value: T } | { trouble: string; status?: unknown };
 
 export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
@@ -154,7 +155,7 @@ async function read<T>(ask: () => Promise<T>): Promise<Read<T>> {
   try {
     return { value: await ask() };
   } catch (error) {
-    return { trouble: messageOf(error) };
+    return { trouble: messageOf(error), status: mapping(error)['status'] };
   }
 }
 

@@ -96,14 +96,13 @@ function talosPath({ name, from, release, part }: NodeChange, fleet: Fleet): Fou
     old.major === next.major
       ? `v${old.major}.${old.minor + Math.sign(next.minor - old.minor)}`
       : `v${old.major + Math.sign(next.major - old.major)}.0`;
-  return blocker({
+  return blocker('talos-minor-skipped', {
     node: name,
     object: 'Talos',
     expected: `one minor release at a time, so ${between} first`,
     found: `${now} -> ${release?.talos}`,
     message: `${name} cannot go from Talos ${now} to ${release?.talos}, because Talos supports one minor release at a time.`,
     advice: `Install ${between} first. With its latest patch release for x, run: ${proxOps(`release ${between}.x`)}\nRoll that out, and then repeat this update.`,
-    remedy: `run ${proxOps(`release ${between}.x`)} and ${proxOps('roll')}, then this update`,
   });
 }
 
@@ -112,14 +111,13 @@ function hiddenDowngrade({ name, from, release, part }: NodeChange, fleet: Fleet
   const now = fleet.talos.get(name) ?? '';
   if (part !== undefined || !release || from === undefined || now === from) return [];
   if (now.localeCompare(release.talos, 'en', { numeric: true }) <= 0) return [];
-  return warning({
+  return warning('talos-downgrade', {
     node: name,
     object: 'Talos',
     expected: `${from}, as in the state`,
     found: `${name} runs ${now}, and will be downgraded to ${release.talos}`,
     message: `${name} will be downgraded from Talos ${now} to ${release.talos}. The state of this folder has ${from} for it.`,
     advice: `To keep the newer release: ${proxOps(`release ${now}`)}`,
-    remedy: `to keep that release: npx prox-ops release ${now}`,
   });
 }
 
@@ -165,9 +163,8 @@ function downgrade({ name, release }: NodeChange, next: Version, running: Map<st
   const found = running.get(name);
   const now = parse(found);
   if (!now || next.minor >= now.minor) return [];
-  return blocker({
+  return blocker('kubernetes-downgrade', {
     ...about,
-    expected: 'no downgrade to an older minor release in place',
     found: `${found} -> ${release?.kubernetes}`,
     message: `${name} cannot go back from Kubernetes ${found} to ${release?.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
     remedy: `keep v1.${now.minor}, or replace the node`,
@@ -179,9 +176,8 @@ type About = Pick<Finding, 'node' | 'object'>;
 function kubeletPath({ release }: NodeChange, next: Version, fleet: Fleet, about: About): Found {
   const oldest = fleet.oldest(fleet.apiServers);
   if (!oldest || next.minor <= oldest.minor) return [];
-  return blocker({
+  return blocker('kubelet-too-new', {
     ...about,
-    expected: 'no kubelet that is newer than an API server',
     found: `kubelet ${release?.kubernetes}, the API server of ${oldest.name} is ${oldest.text}`,
     message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet must not be newer than an API server, and ${oldest.name} has ${oldest.text}.`,
     remedy: `replace ${oldest.name} first; if it was rolled back: ${proxOps(`rollback ${oldest.name} --clear`)}`,
@@ -193,9 +189,8 @@ function controlPlanePath({ release }: NodeChange, next: Version, fleet: Fleet, 
   const server = fleet.oldest(fleet.apiServers);
   if (server && Math.abs(next.minor - server.minor) > 1)
     found.push(
-      blocker({
+      blocker('api-server-skew', {
         ...about,
-        expected: 'API servers at most one minor release apart',
         found: `${release?.kubernetes}, the API server of ${server.name} is ${server.text}`,
         message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because API servers may be at most one minor release apart, and ${server.name} has ${server.text}.`,
         remedy: `update to v1.${server.minor + Math.sign(next.minor - server.minor)} first`,
@@ -204,9 +199,8 @@ function controlPlanePath({ release }: NodeChange, next: Version, fleet: Fleet, 
   const kubelet = fleet.oldest(fleet.kubelets);
   if (kubelet && next.minor - kubelet.minor > KUBELET_BEHIND)
     found.push(
-      blocker({
+      blocker('kubelet-too-old', {
         ...about,
-        expected: `kubelets at most ${KUBELET_BEHIND} minor releases older than the API server`,
         found: `${release?.kubernetes}, the kubelet of ${kubelet.name} is ${kubelet.text}`,
         message: `${about.node} cannot get Kubernetes ${release?.kubernetes}, because a kubelet may be at most ${KUBELET_BEHIND} minor releases older than an API server, and ${kubelet.name} has ${kubelet.text}.`,
         remedy: `update ${kubelet.name} first`,

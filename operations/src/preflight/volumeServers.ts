@@ -2,7 +2,7 @@ import type { V1PersistentVolumeSpec } from '@kubernetes/client-node';
 import { fullName, type Pod } from '../clients/kubernetesObjects.js';
 import { hasEnded, isServing } from '../clients/podLife.js';
 import { findingsAbout, type Finding, type Found } from '../runtime/finding.js';
-import { named, sentence } from '../runtime/words.js';
+import { named } from '../runtime/words.js';
 import { boundClaims } from '../workloads/replicas.js';
 import { ownServer } from './bootNeeds.js';
 import { movingPods, type Drain } from './pods.js';
@@ -61,13 +61,10 @@ export function volumeServerFindings(drains: Drain[], cluster: Cluster): Finding
       );
       if (clients.size === 0) return [];
       const until = moving.includes(server) ? 'it runs on another node' : `${node} is back`;
-      const found = `the volumes of ${named([...clients])} will hang, because their server ${fullName(server)} is down until ${until}`;
-      return warning({
+      return warning('volume-server-down', {
         node,
         object: `pod ${fullName(server)}`,
-        expected: 'a server for its volumes on another node',
-        found,
-        message: sentence(found),
+        message: `The volumes of ${named([...clients])} will hang, because their server ${fullName(server)} is down until ${until}.`,
         remedy: 'stop these pods first if they cannot wait',
       });
     });

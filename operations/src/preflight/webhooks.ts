@@ -65,14 +65,12 @@ export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces 
     const about = {
       node,
       object: `webhook ${webhook.name}`,
-      expected: 'a pod that answers during the drain',
       remedy: 'run a replica of it on another node, or set its failurePolicy to Ignore during the rollout',
     };
     // Of several pods, the drain keeps one until a successor exists.
     if (own.length === 1 && asking('creation', own))
-      return stop({
+      return stop('webhook-admits-itself', {
         ...about,
-        found: `its only pod is on ${node}, and must admit its own successor`,
         message: `The webhook ${webhook.name} would not come back after the drain of ${node}, because it has only one pod, and must admit the next one itself.`,
       });
     if (own.some((pod) => moving.includes(pod))) return [];
@@ -81,16 +79,14 @@ export function webhookFindings(drain: Drain, webhooks: Webhook[], { namespaces 
       evict.filter((pod) => !own.includes(pod)),
     );
     if (evicted)
-      return stop({
+      return stop('webhook-blocks-eviction', {
         ...about,
-        found: `it can run only on ${node}, and must admit the eviction of ${evicted}`,
         message: `The drain of ${node} could not evict ${evicted}, because the webhook ${webhook.name} must admit that, and can run only on ${node}.`,
       });
     const down = asking('creation', moving);
     return down
-      ? warning({
+      ? warning('webhook-blocks-pods', {
           ...about,
-          found: `it can run only on ${node}: until that is back, no pod starts for ${down}`,
           message: `No pod of ${down} will start until ${node} is back, because the webhook ${webhook.name} must admit it, and can run only on ${node}.`,
         })
       : [];

@@ -22,6 +22,8 @@ export const EFFECTS = ['data loss', 'downtime'] as const;
 
 /** A problem that a rollout would have. */
 export interface Finding extends Mismatch {
+  /** The kind of problem, in kebab-case. It never changes. Only findings of earlier releases have none. */
+  code?: string;
   /** blocker: the rollout would stop, or must not start. warning: it continues, at this cost or after this wait. */
   severity: 'blocker' | 'warning';
   topic: Topic;
@@ -40,15 +42,21 @@ export interface Finding extends Mismatch {
 /** One finding, several or none. */
 export type Found = Finding | Finding[];
 
+/** `expected` and `found` are only for values that a script would read: versions, sizes, counts. */
+export type Details = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
+
 /**
  * Functions that make findings of this topic, unless they name another one. The `message` of a finding has the
  * consequence and its cause, and names the node and the object: it is shown without them.
  */
 export function findingsAbout(topic: Topic) {
-  type Details = Omit<Finding, 'severity' | 'topic'> & { topic?: Topic; message: string };
   const make =
     (severity: Finding['severity']) =>
-    (details: Details): Finding => ({ severity, topic, ...details });
+    (code: string, details: Details): Finding => {
+      const { expected = `no ${severity}`, found, message, remedy, advice } = details;
+      const todo = remedy || advice ? { remedy: remedy || adviceOf(details) } : { remedy: 'nothing to do', advice: '' };
+      return { code, severity, topic, ...details, expected, found: found || message, ...todo };
+    };
   return { blocker: make('blocker'), warning: make('warning') };
 }
 
@@ -60,7 +68,7 @@ export function hasTextToPaste(advice: string): boolean {
 }
 
 /** What to do about a finding, as sentences. */
-export function adviceOf({ remedy, advice }: Pick<Finding, 'remedy' | 'advice'>): string {
+export function adviceOf({ remedy = '', advice }: Pick<Details, 'remedy' | 'advice'>): string {
   if (advice !== undefined || remedy === '') return advice ?? '';
   const text = remedy.charAt(0).toUpperCase() + remedy.slice(1);
   return hasTextToPaste(text.split('. ').at(-1) ?? '') ? text : ended(text);

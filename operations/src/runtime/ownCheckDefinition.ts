@@ -1,4 +1,5 @@
 import type { V1LabelSelector } from '@kubernetes/client-node';
+import { secondsOf } from './values.js';
 
 /** An entry of `rollout.checks`: either `command`, or `apiVersion`, `kind` and `expr`. */
 export interface OwnCheck {
@@ -15,10 +16,6 @@ export interface OwnCheck {
   expr?: string | undefined;
 }
 
-const UNITS: Record<string, number> = { h: 3600, m: 60, s: 1 };
-
 export function timeoutOf({ timeout = 600 }: OwnCheck): number {
-  if (typeof timeout === 'number') return timeout;
-  const parts = [...timeout.matchAll(/([\d.]+)([hms])/g)];
-  return parts.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (UNITS[unit] ?? 0), 0);
+  return typeof timeout === 'number' ? timeout : (secondsOf(timeout) ?? 0);
 }

@@ -1,4 +1,5 @@
 import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
+import { isMapping } from './values.js';
 
 /**
  * Settings that a `prox-ops` command passes to the engines that it starts: the program (index.ts), its lifecycle steps
@@ -90,27 +91,23 @@ export function runContext(env: Environment = process.env): Readonly<RunContext>
 
 type Form = [expected: string, matches: (value: unknown) => boolean];
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 const isText = (value: unknown): boolean => typeof value === 'string';
 const TEXT: Form = ['text', isText];
 const FLAG: Form = ['true or false', (value) => typeof value === 'boolean'];
 const NAMES: Form = ['a list of names', (value) => Array.isArray(value) && value.every(isText)];
 
 function byName(expected: string, matches: Form[1]): Form {
-  return [`${expected} for each name`, (value) => isObject(value) && Object.values(value).every(matches)];
+  return [`${expected} for each name`, (value) => isMapping(value) && Object.values(value).every(matches)];
 }
 
 const FORMS: Record<keyof RunContext, Form> = {
   runId: TEXT,
-  command: ['a command', isObject],
+  command: ['a command', isMapping],
   planOnly: FLAG,
   acceptUsedIds: FLAG,
   keepsAccessInInputs: FLAG,
-  overrides: byName('settings', isObject),
-  steps: ['the settings of the steps', (value) => isObject(value) && isObject(value['settings'])],
+  overrides: byName('settings', isMapping),
+  steps: ['the settings of the steps', (value) => isMapping(value) && isMapping(value['settings'])],
   watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,
@@ -121,8 +118,8 @@ const FORMS: Record<keyof RunContext, Form> = {
   linkedClones: NAMES,
   copiedDisks: NAMES,
   upgradedInPlace: NAMES,
-  changedInPlace: byName('what it keeps', isObject),
-  restored: byName('a node', (node) => isObject(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
+  changedInPlace: byName('what it keeps', isMapping),
+  restored: byName('a node', (node) => isMapping(node) && isText(node['name']) && Number.isInteger(node['vmId'])),
   keptKubelets: byName('a version', isText),
   importSecrets: TEXT,
   beforeKubernetes: FLAG,
@@ -136,7 +133,7 @@ function parsed(text: string): RunContext {
   } catch {
     context = text;
   }
-  if (!isObject(context)) throw invalid(VARIABLE, 'the JSON that prox-ops sets', 'other text');
+  if (!isMapping(context)) throw invalid(VARIABLE, 'the JSON that prox-ops sets', 'other text');
   for (const [key, value] of Object.entries(context)) {
     if (!Object.hasOwn(FORMS, key)) throw invalid(VARIABLE, 'only keys of this release', key);
     const [expected, matches] = FORMS[key as keyof RunContext];

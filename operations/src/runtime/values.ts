@@ -24,3 +24,13 @@ export function bytesOf(size: unknown): number {
   const power = unit === '' ? 0 : 'kmgtp'.indexOf(unit.toLowerCase()) + 1;
   return (Number(number) || 0) * (binary ? 1024 : 1000) ** power;
 }
+
+const SECONDS: Record<string, number> = { s: 1, m: 60, h: 3600 };
+const TIME = /(\d+(?:\.\d+)?) ?(h(?:ours?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?) ?/g;
+
+/** `1h30m` or `5 minutes`. */
+export function secondsOf(text: string): number | undefined {
+  if (text === '' || text.replaceAll(TIME, '') !== '') return undefined;
+  const parts = [...text.matchAll(TIME)].map(([, count, name = '']) => Number(count) * (SECONDS[name.charAt(0)] ?? 0));
+  return Number(parts.reduce((sum, part) => sum + part).toFixed(3));
+}

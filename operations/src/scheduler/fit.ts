@@ -31,25 +31,9 @@ export function whyNot(pod: Pod, node: Node, scene: Scene): string | undefined {
   return undefined;
 }
 
-export interface Fit {
-  /** Names of nodes that can run the pod. */
-  nodes: string[];
-  /** Why the others cannot: reasons with the number of nodes, most common first. */
-  why: string;
-}
-
-export function fitOf(pod: Pod, scene: Scene): Fit {
-  const nodes: string[] = [];
-  const reasons = new Map<string, number>();
-  for (const node of scene.nodes) {
-    const why = whyNot(pod, node, scene);
-    if (why === undefined) nodes.push(node.metadata.name);
-    else reasons.set(why, (reasons.get(why) ?? 0) + 1);
-  }
-  const sorted = [...reasons]
-    .sort(([, a], [, b]) => b - a)
-    .map(([why, count]) => `${count} of ${scene.nodes.length}: ${why}`);
-  return { nodes, why: sorted.join('; ') };
+/** Names of the nodes that can run the pod. */
+export function fitOf(pod: Pod, scene: Scene): string[] {
+  return scene.nodes.filter((node) => whyNot(pod, node, scene) === undefined).map(({ metadata }) => metadata.name);
 }
 
 /** InterPodAffinity: required terms of the pod, and the anti-affinity of running pods. */
@@ -117,7 +101,7 @@ export function withoutRoom(pods: Pod[], emptied: Scene, closed: readonly string
   let scene = emptied;
   for (const pod of [...pods].sort((a, b) => weight(b) - weight(a))) {
     const [target] = fitOf(pod, scene)
-      .nodes.filter((name) => !closed.includes(name))
+      .filter((name) => !closed.includes(name))
       .sort((a, b) => freeCpu(scene, b) - freeCpu(scene, a));
     if (target === undefined) left.push(pod);
     else scene = scene.with([...scene.pods, { ...pod, spec: { ...pod.spec, nodeName: target } }]);

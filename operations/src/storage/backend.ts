@@ -2,7 +2,7 @@ import type { Pod } from '../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import type { NodeTarget, Settings } from '../runtime/contract.js';
-import type { Finding } from '../runtime/finding.js';
+import type { Details, Finding } from '../runtime/finding.js';
 import type { Left } from '../runtime/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
@@ -56,22 +56,15 @@ export type Earlier = ReadonlyMap<string, Departure>;
 
 /** What the user should know before a node leaves. */
 export interface Notice extends Omit<Obstacle, 'temporary'> {
-  expected: string;
-
   /** The rollout cannot end without the user. It begins only if `rollout.expendableVolumes` has these names. */
   consent?: string[];
 }
 
 /** Why a node may not be away now, although no data would be lost. */
-export interface Obstacle {
-  object: string;
-  found: string;
-  /** The consequence and its cause, as sentences. */
-  message: string;
-  remedy: string;
+export interface Obstacle extends Details {
   /** See `Finding`. */
-  advice?: string;
-  /** It ends without help, for example a rebuild: the node may leave after that. */
+  code: string;
+  /** It ends without help, for example a rebuild: the node may leave after that. The wait shows `found`. */
   temporary?: true;
 }
 

@@ -34,11 +34,10 @@ export function obstaclesToLeaving(
 
 function withoutConsent(notices: Notice[], settings: Accepting): Obstacle[] {
   return notices.flatMap((notice) => {
-    const { object, found, message, remedy, consent = [] } = notice;
+    const { code, object, message, consent = [] } = notice;
     const option = missingConsent(consent, settings);
     if (option === undefined) return [];
-    const accept = `To accept that, add ${option}`;
-    return [{ object, found, message, remedy: `${remedy}. ${accept}`, advice: `${adviceOf(notice)}\n${accept}` }];
+    return [{ code, object, message, advice: `${adviceOf(notice)}\nTo accept that, add ${option}` }];
   });
 }
 
@@ -54,8 +53,8 @@ function undeleted(
   return copies
     .filter((copy) => copy.mustBeDeleted && returns && isLost(copy) && isAccepted(copy, settings))
     .map(({ name, object, remedy }) => ({
+      code: 'lost-volume-in-the-way',
       object: `${name} (${object})`,
-      found: "its loss is accepted, but the node's new disk could not be used while the lost volume exists",
       message: `The new disk of ${node} could not be used while the lost volume ${name} (${object}) exists, although its loss is accepted.`,
       remedy,
     }));

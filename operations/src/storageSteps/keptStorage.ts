@@ -151,7 +151,7 @@ async function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => 
   return systems;
 }
 
-function describeObstacle({ object, found }: Obstacle): string {
+function describeObstacle({ object, message, found = message }: Obstacle): string {
   return `${object}: ${found}`;
 }
 

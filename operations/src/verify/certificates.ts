@@ -29,7 +29,7 @@ interface Server {
 /** A checked certificate. */
 interface Checked {
   what: string;
-  /** Milliseconds since the epoch. */
+  /** Milliseconds since the epoch. Absent for a Talos API, whose certificate always expires within a day. */
   ends?: number;
   problem?: string;
   message?: string;
@@ -110,17 +110,17 @@ async function checkServer({ what, host, port, least, authority }: Server, now: 
 
 function checkEnd(what: string, ends: number, least: number, now: number, name = what): Checked {
   const left = ends - now;
-  if (left >= least) return { what, ends };
+  const checked = { what, ...(least > LEAST_MACHINE && { ends }) };
+  if (left >= least) return checked;
   const problem =
     left <= 0 ? `expired ${span(-left)} ago` : `expires in ${span(left)}, expected at least ${span(least)}`;
   const end = left <= 0 ? problem : `expires in ${span(left)}, and should be valid for at least ${span(least)}`;
-  return { what, ends, problem, message: `The ${name} ${end}.` };
+  return { ...checked, problem, message: `The ${name} ${end}.` };
 }
 
-/** Ignores certificates of Talos APIs, which always expire within a day. */
 function nextEnd(all: Checked[], now: number): string {
   const [next] = all
-    .filter(({ what, ends }) => ends !== undefined && !what.startsWith('Talos API'))
+    .filter(({ ends }) => ends !== undefined)
     .sort((left, right) => (left.ends ?? 0) - (right.ends ?? 0));
   return next?.ends === undefined ? 'none expires' : `next to expire: ${next.what}, in ${span(next.ends - now)}`;
 }

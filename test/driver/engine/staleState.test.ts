@@ -39,7 +39,11 @@ async function found(sides: { vm?: Machine; state?: Machine; file?: Machine }, e
     [node as unknown as NodePlan],
     { vm: () => Promise.resolve({ vmid: 101, name: 'w1', host: 'pve', uuid: '', config: live }) },
   );
-  return findings.map(({ severity, found }) => `${severity}: ${found}`);
+  return findings.map(({ severity, code, node, expected, found }) =>
+    code === 'stale-state'
+      ? `${severity}: ${node} has ${found}, but the state has ${expected}`
+      : `${severity}: ${found}`,
+  );
 }
 
 describe('a state that is older than the cluster', () => {

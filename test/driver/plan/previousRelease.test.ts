@@ -14,7 +14,8 @@ describe('the release that a node runs', () => {
   it('gets one warning if no slot has it any more', () => {
     const [warning, ...more] = found('replace', { w1: 'v1.13.7', w2: 'v1.13.8', w3: 'v1.13.7' });
     assert.deepEqual([warning?.severity, warning?.object, more], ['warning', 'Talos v1.13.7', []]);
-    assert.match(warning!.found, /cannot be rolled back: w1; w3$/);
+    assert.equal(warning!.code, 'previous-release-missing');
+    assert.match(warning!.found, /^w1 and w3 /);
     assert.match(warning!.remedy, /v1\.13\.7 .* releases\.b/);
   });
 

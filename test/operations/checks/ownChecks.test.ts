@@ -76,7 +76,7 @@ describe('rollout.checks', () => {
     const { world } = home;
     world.set({ checks: [VELERO] });
     put(VELERO, { phase: 'InProgress' });
-    assert.match(await home.plan(), /^blocker - rollout.checks.0: Backup default\/one: false/);
+    assert.match(await home.plan(), /^blocker - rollout.checks.0: own-check-fails: Backup default\/one: false/);
     await assert.rejects(home.firstStep(), /did not pass within 3600 s.*Nothing was changed/);
     world.clock.after(1_800_000, () => put(VELERO, { phase: 'Completed' }));
     await home.firstStep();

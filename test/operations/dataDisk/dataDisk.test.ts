@@ -168,7 +168,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       assert.ok(error instanceof PreconditionFailed);
       assert.match(
         `${error.found}: ${error.next}`,
-        new RegExp(`^${VOLUME}: save what you need of the old disk ${VOLUME}`),
+        new RegExp(`disk ${VOLUME}\\.: save what you need of the old disk ${VOLUME}`),
       );
       assert.equal(lab.cluster.running(8004), true);
     });
@@ -222,7 +222,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const next = async (): Promise<string> => {
       const error: unknown = await handOver(api, ORDER).catch((refused: unknown) => refused);
       assert.ok(error instanceof PreconditionFailed);
-      return `${error.found}: ${error.next}`;
+      return `${/belongs to (.*), and not/.exec(error.reason)?.[1]}: ${error.next}`;
     };
     holder.host = 'thor';
     const back = 'mv /etc/pve/nodes/thor/qemu-server/1008004.conf /etc/pve/nodes/odin/qemu-server/';
@@ -326,7 +326,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const all = await dataDiskFindings(api, ORDER.cluster, [
         { ...change, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
       ]);
-      return all.map(({ severity, node, found, remedy }) => [severity, node, found, remedy].join(' | '));
+      return all.map(({ severity, node, code, found, remedy }) => [severity, node, code, found, remedy].join(' | '));
     };
     const create = (scsi1: string) =>
       lab.cluster.byHand.create({
@@ -335,18 +335,21 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       });
     create('local-lvm:20');
     // The replacement creates its holder.
-    assert.match((await findings()).join('\n'), /^warning \| k8s-work-1 \| Proxmox backs the disk up with VM 8004/);
+    assert.match((await findings()).join('\n'), /^warning \| k8s-work-1 \| data-disk-backup-lost/);
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
     assert.match(
       (await findings()).join('\n'),
-      /^blocker \| k8s-work-1 \| before-upgrade \| delete them on odin: qm delsnapshot/,
+      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*before-upgrade\. \| delete them on odin: qm delsnapshot/,
     );
     lab.cluster.byHand.snapshot(8004);
     lab.cluster.byHand.remove(8004);
     create(await provide());
     assert.deepEqual(await findings(), []);
     lab.cluster.byHand.remove(HOLDER);
-    assert.match((await findings()).join('\n'), /^blocker \| k8s-work-1 \| no such VM \| on odin: qm create 1008004 /);
+    assert.match(
+      (await findings()).join('\n'),
+      /^blocker \| k8s-work-1 \| data-disk-not-transferable .*k8s-work-1-data .*not exist\. \| on odin: qm create 1008004 /,
+    );
   });
 
   it('follows the node to another host only on shared storage', async () => {

@@ -27,10 +27,12 @@ describe('an address that Cilium announces, with externalTrafficPolicy: Local', 
   }
 
   const plan = async () =>
-    (await preflight(world, [change(world, 'w1')])).map(({ severity, found }) => `${severity}: ${found}`).join('\n');
+    (await preflight(world, [change(world, 'w1')]))
+      .map(({ severity, code, found }) => `${severity}: ${code}: ${found}`)
+      .join('\n');
 
   it('gets a warning if the drain moves its pod', async () => {
-    assert.match(await plan(), /^warning: 10.0.2.80 may stop answering/);
+    assert.match(await plan(), /^warning: address-without-pod: .*10.0.2.80/);
   });
 
   for (const [title, arrange] of Object.entries<() => void>({

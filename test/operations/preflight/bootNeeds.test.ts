@@ -39,13 +39,13 @@ describe('what a machine needs to boot', () => {
       const settings = { ...DEFAULT_SETTINGS, bootNeeds: [one], acceptMissing };
       return (await preflight(world, [change(world, 'w1', more)], { settings }))
         .filter(({ object }) => object === one.setting)
-        .map(({ severity, found, remedy }) => `${severity}: ${found} -> ${remedy}`)
+        .map(({ severity, code, found, remedy }) => `${severity}: ${code}: ${found} -> ${remedy}`)
         .join('\n');
     };
 
     it('blocks if the only name server is bound to the node, until that is accepted', async () => {
       bound();
-      const blocked = /^blocker: w1 would not boot.*name server, 10.0.2.53 \(Service default\/server\).*=w1:names$/;
+      const blocked = /^blocker: boot-server-down: w1 .*name server, 10.0.2.53 \(Service default\/server\).*=w1:names$/;
       assert.match(await plan(NAMES), blocked);
       assert.match(await plan(NAMES, { keepsVm: true }), blocked);
       assert.equal(await plan(NAMES, {}, ['w1:names']), '');
@@ -65,7 +65,7 @@ describe('what a machine needs to boot', () => {
 
     it('warns if the only name server must move', async () => {
       deploy(world, 'Deployment', 'server', ['w1']);
-      assert.match(await plan(NAMES), /^warning: the drain moves its only name server/);
+      assert.match(await plan(NAMES), /^warning: boot-server-moves: .*name server/);
     });
 
     it('blocks for a server at the address of the node, and at a node port of another node', async () => {
@@ -90,10 +90,7 @@ describe('what a machine needs to boot', () => {
         world.kubernetes.put(`/apis/${path}/mirror`, { metadata: { namespace: 'default' }, spec });
         const images = need('images', 443, 'mirror.lan');
         assert.match(await plan(images), /^blocker.*registry mirror, mirror.lan/);
-        assert.match(
-          await plan({ ...images, hasFallback: true }),
-          /^warning: w1 must pull its images from the internet/,
-        );
+        assert.match(await plan({ ...images, hasFallback: true }), /^warning: boot-server-down: w1 .*internet/);
         assert.equal(await plan(images, { keepsVm: true, from: RELEASE.talos }), '');
       });
 

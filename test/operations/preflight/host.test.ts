@@ -45,7 +45,7 @@ describe('the plan for the drain of a host', () => {
   it('names a workload that no other host can run', async () => {
     world.pod('zigbee', 'w1');
     const { findings } = await plan(['w1', 'w2', 'w3']);
-    assert.match(findings.find(({ object }) => object === 'pod default/zigbee')?.remedy ?? '', /stays Pending/);
+    assert.equal(findings.find(({ object }) => object === 'pod default/zigbee')?.code, 'workload-down');
   });
 
   it('blocks for its own nodes that would not boot again, and for no other', async () => {
@@ -56,6 +56,9 @@ describe('the plan for the drain of a host', () => {
   });
 
   it('blocks a VM that was moved to the host by hand', async () => {
-    assert.match(blockers((await plan(['w1', 'w2'], ['w2'])).findings).join(), /^proxmox VM \d+: it on pve2$/);
+    assert.match(
+      blockers((await plan(['w1', 'w2'], ['w2'])).findings).join(),
+      /^proxmox VM \d+: vm-of-other-host: pve2 [^:]*pve1\.$/,
+    );
   });
 });

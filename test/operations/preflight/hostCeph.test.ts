@@ -40,7 +40,7 @@ describe('Ceph on the Proxmox hosts', () => {
   });
 
   it('advises noout for a host with OSDs, and takes neither that flag nor a reminder for a problem', async () => {
-    assert.match(await drain('odin'), /^warning: .*ceph osd set noout[^\n]*$/);
+    assert.match(await drain('odin'), /^warning: .*ceph osd set noout\n.*ceph osd unset noout$/);
     ceph().checks.set('OSDMAP_FLAGS', { message: 'noout flag(s) set' }).set('RECENT_CRASH', { message: '1 daemons' });
     assert.deepEqual([await drain('odin'), await remove(ON_CEPH)], ['', '']);
   });

@@ -25,12 +25,16 @@ describe('a mapped device that its host no longer has', () => {
 
   it('blocks the plan of a node whose next VM needs it', async () => {
     const found = async (more: object) =>
-      (await preflight(world, [change(world, 'w1', more)])).map((one) => `${one.severity}: ${one.found}`);
+      (await preflight(world, [change(world, 'w1', more)])).map(
+        (one) => `${one.severity} ${one.code}: ${one.found.split(': ').at(-1)}`,
+      );
     assert.deepEqual(await found({ usb: ['zigbee'] }), []);
     unplug();
-    assert.deepEqual(await found({ usb: ['zigbee'] }), [`blocker: ${GONE}`]);
-    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true }), [`warning: ${GONE}`]);
-    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true, restartsVm: true }), [`blocker: ${GONE}`]);
+    assert.deepEqual(await found({ usb: ['zigbee'] }), [`blocker mapped-device-unusable: ${GONE}.`]);
+    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true }), [`warning mapped-device-unusable: ${GONE}.`]);
+    assert.deepEqual(await found({ usb: ['zigbee'], keepsVm: true, restartsVm: true }), [
+      `blocker mapped-device-unusable: ${GONE}.`,
+    ]);
     assert.deepEqual(await found({}), []);
   });
 

@@ -13,7 +13,7 @@ describe('preflight of a node that has the only copy of data', () => {
   describe('with the only replica of a Longhorn volume', () => {
     const LONGHORN = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
     const metadata = { namespace: 'longhorn-system' };
-    const separated = /data\/db-0 .*only w1 has its data, but data\/db would run on another node during the drain/;
+    const separated = /data\/db-0 .*pod-leaves-volume: data\/db .*w1/;
 
     const policy = (value: string): void =>
       world.kubernetes.put(`${LONGHORN}/settings/node-drain-policy`, { metadata, value });
@@ -77,7 +77,7 @@ describe('preflight of a node that has the only copy of data', () => {
       assert.match(refused?.remedy ?? '', /delete its claim and its volume$/);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
       const blocked = async (how = {}) => blockers(await preflight(world, [change(world, 'w1', how)], { settings }));
-      assert.match((await blocked()).join(), /new disk could not be used while the lost volume exists/);
+      assert.match((await blocked()).join(), /lost-volume-in-the-way/);
       assert.deepEqual(await blocked({ action: 'remove' }), []);
       world.machine('w1').reachable = false;
       assert.deepEqual(await blocked({ keepsDataDisk: true }), []);
@@ -115,7 +115,7 @@ describe('preflight of a node that has the only copy of data', () => {
     const kept = change(world, 'w1', { keepsDataDisk: true });
     assert.match(
       blockers(await preflight(world, [kept])).join(),
-      /default:\/var\/mnt\/media .*only w1 has its data, but default\/plex would run on another node/,
+      /default:\/var\/mnt\/media .*pod-leaves-volume: default\/plex .*w1/,
     );
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['default:/var/mnt/media'] };
     assert.deepEqual(blockers(await preflight(world, [kept], { settings })), []);

@@ -47,7 +47,7 @@ describe('the plan and the first step of a node', () => {
       const request = { changes: [change(home.world, 'c1', how)], prepare: [], settings };
       return blockers(findProblems({ ...snapshot, temporaryHost }, request, only).findings);
     };
-    assert.deepEqual(blocked('a CI job'), ['etcd etcd: this command runs in a CI job']);
+    assert.match(blocked('a CI job').join('\n'), /^etcd etcd: etcd-member-needed: .*a CI job.*$/);
     assert.deepEqual([...blocked(), ...blocked('a CI job', { keepsVm: true })], []);
   });
 });

@@ -31,7 +31,7 @@ describe('preflight of a rollout', () => {
     const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
     assert.match(
       blockers(found).join(),
-      /^budget PodDisruptionBudget default\/web: minAvailable 1 with 1 pods never allows it$/,
+      /^budget PodDisruptionBudget default\/web: budget-never-allows: [^:]*minAvailable 1,[^:]* 1 pod\.$/,
     );
     assert.deepEqual(
       found.map(({ node }) => node),
@@ -74,7 +74,7 @@ describe('preflight of a rollout', () => {
     for (const name of ['a', 'b']) budget(world, name, { disruptionsAllowed: 1, desiredHealthy: 0, expectedPods: 1 });
     assert.match(
       blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /budget pod default\/web: 2: default\/a, default\/b/,
+      /budget pod default\/web: budgets-overlap: .*default\/a and default\/b/,
     );
   });
 
@@ -90,7 +90,7 @@ describe('preflight of a rollout', () => {
     budget(world, 'web', { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 });
     assert.match(
       blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /1 of 2 evictions at a time, and 2 new pod\(s\)/,
+      /budget-without-room: .*1 of 2 .* 2 new pods/,
     );
   });
 
@@ -188,7 +188,7 @@ describe('preflight of a rollout', () => {
     world.ready('w2', false);
     assert.match(
       blockers(await preflight(world, [change(world, 'w1'), change(world, 'w2')])).join(),
-      /^node node w2: not Ready/,
+      /^node node w2: node-unhealthy: .*not Ready/,
     );
     assert.deepEqual(blockers(await preflight(world, [change(world, 'w2'), change(world, 'w1')])), []);
   });
@@ -205,14 +205,17 @@ describe('preflight of a rollout', () => {
 
   it('blocks the other nodes if a node is under pressure', async () => {
     world.fillDisk('w2');
-    assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), /^node node w2: DiskPressure/);
+    assert.match(
+      blockers(await preflight(world, [change(world, 'w1')])).join(),
+      /^node node w2: node-unhealthy: .*DiskPressure/,
+    );
   });
 
   it('blocks if etcd would have no quorum, or if a member does not answer', async () => {
     world.machine('c2').reachable = false;
     const found = blockers(await preflight(world, [change(world, 'c1')]));
     assert.ok(
-      found.some((text) => /1 of 2 healthy/.test(text)),
+      found.some((text) => /etcd-member-needed: .*1 of 2/.test(text)),
       found.join('\n'),
     );
     assert.ok(
@@ -226,11 +229,11 @@ describe('preflight of a rollout', () => {
     const findings = async (how: Parameters<typeof change>[2]) =>
       (await preflight(world, [change(world, 'c1', how)]))
         .filter(({ node }) => node === 'c1')
-        .map(({ severity, object, remedy }) => `${severity}: ${object}: ${remedy}`)
+        .map(({ severity, code, object, message, remedy }) => `${severity} ${code}: ${object}: ${message} ${remedy}`)
         .join();
-    assert.match(await findings({ keepsVm: true }), /^warning: the Kubernetes API: .* until it is back; /);
-    assert.match(await findings({}), /^warning: the Kubernetes API: .* until its new VM has restored etcd /);
-    assert.match(await findings({ action: 'remove' }), /^blocker: etcd: it is the only control plane: add another one/);
+    assert.match(await findings({ keepsVm: true }), /^warning only-control-plane: the Kubernetes API: .*c1 is back/);
+    assert.match(await findings({}), /^warning only-control-plane: the Kubernetes API: .*restored etcd/);
+    assert.match(await findings({ action: 'remove' }), /^blocker etcd-member-needed: etcd: .*add another one/);
   });
 
   it('ignores control planes that are added by this rollout', async () => {
@@ -243,7 +246,7 @@ describe('preflight of a rollout', () => {
     assert.deepEqual(blockers(await preflight(world, added)), []);
     const found = blockers(await preflight(world, [change(world, 'w1')]));
     assert.equal(
-      found.filter((text) => text.startsWith('etcd etcd: no etcd member answers at 10.0.0.')).length,
+      found.filter((text) => /^etcd etcd: etcd-member-unhealthy: .* at 10\.0\.0\./.test(text)).length,
       2,
       found.join('\n'),
     );
@@ -252,7 +255,7 @@ describe('preflight of a rollout', () => {
   it('blocks the other nodes if prox-ops did not cordon a cordoned node', async () => {
     const node = world.kubernetes.at('/api/v1/nodes/w2');
     world.kubernetes.put('/api/v1/nodes/w2', { ...node, spec: { unschedulable: true } });
-    const foreign = /^node node w2: not cordoned by prox-ops$/;
+    const foreign = /^node node w2: cordoned-by-others: [^:]*$/;
     assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), foreign);
     assert.match(blockers(await preflight(world, [change(world, 'w2'), change(world, 'w1')])).join(), foreign);
     assert.deepEqual(blockers(await preflight(world, [change(world, 'w2')])), []);
@@ -263,18 +266,18 @@ describe('preflight of a rollout', () => {
     world.kubernetes.put('/api/v1/persistentvolumes/pvc-9', { spec: handle });
     const settings = { ...DEFAULT_SETTINGS, linstorStoragePool: 'lvm-thik' };
     const found = blockers(await preflight(world, [change(world, 'w1')], { settings })).join();
-    assert.match(found, /storage LINSTOR: PersistentVolume pvc-9 is unknown to LINSTOR/);
-    assert.match(found, /storage LINSTOR: no satellite has the storage pool lvm-thik/);
+    assert.match(found, /storage LINSTOR: linstor-mismatch: .*PersistentVolume pvc-9/);
+    assert.match(found, /storage LINSTOR: linstor-mismatch: .*storage pool lvm-thik/);
     world.withoutLinstor = true;
     const without = blockers(await preflight(world, [change(world, 'w1')])).join();
-    assert.match(without, /storage LINSTOR: 1 PersistentVolume .* no linstor section in the stack file/);
+    assert.match(without, /storage LINSTOR: linstor-not-configured: .* 1 PersistentVolume/);
   });
 
   it('blocks the last copy of a volume in an unguarded pool if LINSTOR cannot move it', async () => {
     const photos = world.linstor.replica('photos', 'w1', 1, { layer_object: { type: 'STORAGE' }, state: {} });
     Object.assign(photos.volumes?.[0] ?? {}, { storage_pool_name: 'second' });
     const found = blockers(await preflight(world, [change(world, 'w1')])).join();
-    assert.match(found, /storage LINSTOR resource photos: not replicated by DRBD/);
+    assert.match(found, /storage LINSTOR resource photos: linstor-no-target: .*not replicated by DRBD/);
   });
 
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
@@ -289,15 +292,13 @@ describe('preflight of a rollout', () => {
   it('reports LINSTOR problems: single replica, no space, foreign flag, no answer', async () => {
     world.linstor.replica('db', 'w1', 1);
     const single = await preflight(world, [change(world, 'w1')]);
-    assert.ok(
-      single.some(({ severity, found }) => severity === 'warning' && found.includes('this node has its only copy')),
-    );
+    assert.ok(single.some(({ severity, code }) => severity === 'warning' && code === 'linstor-only-replica'));
     world.linstor.replica('big', 'w1', 500);
     world.linstor.replica('big', 'w2', 500);
     world.linstor.find('w1').flags = ['EVACUATE'];
     const found = blockers(await preflight(world, [change(world, 'w1')])).join('\n');
-    assert.match(found, /storage LINSTOR node w1: flags EVACUATE/);
-    assert.match(found, /storage LINSTOR resource big: needs 500.0 GiB/);
+    assert.match(found, /storage LINSTOR node w1: linstor-satellite-flagged: .*EVACUATE/);
+    assert.match(found, /storage LINSTOR resource big: linstor-no-target: .*needs 500.0 GiB/);
     world.linstor.down = true;
     assert.match(blockers(await preflight(world, [change(world, 'w1')])).join(), /reachability LINSTOR's controller/);
   });
@@ -314,12 +315,12 @@ describe('preflight of a rollout', () => {
     world.proxmox.vms.delete(own.vmId);
     assert.deepEqual(blockers(await preflight(world, [own])), []);
     const inPlace = blockers(await preflight(world, [{ ...own, keepsVm: true }]));
-    assert.match(inPlace.join(), /VM 8011: no VM with this id/);
+    assert.match(inPlace.join(), /VM 8011: vm-missing-in-place/);
   });
 
   it('blocks a VM that was moved to another host, with the command that moves it back', async () => {
     const own = change(world, 'w1', { vmHost: 'pve2' });
-    assert.match(blockers(await preflight(world, [own])).join(), /VM 8011: it was moved to pve1/);
+    assert.match(blockers(await preflight(world, [own])).join(), /VM 8011: vm-moved: .*to pve1/);
     assert.deepEqual(blockers(await preflight(world, [{ ...own, vmHost: 'pve1' }])), []);
   });
 
@@ -340,9 +341,10 @@ describe('preflight of a rollout', () => {
       `VM ${wrong.vmId}`,
       'template 9001',
       'storage missing on pve1',
-      'cores of host pve1: 64',
+      'cores of host pve1: too-few-cores: 64',
       'memory of host pve1',
-      'bridge vmbr7 on pve1: only vmbr0',
+      'bridge vmbr7 on pve1: bridge-missing',
+      'only vmbr0',
       'PCI mapping gpu0',
     ])
       assert.ok(found.includes(object), `${object} in\n${found}`);
@@ -354,8 +356,8 @@ describe('preflight of a rollout', () => {
       imageStorage: 'ceph',
     };
     const taken = blockers(await preflight(world, [], { prepare: [prepared] })).join('\n');
-    assert.match(taken, /template template 8011: used by other-vm/);
-    assert.match(taken, /storage ceph on pve1: available, for images/);
+    assert.match(taken, /template template 8011: template-id-in-use: .*other-vm/);
+    assert.match(taken, /storage ceph on pve1: storage-unusable: .*'import'/);
     world.proxmox.datacenter = {
       ...world.proxmox.datacenter,
       quorate: false,
@@ -364,7 +366,7 @@ describe('preflight of a rollout', () => {
     const down = blockers(
       await preflight(world, [{ ...change(world, 'w2'), template: { vmId: 8011, name: 'talos-x', host: 'pve1' } }]),
     );
-    assert.match(down.join('\n'), /the Proxmox cluster: not quorate[^]*host pve1: offline/);
+    assert.match(down.join('\n'), /the Proxmox cluster: proxmox-quorum-lost[^]*host pve1: host-unavailable: .*offline/);
     assert.equal(down.length, 2, 'expected nothing about the template on a host that is offline');
   });
 
@@ -374,7 +376,7 @@ describe('preflight of a rollout', () => {
     const warnings = async (hosts: string[]) => {
       const online = hosts.map((name) => ({ name, online: true }));
       world.proxmox.datacenter = { ...world.proxmox.datacenter, hosts: online };
-      return (await preflight(world, [], { prepare })).filter(({ found }) => found.startsWith('a shared one'));
+      return (await preflight(world, [], { prepare })).filter(({ code }) => code === 'image-storage-shared');
     };
     assert.deepEqual(await warnings(['pve1']), []);
     assert.equal((await warnings(['pve1', 'pve2'])).length, 1);
@@ -397,7 +399,7 @@ describe('preflight of a rollout', () => {
     world.proofs.set('p7', false);
     assert.match(
       blockers(await preflight(world, [change(world, 'w1')])).join(),
-      /lock the rollout lease: held by ann@here:7, run r7/,
+      /lock the rollout lease: lease-held: .*ann@here:7 \(run r7/,
     );
     world.proofs.set('p7', true);
     world.kubernetes.put(
@@ -412,7 +414,12 @@ describe('preflight of a rollout', () => {
     world.proxmox.vms.delete(change(world, 'w2').vmId);
     const found = await preflight(world, [change(world, 'w1'), change(world, 'w2')]);
     assert.deepEqual(blockers(found), []);
-    assert.ok(found.some(({ object, found: text }) => object === 'node w2' && text.includes('last step: drain')));
+    assert.ok(
+      found.some(
+        ({ object, code, message }) =>
+          object === 'node w2' && code === 'node-unfinished' && message?.includes("'drain'"),
+      ),
+    );
     assert.equal(found.filter(({ object }) => object === 'node w2').length, 1);
   });
 

@@ -37,7 +37,7 @@ describe('preflight of a rollout: Proxmox', () => {
     const { vms } = world.proxmox;
     const template = vms.get(9000)!;
     vms.delete(9000);
-    assert.equal(await remedy(), 'npx prox-ops roll, which recreates it before any node is drained');
+    assert.equal(await remedy(), 'to recreate the template before any node is drained: npx prox-ops roll');
     vms.set(9000, { ...template, host: 'pve2' });
     assert.equal(await remedy(), 'migrate it back to pve1 in Proxmox');
     vms.set(9000, { ...template, name: 'nas' });

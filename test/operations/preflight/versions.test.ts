@@ -14,7 +14,10 @@ describe('preflight: versions', () => {
 
   it('blocks skipped minor releases of Talos, and kubelets that are newer than an API server', async () => {
     const skipped = change(world, 'w1', { release: { talos: 'v1.15.0', kubernetes: 'v1.36.3' } });
-    assert.match(blockers(await preflight(world, [skipped])).join(), /version Talos: v1.13.0 -> v1.15.0/);
+    assert.match(
+      blockers(await preflight(world, [skipped])).join(),
+      /version Talos: talos-minor-skipped: v1.13.0 -> v1.15.0/,
+    );
     const beyond = change(world, 'w1', { release: { talos: 'v2.1.0', kubernetes: 'v1.36.3' } });
     const path = (await preflight(world, [beyond])).find(({ object }) => object === 'Talos');
     assert.equal(path?.expected, 'one minor release at a time, so v2.0 first');
@@ -25,7 +28,7 @@ describe('preflight: versions', () => {
     const release = { talos: 'v1.13.0', kubernetes: 'v1.37.0' };
     assert.match(
       blockers(await preflight(world, [change(world, 'w1', { release })])).join(),
-      /version Kubernetes: kubelet v1.37.0/,
+      /version Kubernetes: kubelet-too-new: kubelet v1.37.0/,
     );
     assert.deepEqual(
       blockers(await preflight(world, [change(world, 'c1', { release }), change(world, 'w1', { release })])),
@@ -48,7 +51,7 @@ describe('preflight: versions', () => {
     const early = [servers[0]!, part('c1', 'kubelet'), servers[1]!];
     assert.match(blockers(await preflight(world, early)).join(), /kubelet v1.37.0, the API server of c2 is v1.36.3/);
     const back = blockers(await preflight(world, [part('w1', 'kubelet', 'v1.35.9')]));
-    assert.deepEqual(back, ['version Kubernetes: v1.36.3 -> v1.35.9']);
+    assert.deepEqual(back, ['version Kubernetes: kubernetes-downgrade: v1.36.3 -> v1.35.9']);
     const far = blockers(await preflight(world, [part('c1', 'control plane', 'v1.38.0')]));
     assert.match(far.join(), /v1.38.0, the API server of c1 is v1.36.3/);
   });
@@ -77,7 +80,9 @@ describe('preflight: versions', () => {
     const findings = async (changes: NodeChange[], more: Partial<PreflightRequest> = {}) =>
       blockers(await preflight(world, changes, more)).filter((text) => text.startsWith('version Kubernetes'));
     assert.deepEqual(await findings(to('v1.31.9')), []);
-    assert.deepEqual(await findings(to('v1.32.1')), ['version Kubernetes: kube-apiserver: feature gate KMSv2']);
+    assert.deepEqual(await findings(to('v1.32.1')), [
+      'version Kubernetes: kubernetes-setting-removed: kube-apiserver: feature gate KMSv2',
+    ]);
     pod('kube-apiserver', '--v=2');
     pod('kube-scheduler', '--feature-gates=NodeOutOfServiceVolumeDetach=true');
     assert.match((await findings(to('v1.32.1'))).join(), /kube-scheduler: feature gate NodeOutOfServiceVolumeDetach/);
@@ -85,7 +90,7 @@ describe('preflight: versions', () => {
     assert.deepEqual(await findings(to('v1.32.1'), { kubeletArgs: { 'max-pods': '200' } }), []);
     const gates = { kubeletArgs: { 'feature-gates': 'ServerSideApply=true' } };
     assert.deepEqual(await findings(to('v1.32.1'), gates), [
-      'version Kubernetes: kubelet: feature gate ServerSideApply',
+      'version Kubernetes: kubernetes-setting-removed: kubelet: feature gate ServerSideApply',
     ]);
   });
 
@@ -100,7 +105,7 @@ describe('preflight: versions', () => {
       const release = { talos: 'v1.13.0', kubernetes };
       const changes = ['c1', 'c2', 'c3'].map((name) => change(world, name, { action, ...part, release }));
       const all = await preflight(world, changes);
-      return all.filter(({ expected }) => expected.startsWith('no objects of kinds'));
+      return all.filter(({ code }) => code === 'kubernetes-kind-removed');
     };
     assert.deepEqual(await found('v1.32.1'), []);
     const kind = '/apis/resource.k8s.io/v1alpha3/namespaces/default/podschedulingcontexts';
@@ -109,7 +114,7 @@ describe('preflight: versions', () => {
     for (const action of ['kubernetes', 'replace'] as const) {
       const [finding, ...more] = await found('v1.32.1', action);
       assert.deepEqual([finding?.severity, finding?.node, more], ['blocker', 'c1', []]);
-      assert.equal(finding?.expected, 'no objects of kinds that v1.32 has removed');
+      assert.match(finding?.message ?? '', /Kubernetes v1\.32 /);
       assert.equal(finding?.found, '2 podschedulingcontexts.v1alpha3.resource.k8s.io');
     }
   });

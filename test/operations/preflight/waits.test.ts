@@ -21,7 +21,7 @@ describe('the plan of an untidy cluster', () => {
     await world.clock.pass(3_600_000);
     const findings = await preflight(world, changes, { settings: { ...DEFAULT_SETTINGS, ...settings } });
     return findings
-      .map(({ severity, object, found, remedy }) => `${severity} ${object}: ${found} -> ${remedy}`)
+      .map(({ severity, object, code, found, remedy }) => `${severity} ${object}: ${code}: ${found} -> ${remedy}`)
       .join('\n');
   };
   const node = (name: string) => world.kubernetes.at(`/api/v1/nodes/${name}`);
@@ -108,7 +108,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'warns about a majority of a StatefulSet that cannot move',
-      /^warning StatefulSet default\/a: only 1 of 3 may stay Ready.*quorum/,
+      /^warning StatefulSet default\/a: workload-quorum-lost: .*1 of its 3/,
       () => deploy(world, 'StatefulSet', 'a', ['w1', 'w1', 'w2'], ON_W1),
     ],
     ['blocks for a database with one instance', /^blocker .*only instance.*enablePDB: false/, () => database(1)],
@@ -146,7 +146,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for the only working CoreDNS pod',
-      /^blocker Deployment kube-system\/coredns: b on w2/,
+      /^blocker Deployment kube-system\/coredns: last-ready-pod: .*b on w2/,
       () => {
         dnsPod(world, 'a', 'w1');
         dnsPod(world, 'b', 'w2', NOT_READY);
@@ -154,7 +154,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'warns about a pod with a nodeName',
-      /^warning .*stops with the machine.*$/,
+      /^warning .*pod-ignores-cordon.*$/,
       () => deploy(world, 'Deployment', 'a', ['w1'], { nodeName: 'w1' }),
     ],
     [
@@ -164,7 +164,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'warns once about pods that wait for a device of their node',
-      /^warning Deployment default\/a: .*stays Pending.*$/,
+      /^warning Deployment default\/a: workload-down.*$/,
       () =>
         deploy(world, 'Deployment', 'a', ['w1', 'w1'], {
           ...ON_W1,
@@ -173,12 +173,12 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'blocks for a pod whose node label is gone',
-      /^blocker .*w1 cannot run it again.*acceptMissing=default\/a/,
+      /^blocker .*workload-cannot-return: .*w1.*acceptMissing=default\/a/,
       () => deploy(world, 'Deployment', 'a', ['w1'], { nodeSelector: { old: 'label' } }),
     ],
     [
       'blocks for a pod whose only node stays cordoned',
-      /^blocker .*again \(cordoned\)/,
+      /^blocker .*workload-cannot-return: .*cordon keeps it off w1/,
       () => {
         deploy(world, 'Deployment', 'a', ['w1'], ON_W1);
         node('w1').spec.unschedulable = true;
@@ -201,7 +201,7 @@ describe('the plan of an untidy cluster', () => {
     ],
     [
       'names data in an emptyDir first, and scratch space not at all',
-      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: [^;]*default\/b-0 ->.*$/,
+      /^warning pod default\/metrics-0: .*\nwarning emptyDir volumes: empty-dir-files-lost: [^/]*default\/b\. ->.*$/,
       () => {
         deploy(world, 'Deployment', 'a', Array(6).fill('w1'), { volumes: [{ name: 'tmp', emptyDir: {} }] });
         deploy(world, 'Deployment', 'b', ['w1'], { volumes: [{ name: 'work', emptyDir: {} }] });
@@ -217,7 +217,7 @@ describe('the plan of an untidy cluster', () => {
 
   it('has one warning for a workload that loses data and waits for its node', async () => {
     deploy(world, 'StatefulSet', 'a', ['w1'], { ...ON_W1, volumes: [{ name: 'db', emptyDir: {} }] });
-    assert.match(await plan(), /^warning .*emptyDir.*stays Pending.*$/);
+    assert.match(await plan(), /^warning .*empty-dir-data-lost.*down until w1.*$/);
   });
 
   it('leaves only the named budget to its operator', async () => {

@@ -18,7 +18,10 @@ describe('an external Ceph', () => {
 
   it('only gets a warning while one of its hosts is dead', async () => {
     const home = reporting('HEALTH_WARN', HOST_IS_DEAD);
-    assert.match(await home.plan(), /^warning - Ceph cluster default\/hosts: HEALTH_WARN, OSD_DOWN[^\n]*$/);
+    assert.match(
+      await home.plan(),
+      /^warning - Ceph cluster default\/hosts: rook-external-warns: HEALTH_WARN, OSD_DOWN[^\n]*$/,
+    );
     await home.firstStep();
     const { ctx, deps } = home.world.run('run-1');
     await home.world.clock.run(join('turn', home.world.inputs('w1'), ctx, deps));
@@ -110,7 +113,7 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('delete the disk of an OSD only if its name is accepted, because the user must purge it', async () => {
     home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2'] });
     const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/s;
-    assert.match(await home.plan(), /^blocker w1 [^\n]*$/);
+    assert.match(await home.plan(), /^blocker w1 .*rook-osd-lost[^\n]*$/);
     assert.match(await home.plan(), wayOut);
     await assert.rejects(home.firstStep(), wayOut);
     home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: ['default/osd.1'] }).expendableVolumes });

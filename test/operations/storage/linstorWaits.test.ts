@@ -22,7 +22,7 @@ describe('LINSTOR: the plan and the first step agree', () => {
     home.world.linstor.replica('pvc-1', 'w2', 1);
     home.volume('logs', { csi: { driver: 'linstor.csi.linbit.com', volumeHandle: 'pvc-1' } });
     home.world.pod('d', 'w1', { metadata: ownedBy('DaemonSet', 'd'), spec: claiming('logs') });
-    assert.match(await home.plan(['w1'], KEPT), /^blocker .*DaemonSet default\/d uses it/);
+    assert.match(await home.plan(['w1'], KEPT), /^blocker .*linstor-stays-in-use: .*DaemonSet default\/d\b/);
     await assert.rejects(home.firstStep(KEPT), /DaemonSet default\/d would still use the LINSTOR resource pvc-1/);
   });
 });

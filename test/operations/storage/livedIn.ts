@@ -55,7 +55,10 @@ export class LivedIn {
   async plan(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<string> {
     return (await this.findings(nodes, how))
       .filter(({ severity, topic }) => severity === 'blocker' || topic === 'storage')
-      .map(({ severity, node = '-', object, found, remedy }) => `${severity} ${node} ${object}: ${found} => ${remedy}`)
+      .map(
+        ({ severity, node = '-', object, code, found, remedy }) =>
+          `${severity} ${node} ${object}: ${code}: ${found} => ${remedy.replaceAll('\n', ' ')}`,
+      )
       .join('\n');
   }
 

@@ -118,7 +118,7 @@ describe('Longhorn: the plan and the first step agree', () => {
     volume(['w1', 'w2', 'w3'], { currentNodeID: 'w2' });
     manager();
     for (const name of ['old', 'new']) budget(home.world, name, {});
-    assert.match(await home.plan(), /^blocker w1 .*default\/old, default\/new/);
+    assert.match(await home.plan(), /^blocker w1 .*budgets-overlap: .*default\/old and default\/new/);
   });
 
   it('refuse the only replica of a detached volume', async () => {

@@ -83,7 +83,7 @@ describe('data on the disks of a node', () => {
 
   it('blocks a change in place if the pod would start on another node without its data', async () => {
     usedOnW1({ ...local, ...admitting('w1', 'w2') });
-    assert.match(await home.plan(['w1'], { keepsVm: true }), /^blocker .*would run on another node/);
+    assert.match(await home.plan(['w1'], { keepsVm: true }), /^blocker .*pod-leaves-volume/);
   });
 
   it('does not count the directory of a CronJob as lost if it is on the data disk', async () => {

@@ -63,7 +63,7 @@ export async function preflight(
 export function blockers(findings: Finding[]): string[] {
   return findings
     .filter(({ severity }) => severity === 'blocker')
-    .map(({ topic, object, found }) => `${topic} ${object}: ${found}`);
+    .map(({ topic, code, object, found }) => `${topic} ${object}: ${code}: ${found}`);
 }
 
 export function budget(world: World, name: string, status: object, spec: object = { minAvailable: 1 }): void {

@@ -23,6 +23,13 @@ export class LinstorUnreachable extends Error {
 /** The controller answered with an error. */
 export class LinstorError extends Error {
   override readonly name = 'LinstorError';
+
+  constructor(
+    message: string,
+    readonly status?: number,
+  ) {
+    super(message);
+  }
 }
 
 /** Sends one request to the controller. @throws Error if there is no answer within `timeout` milliseconds. */
@@ -59,7 +66,7 @@ export class LinstorClient {
     if (answer.status === 200) return parse(path, answer.text) as LinstorNode;
     const entries = parseEntries(path, answer.text);
     if (answer.status === 404 && entries.some((entry) => entry.number === LINSTOR_CODES.unknownNode)) return undefined;
-    throw new LinstorError(`GET ${path}: ${answer.status} ${describe(entries)}`);
+    throw new LinstorError(`GET ${path}: ${answer.status} ${describe(entries)}`, answer.status);
   }
 
   async resources(): Promise<LinstorResource[]> {
@@ -133,7 +140,10 @@ export class LinstorClient {
     const answer = await this.send('GET', path, undefined, READ_TIMEOUT);
     const body = parse(path, answer.text);
     if (answer.status !== 200) {
-      throw new LinstorError(`GET ${path}: ${answer.status} ${describe(parseEntries(path, answer.text))}`);
+      throw new LinstorError(
+        `GET ${path}: ${answer.status} ${describe(parseEntries(path, answer.text))}`,
+        answer.status,
+      );
     }
     if (!Array.isArray(body)) throw new LinstorUnreachable(`LINSTOR answered GET ${path} without a list`);
     return body as T[];

@@ -1,7 +1,6 @@
 import { optionParts } from './options.js';
 import { read, type Reader } from './reads.js';
 import { ProxmoxError } from './request.js';
-import { type Mismatch } from '../../runtime/errors.js';
 
 /** The VM ids that Proxmox accepts for new guests. Since 9.3, the datacenter option `next-id` can enforce them. */
 export interface IdRules {
@@ -22,10 +21,7 @@ export async function readIdRules(api: Reader): Promise<IdRules | undefined> {
 }
 
 /** Why prox-ops cannot use an id. Nodes and templates keep their ids when they are recreated, so `unique` refuses all. */
-export function idProblem(
-  rules: IdRules | undefined,
-  vmId: number,
-): (Required<Mismatch> & { remedy: string }) | undefined {
+export function idProblem(rules: IdRules | undefined, vmId: number): { message: string; remedy: string } | undefined {
   if (!rules) return undefined;
   const { lower, upper, unique } = rules;
   if (!unique && vmId >= lower && vmId < upper) return undefined;
@@ -33,10 +29,6 @@ export function idProblem(
     message: unique
       ? `Proxmox would not give the id ${vmId} to a new VM again, because the datacenter option next-id enforces unique ids.`
       : `Proxmox refuses the VM id ${vmId}, because the datacenter option next-id enforces ids from ${lower} to ${upper - 1}.`,
-    expected: unique
-      ? 'VM ids that can be used again, because a new VM gets the id of the old one'
-      : `a range of VM ids with ${vmId}`,
-    found: `the datacenter option next-id, which enforces ${unique ? 'unique ids' : `ids from ${lower} to ${upper - 1}`}`,
     remedy: `on a Proxmox host: pvesh set /cluster/options --next-id lower=${lower},upper=${upper}${unique ? ',unique=1' : ''},enforce=0`,
   };
 }

@@ -5,6 +5,8 @@ import { until } from '../../runtime/waiting.js';
 /** The provider waits as long for a clone. */
 export const LOCK_MINUTES = 30;
 const LOOK_EVERY = 2_000;
+/** Marks the line about a wait. Hooks and steps can pass only text through the engine. */
+const LOCK_WAIT = `Waiting up to ${LOCK_MINUTES} minutes for it to end.`;
 
 interface Lock {
   vmId: number;
@@ -61,7 +63,13 @@ export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: L
 
 function lockText({ vmId, lock }: Lock): string {
   const task = lock === 'backup' ? 'backup' : `task (${lock})`;
-  return `A Proxmox ${task} has locked VM ${vmId}. Waiting up to ${LOCK_MINUTES} minutes for it to end.`;
+  return `A Proxmox ${task} has locked VM ${vmId}. ${LOCK_WAIT}`;
+}
+
+/** The line about a wait in the output of the engine, without its prefix `[node] step:`. */
+export function lockWaitIn(output: string): string | undefined {
+  const line = output.split('\n').find((one) => one.includes(LOCK_WAIT));
+  return line?.slice(0, line.indexOf(LOCK_WAIT) + LOCK_WAIT.length).replace(/^.*[\]:] /, '');
 }
 
 /** `outwaitLock` for the VM with this id, on whatever host it is. A VM that does not exist has no lock. */

@@ -63,11 +63,9 @@ export function refusals(node: string, changes: SettingChange[], newDisk: 'now' 
       newDisk === 'never'
         ? 'remove the node, reset the machine, and add it again'
         : `give it a new VM: ${proxOps('roll')}`;
-    return findingsAbout('node').blocker({
+    return findingsAbout('node').blocker('setting-permanent', {
       node,
       object: name,
-      expected: 'the value that it has',
-      found: 'another value',
       message: `${name} cannot change on the running node ${node}, because ${because}.`,
       remedy: `undo that change of the stack file, or ${instead ?? (effect === 'new disk' ? ofDisk : 'build a new cluster')}`,
     });

@@ -13,21 +13,16 @@ const { blocker, warning } = findingsAbout('storage');
 
 /** LINSTOR data in a cluster without a `linstor` section in the stack file: it would not be protected. */
 export function unguarded(found: string): Finding {
-  return blocker({
+  return blocker('linstor-not-configured', {
     object: 'LINSTOR',
-    expected: 'a linstor section in the stack file of a cluster that has data in LINSTOR',
-    found,
     message: `The last copy of a LINSTOR volume could be deleted with its VM, because the cluster has ${found}.`,
     advice: 'Add the section prox-ops:linstor to the stack file.',
-    remedy: 'add the section. Without it, the last copy of a volume could be deleted with its VM',
   });
 }
 
 export function wrongController(found: string): Finding {
-  return blocker({
+  return blocker('linstor-mismatch', {
     object: 'LINSTOR',
-    expected: 'the controller and the storage pool that hold the data of this cluster',
-    found,
     message: `prox-ops cannot protect the data in LINSTOR, because ${found}.`,
     remedy:
       'correct linstor in the stack file, or restore the database of the controller. Only if you have given up the data ' +
@@ -75,10 +70,8 @@ export function evacuationFindings(
 function faulty(view: LinstorView, away: readonly string[]): Found {
   const found = faults(view.resources, away);
   if (found.length === 0) return [];
-  return blocker({
+  return blocker('linstor-faulty', {
     object: `${found.length} LINSTOR resource(s)`,
-    expected: 'no faulty resources before a node leaves',
-    found: listed(found, 8),
     message: `No node is drained while LINSTOR has ${counted(found.length, 'faulty replica')} (${listed(found, 8)}).`,
     remedy: view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
       ? `start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
@@ -89,10 +82,8 @@ function faulty(view: LinstorView, away: readonly string[]): Found {
 function satellites(view: LinstorView, away: string[]): Finding[] {
   return view.nodes.flatMap((node) =>
     nodeFaults([node], away).map((found) =>
-      blocker({
+      blocker('linstor-satellite-unready', {
         object: 'LINSTOR',
-        expected: 'all other satellites ONLINE and without flags',
-        found,
         message: `No node is drained until LINSTOR has all other satellites online and without flags (${found}).`,
         remedy: hasFlag(node, 'EVACUATE', 'EVICTED')
           ? removeFlags(node.name)
@@ -110,11 +101,9 @@ function removeFlags(node: string): string {
 function ownFlags(view: LinstorView, node: string): Found {
   const own = view.nodes.find(({ name }) => sameName(name, node));
   if (!own || !hasFlag(own, 'EVACUATE', 'EVICTED', 'DELETE')) return [];
-  return blocker({
+  return blocker('linstor-satellite-flagged', {
     node,
     object: `LINSTOR node ${own.name}`,
-    expected: 'no flags, except those that this rollout has set',
-    found: `flags ${(own.flags ?? []).join(', ')}`,
     message: `${node} cannot be evacuated, because its LINSTOR satellite has flags that this rollout did not set: ${named(own.flags ?? [])}.`,
     remedy: removeFlags(own.name),
   });
@@ -130,23 +119,18 @@ function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorVi
     own?.[AUTO_DISKFUL] === undefined ? [] : [`${own[AUTO_DISKFUL]} minutes for ${name}`],
   );
   if (set.length === 0) return [];
-  return warning({
+  return warning('linstor-auto-diskful', {
     object: 'LINSTOR',
-    expected: `no ${AUTO_DISKFUL} while nodes are away with their data disks`,
     found: listed([...new Set(set)]),
     message: `If a node is away for too long, LINSTOR copies its volumes to the nodes whose pods use them. ${AUTO_DISKFUL} is set to ${named([...new Set(set)])}.`,
-    advice: '',
-    remedy: 'if a replacement takes longer, LINSTOR copies volumes to the nodes whose pods use them',
   });
 }
 
 function placement(view: LinstorView, node: string, settings: Settings, apart: readonly string[]): Finding[] {
   return placementTogether(view, [node], guardedPools(settings), apart).map(([resource, found]) =>
-    blocker({
+    blocker('linstor-no-target', {
       node,
       object: `LINSTOR resource ${resource}`,
-      expected: 'another node with enough space for its replica',
-      found,
       message: `${node} cannot be evacuated, because its replica of the LINSTOR resource ${resource} cannot move to another node (${found}).`,
       remedy: 'free space in the pool, add a node, or change the resource group',
     }),
@@ -157,14 +141,11 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
   return replicasToMove(view, node, guardedPools(settings))
     .filter(({ name }) => view.resources.filter((other) => sameName(other.name, name) && isDiskful(other)).length === 1)
     .map((replica) =>
-      warning({
+      warning('linstor-only-replica', {
         node,
         object: `LINSTOR resource ${replica.name}`,
-        expected: 'more than one replica',
-        found: `this node has its only copy (${gib(sizeOf(replica))})`,
         message: `The LINSTOR resource ${replica.name} (${gib(sizeOf(replica))}) will be copied to another node before the VM of ${node} is deleted, because that node has its only replica.`,
         advice: 'Consider a backup first.',
-        remedy: 'it is copied to another node before the VM is deleted; consider a backup',
       }),
     );
 }
@@ -172,11 +153,9 @@ function onlyCopies(view: LinstorView, node: string, settings: Settings): Findin
 function onlySnapshots(view: LinstorView, node: string): Finding[] {
   const copied = copiesSnapshots(view.restVersion);
   return lastSnapshots(view, node).map((snapshot) =>
-    (copied ? warning : blocker)({
+    (copied ? warning : blocker)('linstor-only-snapshot', {
       node,
       object: `LINSTOR snapshot ${snapshot}`,
-      expected: 'a copy on another node',
-      found: 'this node has its only copy',
       message: `The LINSTOR snapshot ${snapshot} ${copied ? 'needs another copy' : 'would be lost'}, because only ${node} has it.`,
       remedy: copied
         ? 'it is copied to another node before the VM is deleted'

@@ -166,8 +166,8 @@ export class LinstorSystem implements StorageSystem {
       .filter(({ state }) => state?.in_use)
       .flatMap(({ name }) =>
         stayingUsers(this.claimOf(name), node, this.cluster).map((user) => ({
+          code: 'linstor-stays-in-use',
           object: `LINSTOR resource ${name}`,
-          found: `${user} uses it, so it would still be in use after the drain`,
           message: `The VM of ${node} could not be deleted, because ${user} would still use the LINSTOR resource ${name} there after the drain.`,
           remedy: `stop its pod on ${node} during the rollout`,
         })),
@@ -181,10 +181,10 @@ export class LinstorSystem implements StorageSystem {
       if (drained && replica.state?.in_use)
         return [
           {
+            code: 'linstor-still-in-use',
             object,
             found: `still in use on ${node}`,
             message: `The ${object} is still in use on ${node}.`,
-            remedy: 'wait until its pod has ended',
             temporary: true,
           },
         ];
@@ -193,28 +193,29 @@ export class LinstorSystem implements StorageSystem {
       if (peers.some(isDiskful))
         return [
           {
+            code: 'linstor-syncing',
             object,
             found: 'its replicas on other nodes are not UpToDate',
             message: `${node} cannot leave yet, because the other replicas of the ${object} are not UpToDate.`,
-            remedy: 'wait until LINSTOR has synchronised them (linstor resource list)',
             temporary: true,
           },
         ];
       const user = peers.find(({ state }) => state?.in_use);
       if (!user) return [];
-      const found = `its only replica is on ${node}, and a pod on ${user.node_name} uses it`;
       const message = `A pod on ${user.node_name} would lose access to the ${object}, because its only replica is on ${node}.`;
-      return [{ object, found, message, remedy: 'stop its workload, or give it a second replica' }];
+      return [
+        { code: 'linstor-used-remotely', object, message, remedy: 'stop its workload, or give it a second replica' },
+      ];
     });
   }
 
   /** Faults since the preflight, also of volumes that the node has no copy of: two problems at once may be one too many. */
   private faulty(away: readonly string[]): Obstacle[] {
     return faults(this.view.resources, away).map((found) => ({
+      code: 'linstor-replica-faulty',
       object: 'LINSTOR resource',
       found,
       message: `The node cannot leave while LINSTOR has a faulty replica (${found}).`,
-      remedy: 'repair it (linstor resource list --faulty)',
       temporary: true,
     }));
   }
@@ -259,8 +260,8 @@ export class LinstorSystem implements StorageSystem {
     if (good > total / 2 || (good === total / 2 && votes > witnesses / 2)) return [];
     return [
       {
+        code: 'linstor-quorum-lost',
         object: `LINSTOR resource ${replica.name}`,
-        found: `${good} of its ${total} replicas stay connected: that is no quorum, and DRBD stops its IO`,
         message: `DRBD would stop all reads and writes of the LINSTOR resource ${replica.name} while ${replica.node_name} is away. ${good} of its ${total} replicas would stay connected, which is no quorum.`,
         remedy: 'give it a tie breaker or another replica',
       },

@@ -8,6 +8,9 @@ import type { Obstacle } from '../backend.js';
 type Satellite = KubeObject<{ deletionPolicy?: string; clusterRef?: { name?: string } }>;
 type Cluster = KubeObject<{ tolerations?: V1Toleration[] }, object>;
 
+const KEEP_SATELLITE =
+  'set deletionPolicy: Retain in its LinstorSatelliteConfiguration, or tolerate the taint in the LinstorCluster';
+
 /**
  * The Piraeus operator deletes the satellite of a node with a NoExecute taint that its LinstorCluster does not tolerate.
  * Only with the default policy, Retain, does LINSTOR keep the node and its replicas.
@@ -23,23 +26,16 @@ export async function removalBy(kubernetes: Kubernetes, node: string, taint: V1T
   if (cluster && tolerates(cluster, taint)) return undefined;
   const harm = policy === 'Evacuate' ? 'move its replicas away' : 'make LINSTOR forget its replicas';
   return {
+    code: 'linstor-satellite-deleted',
     object: `LinstorSatellite ${node}`,
-    found: `the taint ${taint.key} would make Piraeus delete the satellite and ${harm} (deletionPolicy: ${policy})`,
     message: `Piraeus would delete the satellite of ${node} and ${harm}, because the node gets the taint ${taint.key}, and the satellite has deletionPolicy: ${policy}.`,
-    remedy:
-      'set deletionPolicy: Retain in its LinstorSatelliteConfiguration, or tolerate the taint in the LinstorCluster',
+    remedy: KEEP_SATELLITE,
   };
 }
 
 /** Call before a node gets a taint. @throws PreconditionFailed, see `removalBy`. */
 export async function refuseRemoval(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<void> {
   const removal = await removalBy(kubernetes, node, taint);
-  if (!removal) return;
-  const { message, found, remedy: fix } = removal;
-  throw new PreconditionFailed({
-    message,
-    expected: `${node} to keep its LINSTOR satellite`,
-    found,
-    remedy: { fix, next: 'retry' },
-  });
+  if (removal)
+    throw new PreconditionFailed({ message: removal.message, remedy: { fix: KEEP_SATELLITE, next: 'retry' } });
 }

@@ -1,6 +1,5 @@
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { fullName, type KubeObject } from '../../clients/kubernetesObjects.js';
-import { listed } from '../../runtime/errors.js';
 import type { Left } from '../../runtime/waiting.js';
 import {
   BACK_UP,
@@ -105,7 +104,7 @@ class Longhorn implements StorageSystem {
   }
 
   lastCopies(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
-    const replicas = this.lastReplicas(node, away, earlier).map((copy): LastCopy => {
+    const replicas = this.lastReplicas(node, away, earlier).map(({ copy }): LastCopy => {
       const remedy = `${copy.remedy}; or, only if you do not need its data, stop its workload and delete its claim and its volume`;
       return this.outlivesDrain(copy, node) ? { ...copy, remedy, mustBeDeleted: true } : copy;
     });
@@ -119,20 +118,20 @@ class Longhorn implements StorageSystem {
     return !endsWithPod && this.replicas.isReady(node) && this.drainPolicy(/^block-for-eviction/).length === 0;
   }
 
-  private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): LastCopy[] {
+  private lastReplicas(node: string, away: readonly string[], earlier?: Earlier): { volume: string; copy: LastCopy }[] {
     // Two replicas of one volume may be on two disks of the node.
     const volumes = new Map(this.replicas.on(node).map((replica) => [replica.spec?.volumeName ?? '', replica]));
     // With these policies, Longhorn copies them to other nodes before the drain, or always allows it.
     const isDrained = this.drainPolicy(/^block-for-eviction|^always-allow/).length > 0;
-    return [...volumes].flatMap(([volume, replica]): LastCopy[] => {
+    return [...volumes].flatMap(([volume, replica]) => {
       const others = this.replicas.good(volume, [node, ...away]);
       if (!others.every((other) => this.isGivenUp(other, earlier?.get(other.spec?.nodeID ?? '')))) return [];
       const copy = { ...lastCopy(volume, replica, this.cluster), ...(!isDrained && { remote: true as const }) };
-      if (others.length === 0) return [copy];
+      if (others.length === 0) return [{ volume, copy }];
       const nodes = others.map(({ spec }) => spec?.nodeID).join(', ');
       const why = `this run first deletes its replicas on ${nodes}, and does not wait for new ones: its last good one is then on ${node}`;
       const remedy = 'start its workload, so that Longhorn rebuilds them, or change fewer nodes in one run (--nodes)';
-      return [{ ...copy, why, remedy }];
+      return [{ volume, copy: { ...copy, why, remedy } }];
     });
   }
 
@@ -166,9 +165,8 @@ class Longhorn implements StorageSystem {
     const names = volumes.map((volume) => identify(volume, this.cluster).name);
     return [
       {
+        code: 'longhorn-replica-lost',
         object: 'detached Longhorn volumes',
-        expected: 'as many replicas afterwards as before',
-        found: `one replica is deleted with the VM: ${listed(names)}`,
         message: `${named(names)} will have one replica less after the VM of ${node} is deleted, because Longhorn does not rebuild a detached volume.`,
         remedy: 'Longhorn rebuilds it when a pod uses the volume again',
       },
@@ -192,10 +190,10 @@ class Longhorn implements StorageSystem {
       if (this.replicas.good(volume, [node, ...others]).length !== 1 || !this.replicas.willGrow(volume)) return [];
       return [
         {
+          code: 'longhorn-degraded',
           object: `Longhorn volume ${volume}`,
           found: `a replica is missing, and only one is healthy on other nodes${this.progressOf(volume)}`,
           message: `${node} cannot leave yet, because the Longhorn volume ${volume} would have only one healthy replica. A missing one is not rebuilt yet${this.progressOf(volume)}.`,
-          remedy: 'wait until Longhorn has rebuilt it',
           temporary: true,
         },
       ];
@@ -203,8 +201,7 @@ class Longhorn implements StorageSystem {
   }
 
   private unavailable(node: string, { others }: Absence): Obstacle[] {
-    return this.lastReplicas(node, others).flatMap(({ name, object }): Obstacle[] => {
-      const volume = object.replace(/^Longhorn volume /, '');
+    return this.lastReplicas(node, others).flatMap(({ volume, copy: { name, object } }): Obstacle[] => {
       const { state, currentNodeID: user } = this.replicas.volume(volume)?.status ?? {};
       const copies = this.replicas.of(volume).filter(({ spec }) => spec?.nodeID !== node);
       const outdated = copies.filter(({ spec }) => Boolean(spec?.healthyAt) && Boolean(spec?.failedAt));
@@ -212,8 +209,8 @@ class Longhorn implements StorageSystem {
       if (!isRebuilt && outdated.length > 0)
         return [
           {
+            code: 'longhorn-replicas-outdated',
             object: `${name} (${object})`,
-            found: `its replicas on other nodes are outdated, and Longhorn would use them while ${node} is away`,
             message: `The volume ${name} could lose recent data while ${node} is away, because Longhorn would use its outdated replicas on other nodes.`,
             remedy:
               'start its workload until Longhorn has rebuilt them, or delete only these outdated replicas in Longhorn',
@@ -223,19 +220,17 @@ class Longhorn implements StorageSystem {
       if (isRebuilt)
         return [
           {
+            code: 'longhorn-rebuilding',
             object: `${name} (${object})`,
             found: `its replicas on other nodes are not healthy yet${this.progressOf(volume)}`,
             message: `${node} cannot leave yet, because the other replicas of the volume ${name} are not healthy yet${this.progressOf(volume)}.`,
-            remedy: 'wait until Longhorn has rebuilt them',
             temporary: true,
           },
         ];
       if (user === undefined || user === '' || user === node) return [];
-      const found = `its only replica is on ${node}, and a pod on ${user} uses it`;
       const message = `A pod on ${user} would lose access to the volume ${name}, because its only replica is on ${node}.`;
-      return [
-        { object: `${name} (${object})`, found, message, remedy: 'stop its workload, or give it a second replica' },
-      ];
+      const remedy = 'stop its workload, or give it a second replica';
+      return [{ code: 'longhorn-used-remotely', object: `${name} (${object})`, message, remedy }];
     });
   }
 

@@ -13,14 +13,13 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
     .flatMap((volume): Obstacle[] => {
       const object = `Longhorn volume ${volume.metadata.name}`;
       const { name } = identify(volume.metadata, cluster);
-      const stuck = 'so no drain detaches it, and Longhorn does not let the drain end';
       // A shared volume is attached to the node of its NFS server, which the drain moves.
       const staying = volume.spec?.accessMode === 'rwx' ? [] : stayingUsers(name, node, cluster);
       if (staying.length > 0)
         return [
           {
+            code: 'longhorn-stays-attached',
             object,
-            found: `${staying.join(', ')} uses it, ${stuck}`,
             message: `The drain of ${node} would never end, because ${named(staying)} keeps the ${object} attached there.`,
             remedy: `stop its pod on ${node} during the rollout`,
           },
@@ -28,8 +27,8 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
       if (!isAttachedByHand(volume, name, objects, cluster)) return [];
       return [
         {
+          code: 'longhorn-attached-by-hand',
           object,
-          found: `it was attached to ${node} by hand, ${stuck}`,
           message: `The drain of ${node} would never end, because the ${object} was attached there by hand.`,
           remedy: "detach it in Longhorn's web interface",
         },
@@ -60,12 +59,11 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
     const volume = replica.spec?.volumeName;
     return isGood(replica) && replicas.isAttached(volume) && replicas.good(volume, [node]).length > 0;
   });
-  const stay = `its replicas on ${node} would never be rebuilt`;
   if (failing.length > 0 && replicas.rebuildsAreOff)
     return [
       {
+        code: 'longhorn-rebuilds-off',
         object: 'Longhorn',
-        found: `${REBUILD_LIMIT} is 0: ${stay}`,
         message: `Longhorn would never rebuild the replicas of ${node}, because its setting ${REBUILD_LIMIT} is 0.`,
         remedy: 'raise this setting of Longhorn',
       },
@@ -77,8 +75,8 @@ export function neverRebuilt(node: string, { deletes, keepsDataDisk }: Departure
     if (replicas.isReusable(replica) || (!isKept && replicas.hasSpareNode(volumeName))) return [];
     return [
       {
+        code: 'longhorn-scheduling-off',
         object: `Longhorn volume ${volumeName}`,
-        found: `scheduling is disabled for its disk or node: ${stay}`,
         message: `Longhorn would never rebuild the replica of ${volumeName} on ${node}, because scheduling is disabled for its disk or node.`,
         remedy: `enable scheduling for ${node} and its disks in Longhorn, or move the replica to another node`,
       },
@@ -97,8 +95,8 @@ export function neverEvicted(node: string, replicas: Replicas): Obstacle[] {
   return [...volumes]
     .filter((volume) => !replicas.mayShareNodes(volume) && !replicas.hasSpareNode(volume))
     .map((volume) => ({
+      code: 'longhorn-no-target',
       object: `Longhorn volume ${volume}`,
-      found: `node-drain-policy is block-for-eviction, and no other node can take its replica: the drain would never end`,
       message: `The drain of ${node} would never end, because Longhorn's node-drain-policy is block-for-eviction, and no other node can take the replica of ${volume}.`,
       remedy: "set Longhorn's node-drain-policy to block-if-contains-last-replica, or add a node with a disk",
     }));

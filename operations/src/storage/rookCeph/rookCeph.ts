@@ -146,10 +146,10 @@ function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle
   const incomplete = osds.here.length > 0 ? whyIncomplete(ceph, osds) : undefined;
   if (incomplete !== undefined)
     found.push({
+      code: 'rook-recovering',
       object,
       found: incomplete,
       message: `${node} cannot leave yet, because the ${object} may lack copies on other nodes (${incomplete}).`,
-      remedy: 'wait until Ceph has recovered (HEALTH_OK)',
       temporary: true,
     });
   found.push(...withoutMajority(ceph, asked));
@@ -161,10 +161,10 @@ function obstacles(ceph: CephCluster, budgets: Budget[], asked: Asked): Obstacle
   );
   if (osds.here.length > 0 && blocked.length > 0)
     found.push({
+      code: 'rook-drains-other-host',
       object,
       found: 'Rook drains another host',
       message: `${node} cannot leave yet, because Rook is draining another host of the ${object}.`,
-      remedy: 'wait until Rook has finished',
       temporary: true,
     });
   return found;
@@ -177,8 +177,8 @@ function withoutMajority(ceph: CephCluster, asked: Asked): Obstacle[] {
   if (here.length === 0 || all === 1 || working > all / 2) return [];
   return [
     {
+      code: 'rook-quorum-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
-      found: `${working} of ${all} monitors work without ${asked[0]}: that is no majority`,
       message: `The Ceph cluster ${fullName(ceph)} would stop while ${asked[0]} is away. ${working} of its ${all} monitors would work, which is no majority.`,
       remedy: 'run three monitors (spec.mon.count), and repair those that do not work',
     },
@@ -195,22 +195,22 @@ function refusals(ceph: CephCluster, departure: Departure, idle: readonly Pod[],
   const crashing = osds.elsewhere.filter(crashes);
   if (crashing.length > 0)
     found.push({
+      code: 'rook-osd-crashes',
       object,
-      found: `OSD ${crashing.map(idOf).join(', ')} on another node crashes`,
       message: `${node} cannot leave, because OSD ${crashing.map(idOf).join(', ')} of the ${object} crashes on another node.`,
       remedy: `repair it. Only if its disk is gone: ${purgeCommand(ceph, crashing)}`,
     });
   if (departure.deletes('device') && reportedCodes(ceph).includes('PG_AVAILABILITY'))
     found.push({
+      code: 'rook-data-unavailable',
       object,
-      found: `some data is not available (PG_AVAILABILITY): its last copy may be on the disks of ${node}`,
       message: `The ${object} may lose data with the disks of ${node}. Some of its data is not available (PG_AVAILABILITY), and the last copy may be there.`,
       remedy: `start the OSDs of ${node} once more, or repair these placement groups (ceph health detail)`,
     });
   if (idle.some(({ metadata }) => metadata.labels?.['app'] === 'rook-ceph-operator'))
     found.push({
+      code: 'rook-operator-off',
       object,
-      found: "Rook's operator has no pod, so Ceph's status is old and would never show its recovery",
       message: `The rollout would never see the ${object} recover, because Rook's operator has no pod to report its status.`,
       remedy: 'scale the Deployment rook-ceph-operator to 1',
     });
@@ -221,18 +221,13 @@ function refusals(ceph: CephCluster, departure: Departure, idle: readonly Pod[],
 function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: Asked): Notice[] {
   const osds = new Daemons(OSD, ceph, asked).here.filter(({ metadata }) => metadata.labels?.['portable'] !== 'true');
   if (osds.length === 0 || !deletes('device')) return [];
-  const purge = `no other node is changed until you have purged it. When the VM is deleted: ${purgeCommand(ceph, osds)}`;
   return [
     {
+      code: 'rook-osd-lost',
       object: `Ceph cluster ${fullName(ceph)}`,
-      expected: 'OSDs that return with their disks',
-      found: `OSD ${osds.map(idOf).join(', ')} loses its disk, and never starts again`,
       message: `OSD ${osds.map(idOf).join(', ')} of the Ceph cluster ${fullName(ceph)} will never start again, because its disk is deleted with the VM of ${asked[0]}.`,
       advice: `No other node is changed until you have purged it. When the VM is deleted, run: ${purgeCommand(ceph, osds)}${returns ? `\nThen restart Rook's operator, which creates a new OSD, and run: ${proxOps('roll')}` : ''}`,
       consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
-      remedy: returns
-        ? `${purge}; then restart Rook's operator, which creates a new OSD, and run npx prox-ops roll again`
-        : purge,
     },
   ];
 }
@@ -240,19 +235,17 @@ function deletedOsds(ceph: CephCluster, { deletes, returns }: Departure, asked: 
 function externalWarnings(ceph: CephCluster): Notice[] {
   if (ceph.status?.ceph?.health !== 'HEALTH_WARN' || isUnavailable(ceph)) return [];
   const found = ['HEALTH_WARN', ...codesOf(ceph, reportedCodes(ceph))].join(', ');
-  const remedy = 'no node holds data of this external Ceph, so it does not stop the rollout. See ceph health detail';
   const message = `The external Ceph cluster ${fullName(ceph)} reports ${found}. That does not stop the rollout, because no node holds its data.`;
   const advice = 'To see why: ceph health detail';
-  return [{ object: `Ceph cluster ${fullName(ceph)}`, expected: 'HEALTH_OK', found, message, remedy, advice }];
+  return [{ code: 'rook-external-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, advice }];
 }
 
 function harmlessWarnings(ceph: CephCluster): Notice[] {
   const found = codesOf(ceph, reportedCodes(ceph).filter(isHarmless)).join(', ');
   if (found === '' || ceph.status?.ceph?.health !== 'HEALTH_WARN') return [];
-  const remedy = 'this is not about its copies, so it does not stop the rollout. To hide it: ceph health mute CODE';
   const message = `The Ceph cluster ${fullName(ceph)} warns of ${found}. That does not stop the rollout, because it is not about its copies.`;
   const advice = 'To hide a warning: ceph health mute CODE';
-  return [{ object: `Ceph cluster ${fullName(ceph)}`, expected: 'HEALTH_OK', found, message, remedy, advice }];
+  return [{ code: 'rook-warns', object: `Ceph cluster ${fullName(ceph)}`, found, message, advice }];
 }
 
 /** Ceph reports its own progress as the share of objects that are degraded. Its status may be a minute old. */

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { adviceOf, findingsAbout } from '../../../operations/src/runtime/finding';
+
+const { blocker, warning } = findingsAbout('node');
+const ABOUT = { object: 'node w1', message: 'w1 is off.' };
+
+/** The first argument of a function that makes a finding, and the `code` of a storage system's obstacle. */
+const CODE =
+  /(?:\b(?:blocker|warning|finding|make|stop|refuse)\)?\(\s*(?:\S+ \? '([^']+)' : )?|warningAbout\([\w.()]+, |\bcode: )'([^']+)',/g;
+
+function codesIn(folder: string): string[] {
+  const root = join(__dirname, '../../..', folder);
+  return readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /(?<!\.d)\.ts$/.test(file))
+    .map((file) => readFileSync(join(root, file), 'utf8'))
+    .filter((text) => /\b(findingsAbout|Obstacle)\b/.test(text))
+    .flatMap((text) => [...text.matchAll(CODE)].flatMap((match) => match.slice(1).filter(Boolean)));
+}
+
+describe('a finding', () => {
+  it('keeps its code, and shares it with no other kind', () => {
+    const pinned = readFileSync(join(__dirname, 'findingCodes.txt'), 'utf8').trim().split('\n');
+    assert.deepEqual(['operations/src', 'driver'].flatMap(codesIn).sort(), [...new Set(pinned)]);
+    for (const code of pinned) assert.match(code, /^[a-z]+(-[a-z]+)*$/);
+  });
+
+  it('derives the fields of earlier releases from its sentence and its advice', () => {
+    const { code, expected, found, remedy } = blocker('off', { ...ABOUT, advice: 'Start it.' });
+    assert.deepEqual([code, expected, found, remedy], ['off', 'no blocker', 'w1 is off.', 'Start it.']);
+  });
+
+  it('keeps the values that it is given', () => {
+    const { expected, found } = blocker('off', { ...ABOUT, expected: '4', found: '2' });
+    assert.deepEqual([expected, found], ['4', '2']);
+  });
+
+  it('has a remedy in JSON even if a person gets no advice', () => {
+    const finding = warning('off', ABOUT);
+    assert.deepEqual([finding.remedy, adviceOf(finding)], ['nothing to do', '']);
+  });
+});

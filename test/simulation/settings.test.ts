@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Event } from './faults';
 import { SETTINGS, type RollRequest } from './request';
 import { Scenario } from './scenario';
+import { configurationOf } from './world/settings';
 import type { Defect } from './world/vm';
 
 const mistake = (how: Defect): Event => ({ step: 'roll', request: 1, fault: { kind: 'bad machine', how } });
@@ -79,6 +80,18 @@ describe('the table of settings', () => {
     site.file.edit('searchDomains', 'notKnown');
     assert.deepEqual(await rollOut(site), ['c1', 'w1']);
     assert.deepEqual([site.outcomeOf('w2'), site.phasesOf('w2').includes('drain')], ['configured', false]);
+  });
+
+  it('does not take it as proof that a node has got the setting by hand', async () => {
+    const site = await Scenario.start({ nodes: ['w1'], method: 'drain', keepsDisks: true });
+    site.file.edit('searchDomains', 'notKnown');
+    const { config, plan } = site.file.read();
+    const text = configurationOf(
+      config,
+      plan.nodes.find(({ name }) => name === 'w1')!,
+    );
+    Object.assign(site.world.settings.of(site.world.machines.of('w1'))!, { active: text, persisted: text });
+    assert.deepEqual(await rollOut(site), ['w1']);
   });
 
   it('changes no node if one would get other subnets', async () => {

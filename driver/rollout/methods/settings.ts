@@ -40,13 +40,14 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   if (differences.length === 0) return recording(name, record);
   const method = node.action as NewSettings['method'];
   const vm = [...new Set(ofKind(differences, 'vm').map(({ path }) => propertyOf(path)))];
+  const settings = ofKind(differences, 'setting');
   const grows = ofKind(differences, 'larger disk').length > 0;
   const render = configurationsOf(stack, config, state);
   const hardware = vmHardware(config, planned);
   const previous = vm.length > 0 ? previousVm(state, name, vm, planned.hardware.disk) : undefined;
   const wanted: NewSettings = {
     method,
-    configuration: ofKind(differences, 'setting').length > 0 ? await render(name, joined) : undefined,
+    configuration: settings.length > 0 ? await render(name, joined) : undefined,
     previousVm: previous,
     nextVm: plannedOptions(hardware),
     staysPending: previous !== undefined && !grows && staysPending(previous, hardware),
@@ -56,7 +57,9 @@ export async function settingsMethod(options: ReplacementOptions, node: PlannedN
   };
   const steps = stepOptions(options, name);
   log.progress(whyOf(node).join('; '), name);
-  const why = await needsNoGate(options, inputs, steps, wanted);
+  // That a machine has a setting does not show that it has booted with it, unless Talos accepts it only at a boot.
+  const isDue = method !== 'apply' && !settings.some(({ staged }) => staged);
+  const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);
   const recordIfDue = (): Promise<void> => (options.isRecordedNext && !options.signal.aborted ? nothing() : record());
   if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record: recordIfDue });
   log.progress(why, name);

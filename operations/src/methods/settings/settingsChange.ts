@@ -94,7 +94,8 @@ export class SettingsChange extends InPlace {
     const restarts = method === 'restart';
     const changesVm = previousVm !== undefined || grows;
     const { changes } = before;
-    const proves = method !== 'apply' && method !== 'drain' && changes.some(takesEffect('unproven'));
+    const reboots =
+      method === 'reboot' || changes.some(restarts ? takesEffect('next boot', 'unproven') : takesEffect('next boot'));
     return this.explained(async () => {
       await steps.phase('change', async () => {
         await this.begin({
@@ -112,13 +113,14 @@ export class SettingsChange extends InPlace {
       if (restarts && changes.length > 0) await this.awaitBoot(before);
       if (configuration !== undefined && changes.length > 0)
         await steps.phase('configure', () => this.step((step) => this.configure(step, before, configuration)));
-      if (proves || changes.some(takesEffect('next boot')) || (grows && !restarts))
+      if (reboots)
         await steps.phase('change', async () => {
           // The trial may have taken minutes.
           if (changes.some(({ staged }) => !staged)) await steps.underLease('etcd', checkBeforeStop);
           await this.step((step) => rebootWith(step, configuration));
         });
-      else if (changes.some(takesEffect('new pods'))) await steps.phase('configure', () => this.step(renewDnsPods));
+      else if (method === 'drain' || changes.some(takesEffect('new pods')))
+        await steps.phase('configure', () => this.step(renewDnsPods));
     });
   }
 

@@ -6,8 +6,8 @@ import tseslint from 'typescript-eslint';
 
 /**
  * Imports run in one direction (CONTRIBUTING.md):
- *   config -> components (-> operations) -> index.ts;  driver -> config, operations, the stack;  lab -> none of these.
- *   tools/ imports no other folder.
+ *   operations <- config <- components <- index.ts;  config <- driver, policies;  lab and tools import none of these.
+ * Other folders import operations by the name of its package, never by a relative path.
  */
 const FORBIDDEN = {
   config: ['components', 'operations', 'driver', 'lab', 'policies'],
@@ -23,6 +23,7 @@ const FORBIDDEN = {
 /** Packages that a folder must not import. */
 const FORBIDDEN_PACKAGES = {
   operations: '^(@pulumi/|@pulumiverse/|@prox-ops/)',
+  backend: '^@prox-ops/',
   lab: '^@prox-ops/(operations|driver)',
   tools: '^@(pulumi|pulumiverse|prox-ops)/',
 };
@@ -51,6 +52,22 @@ const FLOORS = {
     ['migrations'],
   ],
   driver: [['run'], ['stack'], ['engine'], ['plan'], ['show'], ['policyCheck'], ['rollout'], ['features'], ['cli']],
+  config: [
+    ['values'],
+    ['problem'],
+    ['reading'],
+    ['shapes'],
+    ['schema'],
+    ['nodes', 'addOns', 'jsonSchema'],
+    ['releases', 'plan'],
+    ['machines', 'planner'],
+    ['patches', 'automation'],
+    ['rules', 'failures'],
+    ['validate', 'advice'],
+    ['run'],
+    ['load'],
+  ],
+  'driver/rollout': [['common', 'silences'], ['node', 'guards', 'cluster'], ['methods'], ['commands']],
   'driver/features': [
     ['adopt', 'orphans', 'power', 'secrets', 'verify'],
     ['destroy', 'init', 'inspect'],
@@ -59,7 +76,7 @@ const FLOORS = {
   ],
 };
 
-const NOT_LAB = '^@prox-ops/lab';
+const ONLY_OPERATIONS = '^@prox-ops/(driver|lab)';
 
 const ONE_WAY = 'imports run in one direction: CONTRIBUTING.md';
 
@@ -69,7 +86,7 @@ function restricted(files, ...patterns) {
 }
 
 function outside(folder) {
-  return [`^(\\.\\./)+(${FORBIDDEN[folder].join('|')})(/|$)`, FORBIDDEN_PACKAGES[folder] ?? NOT_LAB];
+  return [`^(\\.\\./)+(${FORBIDDEN[folder].join('|')})(/|$)`, FORBIDDEN_PACKAGES[folder] ?? ONLY_OPERATIONS];
 }
 
 /** Refuses an import of a higher floor. It resolves the path, because a subfolder may have the name of a floor. */
@@ -78,9 +95,12 @@ const floors = {
     const check = ({ source }) => {
       if (!source?.value?.startsWith('.')) return;
       for (const [root, levels] of Object.entries(FLOORS)) {
-        const folderOf = (file) => relative(join(import.meta.dirname, root), file).split(sep)[0];
+        const folderOf = (file) =>
+          relative(join(import.meta.dirname, root), file)
+            .split(sep)[0]
+            .replace(/\.[jt]s$/, '');
         const [from, to] = [filename, join(dirname(filename), source.value)].map(folderOf);
-        if (from === to || from === '..' || to === '..' || from.endsWith('.ts') || to.endsWith('.json')) continue;
+        if (from === to || from === '..' || to === '..' || from === 'index' || to.endsWith('.json')) continue;
         const [own, other] = [from, to].map((folder) => levels.findIndex((level) => level.includes(folder)));
         if (other < 0 || other >= own)
           report({ node: source, message: `${root}/${from} may import only from lower floors: CONTRIBUTING.md` });

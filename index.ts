@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { RunError } from '@pulumi/pulumi';
 import { Cluster } from './components/index';
-import { oldBuild } from './config/oldBuild';
+import { oldBuild } from './config/run/oldBuild';
 
 const old = oldBuild(join(__dirname, '..'));
 if (old !== undefined) throw new RunError(old);

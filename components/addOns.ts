@@ -1,7 +1,7 @@
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
-import type { CiliumRelease } from '../config/ciliumRelease';
+import type { CiliumRelease } from '../config/addOns/ciliumRelease';
 import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
@@ -13,7 +13,7 @@ import { GitOps } from './gitops';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
 import { ownedBy } from './ownedObjects';
-import { hasNvidiaGpu } from '../config/variants';
+import { hasNvidiaGpu } from '../config/nodes/variants';
 
 export interface AddOnsArgs {
   config: StackConfig;

@@ -1,10 +1,10 @@
 import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
-import { installedAutomation } from '../config/automation/installed';
+import { installedAutomation } from '../config/addOns/installed';
 import { driverAffinity } from '../config/automation/pods';
 import { ROLLOUT_ACCOUNT } from '../config/automation/triggerObjects';
-import { clusterFacts } from '../config/clusterFacts';
-import { pinnedImage } from '../config/pins';
+import { clusterFacts } from '../config/machines/clusterFacts';
+import { pinnedImage } from '../config/shapes/pins';
 import type { ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { type OwnedArgs, ownedBy } from './ownedObjects';

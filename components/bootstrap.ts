@@ -1,6 +1,6 @@
 import { bootstrapRelease } from '@prox-ops/operations/addOns/firstRelease';
 import * as pulumi from '@pulumi/pulumi';
-import { entryId, readEntry, type Content, type FileProblems } from '../config/bootstrap';
+import { entryId, readEntry, type Content, type FileProblems } from '../config/addOns/bootstrap';
 import { ConfigError } from '../config/problem';
 import type { BootstrapEntry } from '../config/shapes/bootstrap';
 import { after, resolved } from './after';

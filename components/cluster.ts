@@ -2,8 +2,8 @@ import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
-import type { CiliumRelease } from '../config/ciliumRelease';
-import { linstorAccess } from '../config/linstorAccess';
+import type { CiliumRelease } from '../config/addOns/ciliumRelease';
+import { linstorAccess } from '../config/addOns/linstorAccess';
 import { targetOf, wantsAddOns, type ClusterPlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
@@ -15,7 +15,7 @@ import { ControlPlane, type Bootstrapped } from './controlPlane';
 import { NodeTemplates } from './nodeTemplates';
 import { TalosNode } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
-import { hasProxmox } from '../config/metal';
+import { hasProxmox } from '../config/nodes/metal';
 
 export interface ClusterArgs {
   config: StackConfig;

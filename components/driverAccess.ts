@@ -1,7 +1,7 @@
 import { driverRoles, type DriverRole, type RoleRule } from '@prox-ops/operations/clients/roles';
 import * as k8s from '@pulumi/kubernetes';
 import type * as pulumi from '@pulumi/pulumi';
-import { kustomizations } from '../config/kustomizations';
+import { kustomizations } from '../config/values/kustomizations';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import { type OwnedArgs, ownedBy } from './ownedObjects';

@@ -2,7 +2,7 @@ import * as k8s from '@pulumi/kubernetes';
 import type { FirstRelease } from '@prox-ops/operations/addOns/firstRelease';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import type * as pulumi from '@pulumi/pulumi';
-import { pinnedChart } from '../config/pins';
+import { pinnedChart } from '../config/shapes/pins';
 import type { StackConfig } from '../config/schema';
 import { Component } from './component';
 import { after, resolved } from './after';

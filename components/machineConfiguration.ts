@@ -3,12 +3,12 @@ import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
-import { withoutOwnValues } from '../config/alikeNodes';
-import { contractOf } from '../config/contract';
+import { withoutOwnValues } from '../config/machines/alikeNodes';
+import { contractOf } from '../config/releases/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
-import { machinePatches } from '../config/machinePatches';
+import { machinePatches } from '../config/machines/machinePatches';
 import type { NodeTemplates } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
 

@@ -2,15 +2,15 @@ import { extname } from 'node:path';
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
-import { hasSecureBoot, ownImageOf } from '../config/images';
+import { hasSecureBoot, ownImageOf } from '../config/nodes/images';
 import { describeImage, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
 import { Component } from './component';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { DELETES_ONLY_ITSELF } from './nodeVm';
-import { placeOf } from '../config/placement';
-import { BUILT_IN_VARIANTS, schematicText } from '../config/variants';
-import { templateDiskSlot, templateScsiHardware } from '../config/vmArguments';
+import { placeOf } from '../config/nodes/placement';
+import { BUILT_IN_VARIANTS, schematicText } from '../config/nodes/variants';
+import { templateDiskSlot, templateScsiHardware } from '../config/nodes/vmArguments';
 
 export interface NodeTemplatesArgs {
   config: StackConfig;

@@ -1,12 +1,12 @@
 import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
-import { hasSecureBoot } from '../config/images';
+import { hasSecureBoot } from '../config/nodes/images';
 import { describeMachine, type NodePlan } from '../config/plan';
 import { VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
-import { bootConfiguration } from '../config/bootConfiguration';
-import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/vmHardware';
+import { bootConfiguration } from '../config/nodes/bootConfiguration';
+import { dataDiskOf, firstAddress, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
 
 /**
  * Deletes only the VM or template. By default, the provider also deletes all unreferenced disk images with the VM's id, on

@@ -8,10 +8,10 @@ import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
-import { noNewVm, whyNoDisk } from '../config/images';
+import { noNewVm, whyNoDisk } from '../config/nodes/images';
 import { targetOf, type NodePlan } from '../config/plan';
-import { taintsOf } from '../config/taints';
-import { nextVmOf, usesFirewall, vmHardware } from '../config/vmHardware';
+import { taintsOf } from '../config/values/taints';
+import { nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { after, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
@@ -24,7 +24,7 @@ import { systemDiskHook } from './lifecycle/systemDisk';
 import type { VmGuards } from './lifecycle/vmGuards';
 import { machineConfiguration, schematicOf, type MachineConfigurationArgs } from './machineConfiguration';
 import { ignoredPaths, nodeDescription, nodeVmArgs, replacingPaths } from './nodeVm';
-import type { DataDiskPlan } from '../config/placement';
+import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineWait } from './lifecycle/bootWait';
 
 export interface TalosNodeArgs extends MachineConfigurationArgs {

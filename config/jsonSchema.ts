@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { stackShape, STACK_KEYS } from './schema';
-import { SECRET_KEYS } from './secretKeys';
+import { SECRET_KEYS } from './values/secretKeys';
 import { DEFAULTS } from './reading/defaults';
 import { mapping, valueAt } from './reading/values';
 import { patch } from './shapes/talos';

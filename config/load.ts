@@ -2,15 +2,15 @@ import { existsSync, readFileSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ciliumRelease, type CiliumRelease } from './ciliumRelease';
-import { savedAccess } from './savedAccess';
+import { ciliumRelease, type CiliumRelease } from './addOns/ciliumRelease';
+import { savedAccess } from './run/savedAccess';
 import type { StackConfig } from './schema';
 import { STACK_KEYS } from './schema';
-import { pastedToken, PROXMOX_TOKEN } from './secretKeys';
-import { inRun } from './overrides';
+import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
+import { inRun } from './run/overrides';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
-import { hasProxmox } from './metal';
+import { hasProxmox } from './nodes/metal';
 
 export interface Loaded {
   config: StackConfig;

@@ -2,16 +2,16 @@ import { createHash } from 'node:crypto';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/runContext';
-import { installedAutomation } from './automation/installed';
-import { hasSecureBoot, ownImageOf, whyNoDisk } from './images';
-import { urlHost } from './ip';
-import { etcdAddressesOf, ipv6Of } from './nodeAddresses';
-import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './adopted';
+import { installedAutomation } from './addOns/installed';
+import { hasSecureBoot, ownImageOf, whyNoDisk } from './nodes/images';
+import { urlHost } from './values/ip';
+import { etcdAddressesOf, ipv6Of } from './nodes/nodeAddresses';
+import { foundNode, foundTemplate, type FoundNode, type FoundTemplate } from './nodes/adopted';
 import type { Hardware, Metal, NodeConfig, Release, Slot, StackConfig, Variant } from './schema';
-import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './placement';
+import { dataDiskSlots, dataDisksOf, hardwareOf, isSatellite, placeOf, type DataDiskPlan } from './nodes/placement';
 import type { VmArguments } from './shapes/vm';
-import { hasGpu, hasGuestAgent, hasNvidiaGpu, templateId } from './variants';
-import { vmArgumentsOf } from './vmArguments';
+import { hasGpu, hasGuestAgent, hasNvidiaGpu, templateId } from './nodes/variants';
+import { vmArgumentsOf } from './nodes/vmArguments';
 
 /**
  * The plan is pure: the same configuration always gives the same ids, addresses, MACs, UUIDs, templates and order.

@@ -1,16 +1,16 @@
 import { z } from 'zod';
 import { isDeepStrictEqual } from 'node:util';
-import { meantKeys, problemsOf } from './issues';
-import { NO_PROXMOX, NO_ROLES } from './metal';
+import { meantKeys, problemsOf } from './rules/issues';
+import { NO_PROXMOX, NO_ROLES } from './nodes/metal';
 import { ConfigError, Problem } from './problem';
-import { expandPatches, type Expanded } from './patches/expand';
-import { cleanStack } from './reading/cleanStack';
+import { expandPatches, type Expanded } from './reading/expand';
+import { cleanStack } from './rules/cleanStack';
 import { addDefaults } from './reading/defaults';
 import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
-import { secretShape } from './secretShapes';
+import { secretShape } from './values/secretShapes';
 import { metalNodeShape, nodeShape } from './shapes/nodes';
 import { dnsLabel } from './shapes/scalars';
 

@@ -1,6 +1,6 @@
 import type { PolicyConfigSchema, StackValidationArgs } from '@pulumi/policy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { CORES_PER_THREAD, hostReserve } from '../config/capacity';
+import { CORES_PER_THREAD, hostReserve } from '../config/values/capacity';
 import type { HostConfig } from '../config/schema';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';

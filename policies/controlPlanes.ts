@@ -1,6 +1,6 @@
 import { counted } from '@prox-ops/operations/runtime/words';
-import { controlPlanesPerHost } from '../config/capacity';
-import { isGoodForQuorum } from '../config/conditions';
+import { controlPlanesPerHost } from '../config/values/capacity';
+import { isGoodForQuorum } from '../config/nodes/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { isControlPlane, nodes, nodeVms } from './support/nodes';

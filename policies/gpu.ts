@@ -1,9 +1,9 @@
-import { gpuProblem } from '../config/conditions';
+import { gpuProblem } from '../config/nodes/conditions';
 import { resourcePolicy, stackPolicy } from './support/define';
 import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
 import { extensionsOf } from './support/schematics';
 import { VM } from './support/types';
-import { vmArgumentsOf } from '../config/vmArguments';
+import { vmArgumentsOf } from '../config/nodes/vmArguments';
 import { isAsFound, stackFacts } from './support/facts';
 
 const WHERE = 'Change it in components/nodeVm.ts.';

@@ -1,4 +1,4 @@
-import { type Exception, excuse } from '../config/exceptions';
+import { type Exception, excuse } from '../config/values/exceptions';
 import { exceptionsSchema, resourcePolicy } from './support/define';
 import { nodeNameOf } from './support/nodes';
 import { EVACUATION, HEALTH_GATE } from './support/types';

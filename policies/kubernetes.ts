@@ -1,6 +1,6 @@
 import type { types } from '@pulumi/kubernetes';
 import { named } from '@prox-ops/operations/runtime/words';
-import { type Exception, excuse } from '../config/exceptions';
+import { type Exception, excuse } from '../config/values/exceptions';
 import { exceptionsSchema, resourcePolicy } from './support/define';
 
 const RBAC = 'kubernetes:rbac.authorization.k8s.io/v1:';

@@ -1,6 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/conditions';
-import { contains, familyOf, parseNetwork } from '../config/ip';
+import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/nodes/conditions';
+import { contains, familyOf, parseNetwork } from '../config/values/ip';
 import { cidr, mac } from '../config/shapes/scalars';
 import { isAsFound, stackFacts } from './support/facts';
 import { resourcePolicy, stackPolicy } from './support/define';

@@ -44,7 +44,7 @@ export const POLICIES: AnyPolicy[] = Object.values(TOPICS).flatMap((topic) => Ob
 
 /**
  * The policies for an update with or without targets. With targets, the program may describe only a part of the stack
- * (config/narrowing.ts), so policies on the whole stack are skipped. The full preview before such an update checks them.
+ * (config/run/narrowing.ts), so policies on the whole stack are skipped. The full preview before such an update checks them.
  * @param noNode whether no node is a target, as in the update that creates templates.
  */
 export function policiesFor(targeted: boolean, noNode = false): AnyPolicy[] {

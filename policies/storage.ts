@@ -1,5 +1,5 @@
-import { DRBD } from '../config/conditions';
-import { SCRATCH } from '../config/scratchDisks';
+import { DRBD } from '../config/nodes/conditions';
+import { SCRATCH } from '../config/nodes/scratchDisks';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { nodes, type Node } from './support/nodes';

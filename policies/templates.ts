@@ -1,5 +1,5 @@
 import { isAsFound, stackFacts } from './support/facts';
-import { noDiskFor } from '../config/images';
+import { noDiskFor } from '../config/nodes/images';
 import { describeImage, planCluster } from '../config/plan';
 import { stackPolicy } from './support/define';
 import { imageOf, nodeVms, templateVms } from './support/nodes';

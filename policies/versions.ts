@@ -1,6 +1,6 @@
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { ResourceValidationArgs } from '@pulumi/policy';
-import { isSupportedKubernetes } from '../config/versions';
+import { isSupportedKubernetes } from '../config/releases/versions';
 import { resourcePolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { parseMachineConfig } from './support/machineConfig';

@@ -1,5 +1,5 @@
 import { AWAITS_REPLACEMENT } from '@prox-ops/operations/lease/rolloutStatus';
-import { driverHosts } from '../driverHosts';
+import { driverHosts } from '../machines/driverHosts';
 import type { StackConfig } from '../schema';
 
 /** User of all containers. GitHub's runner image defines it, and the driver's image uses the same. */

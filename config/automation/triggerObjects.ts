@@ -1,7 +1,7 @@
 import type { RoleRule } from '@prox-ops/operations/clients/roles';
-import { SYNC_WAVE, TEMPLATE_LABEL } from '../releaseTemplates';
+import { SYNC_WAVE, TEMPLATE_LABEL } from './releaseTemplates';
 import type { StackConfig } from '../schema';
-import type { MaintenanceWindow } from '../windows';
+import type { MaintenanceWindow } from '../releases/windows';
 import { EXTERNAL_SECRET, externalSecretSpec } from './externalSecret';
 import { CONTAINER_SECURITY, POD_SECURITY, resources } from './pods';
 import { DRIVER_SECRET, rolloutWorkflow, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';

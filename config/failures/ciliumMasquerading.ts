@@ -1,5 +1,5 @@
-import { readEntry } from '../bootstrap';
-import { ciliumValues } from '../ciliumRelease';
+import { readEntry } from '../addOns/bootstrap';
+import { ciliumValues } from '../addOns/ciliumRelease';
 import { listOf } from '../patches/layers';
 import { valueAt } from '../reading/values';
 import { textsIn, type Failure, type Machine } from './machine';

@@ -1,7 +1,7 @@
 import { listOf } from '../patches/layers';
 import { withoutDecrypted } from '../reading/sops';
 import { valueAt } from '../reading/values';
-import { systemDiskSlot } from '../vmArguments';
+import { systemDiskSlot } from '../nodes/vmArguments';
 import { textsIn, type Failure, type Machine } from './machine';
 
 /** A whole name of the kernel, as a device or in the quotes of a selector. */

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { contains, parseNetwork } from '../ip';
+import { contains, parseNetwork } from '../values/ip';
 import { withoutDecrypted } from '../reading/sops';
 import { textsIn, type Failure, type Machine } from './machine';
 

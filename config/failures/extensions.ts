@@ -1,8 +1,8 @@
-import { hasNvidia } from '../conditions';
-import { isPrivateExtension } from '../images';
+import { hasNvidia } from '../nodes/conditions';
+import { isPrivateExtension } from '../nodes/images';
 import { listOf } from '../patches/layers';
 import { mapping } from '../reading/values';
-import { extensionsOf } from '../variants';
+import { extensionsOf } from '../nodes/variants';
 import type { Failure, Machine } from './machine';
 
 /** Official extensions whose service, of the same name, waits for an ExtensionServiceConfig. */

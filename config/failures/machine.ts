@@ -1,5 +1,5 @@
-import { patchLayers } from '../machinePatches';
-import { patchPaths } from '../patches/expand';
+import { patchLayers } from '../machines/machinePatches';
+import { patchPaths } from '../reading/expand';
 import { listOf } from '../patches/layers';
 import { mergedDocuments } from '../patches/merged';
 import { planCluster, type NodePlan } from '../plan';

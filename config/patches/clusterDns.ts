@@ -1,12 +1,11 @@
-import { patchesOf } from '../bootConfiguration';
+import { patchesOf } from '../nodes/bootConfiguration';
 import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
-import { nodesOf } from '../rules/rule';
 import type { StackConfig } from '../schema';
 
 /** Flux and Argo CD look up their Git server and their own services, so they cannot install the cluster's DNS. */
 export function missingDns(config: StackConfig): Problem[] {
-  const [, controlPlane] = nodesOf(config).find(([, { role }]) => role === 'controlplane') ?? [];
+  const [, controlPlane] = Object.entries(config.nodes).find(([, { role }]) => role === 'controlplane') ?? [];
   if (!config.gitops || !controlPlane) return [];
   const settings = (...path: string[]): unknown[] =>
     patchesOf(config, controlPlane).flatMap((patch) => valueAt(patch, ['cluster', ...path]) ?? []);

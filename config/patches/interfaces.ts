@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { addressNumber, familyOf } from '../ip';
+import { addressNumber, familyOf } from '../values/ip';
 import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
 import { mapping, valueAt, type Mapping } from '../reading/values';

@@ -1,5 +1,5 @@
-import { onlyVms } from '../metal';
-import { hasPredictableNames, PREDICTABLE_NAMES } from '../nicNames';
+import { onlyVms } from '../nodes/metal';
+import { hasPredictableNames, PREDICTABLE_NAMES } from '../values/nicNames';
 import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';

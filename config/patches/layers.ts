@@ -1,9 +1,9 @@
-import { patchLayers } from '../machinePatches';
+import { patchLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
 import type { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { patchPaths } from './expand';
+import { patchPaths } from '../reading/expand';
 
 /** A patch of a node's machine configuration. */
 export interface Layer {

@@ -1,4 +1,4 @@
-import { runsPodsOnControlPlanes } from '../machinePatches';
+import { runsPodsOnControlPlanes } from '../machines/machinePatches';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { inLayers, isDeletedAfter } from './layers';

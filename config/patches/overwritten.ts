@@ -2,7 +2,7 @@ import { Problem } from '../problem';
 import { isMapping, mapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { inLayers, type Layer } from './layers';
-import { patchJson } from './patchText';
+import { patchJson } from '../reading/patchText';
 
 /** Settings in the stack's patches that a later patch of prox-ops overwrites. */
 export function overwrittenSettings(config: StackConfig): Problem[] {

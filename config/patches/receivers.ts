@@ -1,4 +1,3 @@
-import { nodesOf } from '../rules/rule';
 import type { NodeConfig, StackConfig } from '../schema';
 
 export type Patch = Record<string, unknown>;
@@ -11,7 +10,7 @@ export interface Received {
 }
 
 export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): Received[] {
-  const all = nodesOf(config);
+  const all = Object.entries(config.nodes);
   const each = (at: string[], patches: Patch[], nodes: Received['nodes']): Received[] =>
     patches.map((patch, index) => ({ at: [...at, String(index)], patch, nodes }));
   return [

@@ -1,8 +1,8 @@
 import { refusals } from '@prox-ops/operations/methods/settings/permanent';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { foundNode } from '../adopted';
-import { noDiskFor, noNewVm } from '../images';
+import { foundNode } from '../nodes/adopted';
+import { noDiskFor, noNewVm } from '../nodes/images';
 import type { StackConfig } from '../schema';
 import { keepsVm, OF_SETTINGS, settingsAction, type NodeChange } from './change';
 import { methodOf, needing, ofKind, stepOf, type Difference } from './differences';

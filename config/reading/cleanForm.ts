@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { z } from 'zod';
-import { shortForm } from '../ip';
+import { shortForm } from '../values/ip';
 import { keysOf, partOf, unitOf, unwrap } from './shapeParts';
 import { amountIn, withV, wordAmong, type Unit } from './typed';
 import { isMapping, type Mapping } from './values';

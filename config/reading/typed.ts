@@ -1,5 +1,5 @@
 import { secondsOf } from '@prox-ops/operations/runtime/values';
-import { urlHost } from '../ip';
+import { urlHost } from '../values/ip';
 
 /* Single values as people type them, in the stack file, in options and in answers. */
 

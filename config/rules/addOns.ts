@@ -2,7 +2,7 @@ import { normalize } from 'node:path';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import { named } from '@prox-ops/operations/runtime/words';
-import { isInProject } from '../patches/patchFiles';
+import { isInProject } from '../reading/patchFiles';
 import { Problem } from '../problem';
 import type { BootstrapEntry } from '../shapes/bootstrap';
 import { claimedTwice, rule, type Rule } from './rule';

@@ -1,4 +1,4 @@
-import { installedAutomation } from '../automation/installed';
+import { installedAutomation } from '../addOns/installed';
 import { Problem } from '../problem';
 import { rule, type Rule } from './rule';
 

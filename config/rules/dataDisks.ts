@@ -1,13 +1,13 @@
 import { bytesOf } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
-import { hasSecureBoot } from '../images';
+import { hasSecureBoot } from '../nodes/images';
 import { receivedPatches, type Patch, type Received } from '../patches/receivers';
-import { dataDisksOf } from '../placement';
+import { dataDisksOf } from '../nodes/placement';
 import { Problem } from '../problem';
 import { mapping, valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
-import { scratchDisksOf } from '../scratchDisks';
-import { installDisk, vmArgumentsOf } from '../vmArguments';
+import { scratchDisksOf } from '../nodes/scratchDisks';
+import { installDisk, vmArgumentsOf } from '../nodes/vmArguments';
 import { rule, type Rule } from './rule';
 
 type Part = Pick<StackConfig, 'talos' | 'proxmox' | 'roles' | 'nodes'>;

@@ -1,5 +1,5 @@
-import { contains, familyOf, parseNetwork } from '../ip';
-import { ipv6Of } from '../nodeAddresses';
+import { contains, familyOf, parseNetwork } from '../values/ip';
+import { ipv6Of } from '../nodes/nodeAddresses';
 import { Problem } from '../problem';
 import { hostAddress } from './networks';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';

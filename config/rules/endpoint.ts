@@ -1,5 +1,5 @@
-import { hostOf } from '../ip';
-import { firstNicAddresses } from '../nodeAddresses';
+import { hostOf } from '../values/ip';
+import { firstNicAddresses } from '../nodes/nodeAddresses';
 import { Problem } from '../problem';
 import { nodesOf, rule, type Rule } from './rule';
 

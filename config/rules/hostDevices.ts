@@ -1,7 +1,7 @@
-import { dataDisksOf, isSatellite } from '../placement';
+import { dataDisksOf, isSatellite } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { NodeConfig, StackConfig } from '../schema';
-import { installDisk, systemDiskSlot, vmArgumentsOf } from '../vmArguments';
+import { installDisk, systemDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
 import { nodesOf, rule, type Rule } from './rule';
 
 type Part = Pick<StackConfig, 'proxmox' | 'roles'>;

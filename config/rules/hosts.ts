@@ -1,9 +1,9 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { hardwareOf, usesTrunkBridge, type Place } from '../placement';
+import { hardwareOf, usesTrunkBridge, type Place } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { HostConfig, NodeConfig, StackConfig } from '../schema';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
-import { vmArgumentsOf } from '../vmArguments';
+import { vmArgumentsOf } from '../nodes/vmArguments';
 
 type Placed = [name: string, node: NodeConfig, host: HostConfig];
 

@@ -1,4 +1,4 @@
-import { isInSlot, templateSlots } from '../conditions';
+import { isInSlot, templateSlots } from '../nodes/conditions';
 import { reservedTags, planNics } from '../plan';
 import { Problem } from '../problem';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';

@@ -1,8 +1,8 @@
-import { hasSecureBoot, isPrivateExtension, ownImageOf, releaseInTag } from '../images';
-import { unknownKeyAt } from '../issues';
-import { onlyVms } from '../metal';
+import { hasSecureBoot, isPrivateExtension, ownImageOf, releaseInTag } from '../nodes/images';
+import { unknownKeyAt } from './issues';
+import { onlyVms } from '../nodes/metal';
 import { Problem } from '../problem';
-import { vmArgumentsOf } from '../vmArguments';
+import { vmArgumentsOf } from '../nodes/vmArguments';
 import { nodesOf, rule, type Rule } from './rule';
 
 const SLOTS = ['a', 'b'] as const;

@@ -1,5 +1,5 @@
 import { Problem } from '../problem';
-import { taintsOf } from '../taints';
+import { taintsOf } from '../values/taints';
 import { nodesOf, rule, type Rule } from './rule';
 
 const NAME = /^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;

@@ -1,11 +1,11 @@
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { DRBD, isGoodForQuorum } from '../conditions';
-import { isSatellite } from '../placement';
+import { DRBD, isGoodForQuorum } from '../nodes/conditions';
+import { isSatellite } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { StackConfig, Variant } from '../schema';
 import { nodesOf, rule, type Rule } from './rule';
-import { extensionsOf } from '../variants';
+import { extensionsOf } from '../nodes/variants';
 
 /** Control planes and storage nodes have what they need. */
 export const MACHINE_RULES: Rule[] = [

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { patchesOf } from '../bootConfiguration';
-import { onlyVms } from '../metal';
+import { patchesOf } from '../nodes/bootConfiguration';
+import { onlyVms } from '../nodes/metal';
 import { Problem } from '../problem';
 import { mapping } from '../reading/values';
 import { metalNodeShape } from '../shapes/nodes';
-import { withoutVm } from '../issues';
+import { withoutVm } from './issues';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
 
 /** All other keys of a node describe its VM. */

@@ -1,10 +1,10 @@
 import { counted } from '@prox-ops/operations/runtime/words';
-import { duplicates, hostAddressProblem, reservedAddresses } from '../conditions';
-import { contains, familyOf, networkOf, overlap, parseNetwork } from '../ip';
+import { duplicates, hostAddressProblem, reservedAddresses } from '../nodes/conditions';
+import { contains, familyOf, networkOf, overlap, parseNetwork } from '../values/ip';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { claimedTwice, nodesOf, rule, type Rule } from './rule';
-import { placeOf, usesTrunkBridge } from '../placement';
+import { placeOf, usesTrunkBridge } from '../nodes/placement';
 
 /** Addresses, subnets and VLANs. */
 export const NETWORK_RULES: Rule[] = [

@@ -1,11 +1,11 @@
 import semver from 'semver';
-import { hasHostnameDocument } from '../contract';
-import { newKinds } from '../newForm';
-import { patchPaths } from '../patches/expand';
+import { hasHostnameDocument } from '../releases/contract';
+import { newKinds } from '../releases/newForm';
+import { patchPaths } from '../reading/expand';
 import { Problem } from '../problem';
 import { mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { isSupportedKubernetes, OLDEST_TALOS } from '../versions';
+import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
 import { nodesOf, rule, type Rule } from './rule';
 
 /** Talos and Kubernetes releases. */

@@ -1,7 +1,7 @@
 import { expressionProblem } from '@prox-ops/operations/checks/own/expression';
 import type { OwnCheck } from '@prox-ops/operations/runtime/ownCheckDefinition';
 import { Problem } from '../problem';
-import { cronProblem, isTimeZone } from '../windows';
+import { cronProblem, isTimeZone } from '../releases/windows';
 import { rule, type Rule } from './rule';
 
 const REQUIRED = ['apiVersion', 'kind', 'expr'] as const;

@@ -1,4 +1,4 @@
-import { duplicates } from '../conditions';
+import { duplicates } from '../nodes/conditions';
 import { Problem } from '../problem';
 import type { NodeConfig, StackConfig } from '../schema';
 

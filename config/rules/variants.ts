@@ -1,9 +1,9 @@
-import { gpuProblem, hasNvidia, templateSlots } from '../conditions';
-import { unknownKeyAt } from '../issues';
+import { gpuProblem, hasNvidia, templateSlots } from '../nodes/conditions';
+import { unknownKeyAt } from './issues';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
-import { BUILT_IN_VARIANTS, extensionsOf, hasGpu, variantsWithIds } from '../variants';
+import { BUILT_IN_VARIANTS, extensionsOf, hasGpu, variantsWithIds } from '../nodes/variants';
 import { nodesOf, rule, type Rule } from './rule';
 
 const PATCHED = ['cluster', 'controlplane', 'worker'];

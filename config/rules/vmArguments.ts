@@ -1,11 +1,11 @@
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
-import { dataDisksOf, hardwareOf, placeOf } from '../placement';
+import { dataDisksOf, hardwareOf, placeOf } from '../nodes/placement';
 import { planNics, type NicPlan } from '../plan';
 import { Problem } from '../problem';
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
-import { scratchDisksOf } from '../scratchDisks';
+import { scratchDisksOf } from '../nodes/scratchDisks';
 import type { VmArguments } from '../shapes/vm';
-import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../vmArguments';
+import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
 import { nodesOf, rule, type Rule } from './rule';
 
 /** @param path below `vm`, with dots. */

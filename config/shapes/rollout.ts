@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { pinnedImage } from '../pins';
+import { pinnedImage } from './pins';
 import { check } from './checks';
 import { flag, form, oneOf, seconds, text, url, whole } from './scalars';
 

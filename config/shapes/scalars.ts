@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { z } from 'zod';
-import { shortForm } from '../ip';
+import { shortForm } from '../values/ip';
 
 /**
  * Values that several parts of the stack file share. Durations are seconds, memory is MiB, disks are GiB.

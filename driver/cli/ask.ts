@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { pastedToken } from '../../config/secretKeys';
+import { pastedToken } from '../../config/values/secretKeys';
 import { wrapped } from '../../tools/print';
 import { CommandError, ExitCode } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';

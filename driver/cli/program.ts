@@ -1,5 +1,5 @@
 import { Argument, Command, Option } from 'commander';
-import { SECRET_KEYS } from '../../config/secretKeys';
+import { SECRET_KEYS } from '../../config/values/secretKeys';
 import { say, warn } from '../../tools/print';
 import { REBOOT_MODES, REPORT_FORMATS, SCHEMA_NAMES, SHELLS } from '../run/choices';
 import { EXIT_CODES, ExitCode } from '../run/exit';

@@ -1,11 +1,11 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
-import { nextWindow, type NextWindow } from '../../config/windows';
+import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { say, warn } from '../../tools/print';
 import type { Project } from '../engine/project';
 import { StackNote } from '../engine/stackNote';
-import { isActive, tryReadLease } from '../rollout/lease';
-import { type Pause, pauseText, readPause } from '../rollout/pause';
+import { isActive, tryReadLease } from '../rollout/common/lease';
+import { type Pause, pauseText, readPause } from '../rollout/guards/pause';
 import { newRunId } from '../run/actor';
 import { EVENT_VERSION, type Recorded } from '../run/events';
 import { ExitCode, messageOf } from '../run/exit';

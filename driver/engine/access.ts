@@ -6,11 +6,11 @@ import type { ClusterAccess, Settings } from '@prox-ops/operations/runtime/contr
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
 import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { linstorAccess } from '../../config/linstorAccess';
-import { bootNeeds } from '../../config/bootNeeds';
+import { linstorAccess } from '../../config/addOns/linstorAccess';
+import { bootNeeds } from '../../config/machines/bootNeeds';
 import { planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { pastedToken, PROXMOX_TOKEN } from '../../config/secretKeys';
+import { pastedToken, PROXMOX_TOKEN } from '../../config/values/secretKeys';
 import { CommandError } from '../run/exit';
 import { warnOfExpiry } from './expiry';
 import { decryptedConfig, decryptedOutputs } from './stackSecrets';
@@ -18,7 +18,7 @@ import type { ReadableStack } from './directRead';
 import { secrets } from '../run/secretFilter';
 import { portsOr } from '../stack/ports';
 import { clusterPorts } from './ports';
-import { hasProxmox } from '../../config/metal';
+import { hasProxmox } from '../../config/nodes/metal';
 import { stackConfig } from '../stack/stackFile';
 
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. A cluster without VMs needs none. */

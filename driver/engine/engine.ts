@@ -14,7 +14,7 @@ import { doing } from '../run/activity';
 import { CommandError, ExitCode } from '../run/exit';
 import { waitForFreeLock } from './locks/wait';
 import { stackConfig } from '../stack/stackFile';
-import { linstorAccess } from '../../config/linstorAccess';
+import { linstorAccess } from '../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from './ports';
 
 export interface UpdateOptions {

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { basename, delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
-import { SAVED_STACKS, savedAccess } from '../../config/savedAccess';
-import { pastedToken } from '../../config/secretKeys';
+import { SAVED_STACKS, savedAccess } from '../../config/run/savedAccess';
+import { pastedToken } from '../../config/values/secretKeys';
 import { yamlValue } from '../../config/reading/yaml';
 import { readStackText } from '../stack/stackText';
 import { projectBackend } from './backend';

@@ -10,6 +10,10 @@ export function withEarlyDeletions(plan: RollPlan, resources: StateEntry[]): Rol
   const affected = new Set(plan.nodes.flatMap(({ urns }) => urns));
   for (const resource of resources)
     if (dependenciesOf(resource).some((urn) => affected.has(urn))) affected.add(resource.urn);
-  const early = plan.inPlace.filter((one) => one.node === undefined && isOnlyDeleted(one) && affected.has(one.urn));
-  return { ...plan, prepare: [...plan.prepare, ...early], inPlace: plan.inPlace.filter((one) => !early.includes(one)) };
+  const early = plan.remaining.filter((one) => one.node === undefined && isOnlyDeleted(one) && affected.has(one.urn));
+  return {
+    ...plan,
+    prepare: [...plan.prepare, ...early],
+    remaining: plan.remaining.filter((one) => !early.includes(one)),
+  };
 }

@@ -1,8 +1,8 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { hostOf } from '../../config/ip';
-import { ipv6Of } from '../../config/nodeAddresses';
+import { hostOf } from '../../config/values/ip';
+import { ipv6Of } from '../../config/nodes/nodeAddresses';
 import type { StackConfig } from '../../config/schema';
 
 const { blocker, warning } = findingsAbout('node');

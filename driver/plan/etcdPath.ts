@@ -2,7 +2,7 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { etcdOf } from '../../config/etcd';
+import { etcdOf } from '../../config/releases/etcd';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
 import { changesSettings } from '../../config/planner/change';

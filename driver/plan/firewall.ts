@@ -2,7 +2,7 @@ import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
 import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import type { NodePlan } from '../../config/plan';
-import { usesFirewall } from '../../config/vmHardware';
+import { usesFirewall } from '../../config/machines/vmHardware';
 import { on, type Needed } from './privileges';
 
 /** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */

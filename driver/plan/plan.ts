@@ -60,7 +60,7 @@ export interface RollPlan {
   /** Templates, images and other shared resources that must exist before the first replacement. */
   prepare: Change[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
-  inPlace: Change[];
+  remaining: Change[];
   /** Changes that no method can make. */
   refused?: Finding[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
@@ -121,21 +121,21 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
 
 export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   const nodes: PlannedNode[] = [];
-  const inPlace: Change[] = [];
+  const remaining: Change[] = [];
   for (const [name, resources] of changes.byNode()) {
     const replaced = [...resources.filter(({ type }) => STEP_TYPES.has(type)), ...asVm(resources)].filter(isRecreated);
     const node = plannedNode(name, resources);
     if (replaced.length > 0) nodes.push(withForced(node, forced));
     else if (node.kubernetes) nodes.push({ ...node, action: 'kubernetes' });
-    else inPlace.push(...resources.filter(isTouched));
+    else remaining.push(...resources.filter(isTouched));
   }
   const shared = changes.touched().filter((change) => change.node === undefined && isOwnResource(change));
   // An unused template is deleted last: a rollback may need it.
   // The user's resources may depend on the new nodes.
   const isLast = (change: Change) => isOnlyDeleted(change) || isProvider(change) || isUsersResource(change.urn);
-  inPlace.push(...shared.filter(isLast));
+  remaining.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
-  return { nodes: nodes.sort(replacementOrder), prepare, inPlace };
+  return { nodes: nodes.sort(replacementOrder), prepare, remaining };
 }
 
 /** Names of those nodes whose update replaces their VM. */

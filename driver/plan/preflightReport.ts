@@ -7,7 +7,7 @@ import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
 import type { Replicas } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { nextWindow, type NextWindow } from '../../config/windows';
+import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { connectKubernetes, proxmoxToken } from '../engine/access';
 import { halfMadeFindings } from '../engine/halfMade';
 import type { PlannedBatch } from './batches';

@@ -1,14 +1,14 @@
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
-import { bootNeeds } from '../../config/bootNeeds';
+import { bootNeeds } from '../../config/machines/bootNeeds';
 import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { scratchDisksOf } from '../../config/scratchDisks';
+import { scratchDisksOf } from '../../config/nodes/scratchDisks';
 import type { Change } from '../engine/changes';
 import type { PlannedNode, RollPlan } from './plan';
 import { keepsVm } from '../../config/planner/change';
 import { VM_TYPE } from '../engine/state';
-import { dataDiskSlots, placeOf } from '../../config/placement';
+import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 
 /** The parts of the plan and the stack file that the preflight checks need. */
 export function preflightRequest(plan: Pick<RollPlan, 'nodes' | 'prepare'>, config: StackConfig): PreflightRequest {

@@ -1,6 +1,6 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { named } from '@prox-ops/operations/runtime/words';
-import { whyNoDisk } from '../../config/images';
+import { whyNoDisk } from '../../config/nodes/images';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
 

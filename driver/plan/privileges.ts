@@ -6,8 +6,8 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan, type TemplatePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { placeOf } from '../../config/placement';
-import { scratchDisksOf } from '../../config/scratchDisks';
+import { placeOf } from '../../config/nodes/placement';
+import { scratchDisksOf } from '../../config/nodes/scratchDisks';
 
 const { blocker, warning } = findingsAbout('proxmox');
 

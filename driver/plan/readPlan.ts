@@ -1,7 +1,7 @@
 import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
 import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { foundNode } from '../../config/adopted';
+import { foundNode } from '../../config/nodes/adopted';
 import { replacementOrder } from '../../config/plan';
 import { OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
@@ -33,8 +33,8 @@ export async function readPlan(
   const pending = await pendingNodes(stack, previewed, known);
   const { nodes, refused, impossible } = planChanges(pending, known.config, options);
   if (impossible.length > 0) throw new Blocked(`${impossible.join('\n')}\nNothing was changed.`);
-  const inPlace = previewed.inPlace.filter(({ node }) => !pending.some(({ name }) => name === node));
-  const plan = withEarlyDeletions({ ...previewed, nodes: pending, inPlace }, known.state.resources() as StateEntry[]);
+  const remaining = previewed.remaining.filter(({ node }) => !pending.some(({ name }) => name === node));
+  const plan = withEarlyDeletions({ ...previewed, nodes: pending, remaining }, known.state.resources() as StateEntry[]);
   return { ...plan, nodes, refused, pending };
 }
 

@@ -16,7 +16,7 @@ import { stackConfig } from '../stack/stackFile';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
-import { hasProxmox } from '../../config/metal';
+import { hasProxmox } from '../../config/nodes/metal';
 
 const { blocker, warning } = findingsAbout('lock');
 

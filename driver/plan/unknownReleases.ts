@@ -1,9 +1,9 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
-import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/images';
+import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../config/nodes/images';
 import { mapping } from '../../config/reading/values';
 import type { Slot, StackConfig } from '../../config/schema';
-import { extensionsOf } from '../../config/variants';
+import { extensionsOf } from '../../config/nodes/variants';
 import type { Change } from '../engine/changes';
 import type { PlannedNode } from './plan';
 

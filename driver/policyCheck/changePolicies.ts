@@ -2,7 +2,7 @@ import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import semver from 'semver';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { excuse, type Exception } from '../../config/exceptions';
+import { excuse, type Exception } from '../../config/values/exceptions';
 import { isControlPlane, metalIn, talosOf, type Change } from '../engine/changes';
 import { IDENTITY_TYPE, NODE_READY_TYPE, VM_TYPE } from '../engine/state';
 

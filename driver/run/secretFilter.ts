@@ -1,6 +1,6 @@
 import { parse } from 'yaml';
-import { pastedToken } from '../../config/secretKeys';
-import { redactSecretShapes } from '../../config/secretShapes';
+import { pastedToken } from '../../config/values/secretKeys';
+import { redactSecretShapes } from '../../config/values/secretShapes';
 import { forms, plainText } from './secretText';
 
 /** Shorter values are not redacted, because they could be common words. */

@@ -43,10 +43,10 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     ready: report.blockers.length === 0,
     nodes,
     prepare: plan.prepare.map(brief),
-    inPlace: plan.inPlace.map(brief),
+    inPlace: plan.remaining.map(brief),
     ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
     ...(plan.components?.length && { components: plan.components }),
-    effects: vmEffects(plan.inPlace),
+    effects: vmEffects(plan.remaining),
     differences: report.differences,
     blockers: report.blockers,
     warnings: report.warnings,
@@ -67,9 +67,9 @@ export function planText(
   report?: PreflightReport,
   parallel = report?.parallelPlan?.parallel ?? 1,
 ): string {
-  const { nodes, prepare, inPlace, removed = [], components = [], takenBack = [] } = plan;
+  const { nodes, prepare, remaining, removed = [], components = [], takenBack = [] } = plan;
   if (report && plan.refused?.length && nodes.length === 0) return verdict(report, true).join('\n').trimStart();
-  const nothing = [nodes, prepare, inPlace, removed, components, takenBack].every(({ length }) => length === 0);
+  const nothing = [nodes, prepare, remaining, removed, components, takenBack].every(({ length }) => length === 0);
   const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
   return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
 }
@@ -92,7 +92,7 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
     if (report) lines.push(...bases(plan.nodes, report), ...storageLines(plan.nodes, report));
   }
   if (after) lines.push(after);
-  for (const { vm, effect, why } of vmEffects(plan.inPlace)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
+  for (const { vm, effect, why } of vmEffects(plan.remaining)) lines.push(`  ${vm} ${effect}: ${why.join(', ')}`);
   for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
   return lines.length > 0 ? lines : [ONLY_RECORDS];
 }
@@ -100,8 +100,8 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
 
 /** What changes before the nodes and after them. Empty if it exists only in the state. */
-function otherChanges({ nodes, prepare, inPlace }: RollPlan): [before: string, after: string] {
-  const [first, last] = [prepare, inPlace].map(resourcesText);
+function otherChanges({ nodes, prepare, remaining }: RollPlan): [before: string, after: string] {
+  const [first, last] = [prepare, remaining].map(resourcesText);
   const [before, after] =
     nodes.length > 0 ? ['Before the first node, the', 'After the last node, the'] : ['The', 'The'];
   return [
@@ -245,9 +245,9 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   return shortened(parts.join('\n'), '`npx prox-ops plan`');
 }
 
-function headline({ nodes: planned, prepare, inPlace, components = [] }: RollPlan, report: PreflightReport): string {
+function headline({ nodes: planned, prepare, remaining, components = [] }: RollPlan, report: PreflightReport): string {
   const { blockers, expected } = report;
-  if (planned.length + prepare.length + inPlace.length + components.length + blockers.length === 0)
+  if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
     return '✅ Nothing to do: all nodes match the stack file.';
   const times = planned.map(({ name }) => expected[name]?.ms);
   const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
@@ -281,7 +281,9 @@ function batchTable({ parallelPlan }: PreflightReport): string[] {
 function others(plan: RollPlan): string[] {
   const lines = [
     ...otherChanges(plan).flatMap((line) => (line === '' ? [] : `- ${markdownText(line)}`)),
-    ...vmEffects(plan.inPlace).map(({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`),
+    ...vmEffects(plan.remaining).map(
+      ({ vm, effect, why }) => `- ${markdownText(`${vm} ${effect}: ${why.join(', ')}`)}`,
+    ),
   ];
   return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];
 }

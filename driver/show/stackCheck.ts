@@ -1,7 +1,7 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import { planCluster, type ClusterPlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { nextWindow } from '../../config/windows';
+import { nextWindow } from '../../config/releases/windows';
 import { textTable } from './table';
 
 /** The planned load of a host. Memory in MiB. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { bootstrapProblems, problemsOfFile, type FileProblems } from '../../config/bootstrap';
+import { bootstrapProblems, problemsOfFile, type FileProblems } from '../../config/addOns/bootstrap';
 import { ConfigError } from '../../config/problem';
 import { decryptedText, isSopsFile } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';

@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { pins, PinsError, pinsFile, type Pins } from '../../config/pins';
+import { pins, PinsError, pinsFile, type Pins } from '../../config/shapes/pins';
 import { CommandError } from '../run/exit';
 
 /** The pinned versions. @throws CommandError that lists all problems of versions.yaml. */

@@ -1,10 +1,10 @@
 import { withSecretPipe, withSecretPipes } from '@prox-ops/operations/clients/secretPipes';
-import { contractOf } from '../../config/contract';
-import { patchText } from '../../config/patches/patchText';
+import { contractOf } from '../../config/releases/contract';
+import { patchText } from '../../config/reading/patchText';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
-import { redactSecretShapes } from '../../config/secretShapes';
+import { redactSecretShapes } from '../../config/values/secretShapes';
 import { run } from '../../tools/process';
 
 /** What talosctl printed when it failed. It can quote a patch. */

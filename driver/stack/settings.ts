@@ -1,6 +1,6 @@
 import { runContext, type RunContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { SETTABLE, type Settings } from '../../config/overrides';
+import { SETTABLE, type Settings } from '../../config/run/overrides';
 import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
 

@@ -1,14 +1,14 @@
 import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { ciliumFileProblems } from '../../config/ciliumRelease';
-import { meantKey, unknownKeyAt } from '../../config/issues';
+import { ciliumFileProblems } from '../../config/addOns/ciliumRelease';
+import { meantKey, unknownKeyAt } from '../../config/rules/issues';
 import { Problem } from '../../config/problem';
 import { mapping } from '../../config/reading/values';
 import { contentOf, pairOf, readYaml, yamlErrorText } from '../../config/reading/yaml';
 import type { StackConfig } from '../../config/schema';
-import { SECRET_KEYS } from '../../config/secretKeys';
-import { withoutSecret } from '../../config/secretShapes';
+import { SECRET_KEYS } from '../../config/values/secretKeys';
+import { withoutSecret } from '../../config/values/secretShapes';
 import { inspect, plainSecrets } from '../../config/validate';
 import { changedTexts, disputedValues, unreadableText, withCause } from './misreadings';
 

@@ -1,5 +1,5 @@
-import { patchLayers } from '../../config/machinePatches';
-import { patchPaths } from '../../config/patches/expand';
+import { patchLayers } from '../../config/machines/machinePatches';
+import { patchPaths } from '../../config/reading/expand';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
 import { Problem } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';

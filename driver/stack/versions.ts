@@ -2,10 +2,16 @@ import type { NodeState } from '@prox-ops/operations/node/status';
 import type { Extensions } from '@prox-ops/operations/preflight/installed';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import type { Pins } from '../../config/pins';
+import type { Pins } from '../../config/shapes/pins';
 import type { NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { differenceBetween, nextKubernetes, nextTalos, pathProblem, type NextStep } from '../../config/upgradePath';
+import {
+  differenceBetween,
+  nextKubernetes,
+  nextTalos,
+  pathProblem,
+  type NextStep,
+} from '../../config/releases/upgradePath';
 
 /** Versions that run in the cluster. */
 export interface Installed {

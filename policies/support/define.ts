@@ -66,7 +66,7 @@ function common(name: string, description: string, { level = 'mandatory', config
   return { name, description, enforcementLevel: level, ...(config && { configSchema: config }) };
 }
 
-/** Schema of exceptions (config/exceptions.ts) in the policy configuration. */
+/** Schema of exceptions (config/values/exceptions.ts) in the policy configuration. */
 export const exceptionsSchema: PolicyConfigJSONSchema = {
   type: 'array',
   items: {

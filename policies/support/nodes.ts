@@ -1,7 +1,7 @@
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
-import { duplicates } from '../../config/conditions';
+import { duplicates } from '../../config/nodes/conditions';
 import { readDescription } from '../../config/plan';
 import { NODE, VM } from './types';
 import { stackFacts } from './facts';

@@ -1,5 +1,5 @@
 import { parse } from 'yaml';
-import { imageKeyOf, ownImageOf } from '../../config/images';
+import { imageKeyOf, ownImageOf } from '../../config/nodes/images';
 import { stackFacts } from './facts';
 import type { Vm } from './nodes';
 import { SCHEMATIC } from './types';

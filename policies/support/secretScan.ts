@@ -1,4 +1,4 @@
-import { secretShape } from '../../config/secretShapes';
+import { secretShape } from '../../config/values/secretShapes';
 
 /** A regular expression for `TYPE.PATH` values that are no secrets, and the reason. */
 export interface Allowed {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { planCluster } from '../../config/plan';
-import { schematicText } from '../../config/variants';
+import { schematicText } from '../../config/nodes/variants';
 import { reasonToRoll } from '../../driver/cli/ci/dueRollout';
 import { repositoryFrom } from '../../driver/cli/ci/github';
 import { requireSafeSettings } from '../../driver/cli/ci/guard';

@@ -31,7 +31,7 @@ const OUTLOOK: PreflightReport = {
   expected: { 'k8s-work-1': { ms: 90_000, basis: 'x' } },
 };
 
-const planned = (nodes: PlannedNode[]): RollPlan => ({ nodes, prepare: [], inPlace: [] });
+const planned = (nodes: PlannedNode[]): RollPlan => ({ nodes, prepare: [], remaining: [] });
 
 describe('the plan as a comment', () => {
   it('shows in its first line whether it is ready, the number of nodes and the duration', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Ajv from 'ajv';
 import { gte } from 'semver';
 import { parse } from 'yaml';
-import { parsePins, pins, pinsFile, pinsSchema, pinnedChart, pinnedImage } from '../../config/pins';
+import { parsePins, pins, pinsFile, pinsSchema, pinnedChart, pinnedImage } from '../../config/shapes/pins';
 import { catalog } from '../../tools/catalog';
 import { pinsFile as labPinsFile } from '../../tools/pins';
 import { REPOSITORY } from '../support/stack-files';

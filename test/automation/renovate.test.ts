@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pins } from '../../config/pins';
+import { pins } from '../../config/shapes/pins';
 import { type CustomManager, renovateConfig } from '../support/renovate';
 import { REPOSITORY } from '../support/stack-files';
 

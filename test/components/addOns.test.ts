@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type * as pulumi from '@pulumi/pulumi';
 import { runtimeClassScheduling } from '../../components/addOns';
-import { pinnedChart } from '../../config/pins';
+import { pinnedChart } from '../../config/shapes/pins';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { PERMISSIONS } from '../../operations/src/clients/permissions';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { planCluster, wantsAddOns } from '../../config/plan';
-import { pinnedImage } from '../../config/pins';
+import { pinnedImage } from '../../config/shapes/pins';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { POLICIES } from '../../policies/pack';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../config/plan';
-import { machinePatches } from '../../config/machinePatches';
-import { markNodes } from '../../config/marks';
+import { machinePatches } from '../../config/machines/machinePatches';
+import { markNodes } from '../../config/run/marks';
 import { phaseOf } from '../../driver/run/phases';
 import { phasesOf, SUBJECTS } from '../support/rollout-cluster';
 import { configuration, Recording, TOKEN, type Registration } from './support/recording';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { markNodes } from '../../config/marks';
+import { markNodes } from '../../config/run/marks';
 import { planCluster } from '../../config/plan';
 import { configuration } from './support/recording';
 import { Recording } from './support/recording';

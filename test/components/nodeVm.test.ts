@@ -7,7 +7,7 @@ import { validate } from '../../config/validate';
 import { vmAddress } from '../../driver/engine/halfMade';
 import { rawStack, REPOSITORY } from '../support/stack-files';
 import { vmArguments } from '../../config/shapes/vm';
-import { vmHardware } from '../../config/vmHardware';
+import { vmHardware } from '../../config/machines/vmHardware';
 import { plan, planCreation } from '../../lab/plugins/protocol/plan';
 import { VM_SCHEMA } from '../../lab/plugins/proxmoxve/vm/schema';
 import { twoHosts, VM_ARGUMENTS } from '../support/two-hosts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { nodeImage, templateImage } from '../../config/adopted';
+import { nodeImage, templateImage } from '../../config/nodes/adopted';
 import { planCluster, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';

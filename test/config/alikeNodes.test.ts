@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { withoutOwnValues } from '../../config/alikeNodes';
+import { withoutOwnValues } from '../../config/machines/alikeNodes';
 import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';
 import { MachineConfigs } from '../support/machine-config';

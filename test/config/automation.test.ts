@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { adviceFor } from '../../config/advice';
-import { driverHosts } from '../../config/driverHosts';
+import { adviceFor } from '../../config/advice/advice';
+import { driverHosts } from '../../config/machines/driverHosts';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
 import { AUTOMATION } from '../components/support/automation';

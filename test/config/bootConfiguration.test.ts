@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { bootConfiguration } from '../../config/bootConfiguration';
+import { bootConfiguration } from '../../config/nodes/bootConfiguration';
 import { planCluster } from '../../config/plan';
 import { production } from '../support/stack-files';
 
@@ -12,7 +12,7 @@ function digest(cluster: Record<string, unknown>[], own: Record<string, unknown>
   return bootConfiguration(config, { ...node, patches: own });
 }
 
-describe('config/bootConfiguration', () => {
+describe('config/nodes/bootConfiguration', () => {
   it('is undefined without patches, or if none of them needs a reboot', () => {
     assert.equal(digest([]), undefined);
     assert.equal(digest([{ machine: { sysctls: { a: '1' }, features: { hostDNS: { enabled: true } } } }]), undefined);

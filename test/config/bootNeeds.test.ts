@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { bootNeeds } from '../../config/bootNeeds';
+import { bootNeeds } from '../../config/machines/bootNeeds';
 import type { StackConfig } from '../../config/schema';
 import { production } from '../support/stack-files';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { adviceFor } from '../../config/advice';
-import { readEntry } from '../../config/bootstrap';
+import { adviceFor } from '../../config/advice/advice';
+import { readEntry } from '../../config/addOns/bootstrap';
 import { requireBootstrapFiles } from '../../driver/stack/firstBuildFiles';
 import { encrypted, useSops } from '../support/sops';
 import { BRIEF, briefPatched, configIn, folders, problemsIn } from '../support/typed-stacks';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { ciliumFileProblems, ciliumRelease } from '../../config/ciliumRelease';
+import { ciliumFileProblems, ciliumRelease } from '../../config/addOns/ciliumRelease';
 import { production, REPOSITORY } from '../support/stack-files';
 
 describe('config: the files of the first Cilium', () => {

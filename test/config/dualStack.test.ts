@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { patchLayers } from '../../config/machinePatches';
+import { patchLayers } from '../../config/machines/machinePatches';
 import { planCluster, targetOf } from '../../config/plan';
 import { valueAt } from '../../config/reading/values';
 import { inspect, validate } from '../../config/validate';

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { nodeImage } from '../../config/adopted';
-import { machinePatches } from '../../config/machinePatches';
+import { nodeImage } from '../../config/nodes/adopted';
+import { machinePatches } from '../../config/machines/machinePatches';
 import { planCluster, targetOf, type NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { inspect, validate } from '../../config/validate';
-import { templateScsiHardware } from '../../config/vmArguments';
-import { vmHardware } from '../../config/vmHardware';
+import { templateScsiHardware } from '../../config/nodes/vmArguments';
+import { vmHardware } from '../../config/machines/vmHardware';
 import { twoHosts, type Edits } from '../support/two-hosts';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 
 const NVIDIA = ['siderolabs/nonfree-kmod-nvidia-production', 'siderolabs/nvidia-container-toolkit-production'];
 const THREE = {

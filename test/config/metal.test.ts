@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { adviceFor } from '../../config/advice';
-import { patchLayers } from '../../config/machinePatches';
-import { withSettings } from '../../config/overrides';
+import { adviceFor } from '../../config/advice/advice';
+import { patchLayers } from '../../config/machines/machinePatches';
+import { withSettings } from '../../config/run/overrides';
 import { planCluster } from '../../config/plan';
 import { inspect, validate } from '../../config/validate';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { markNodes } from '../../config/marks';
-import { narrowToTargets, type ProcessReader } from '../../config/narrowing';
+import { markNodes } from '../../config/run/marks';
+import { narrowToTargets, type ProcessReader } from '../../config/run/narrowing';
 import { planCluster } from '../../config/plan';
 import { production } from '../support/stack-files';
 
@@ -21,7 +21,7 @@ function narrowed(names: string[] | undefined, engine: string[]): string[] {
   return narrowToTargets(plan, names, 10, processes(engine)).nodes.map((node) => node.name);
 }
 
-describe('config/narrowing', () => {
+describe('config/run/narrowing', () => {
   const targeted = ['/opt/pulumi', 'up', '--yes', '--target', 'urn:x'];
   const everything = plan.nodes.map((node) => node.name);
 

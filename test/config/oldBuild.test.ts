@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { oldBuild } from '../../config/oldBuild';
+import { oldBuild } from '../../config/run/oldBuild';
 
-describe('config/oldBuild', () => {
+describe('config/run/oldBuild', () => {
   let root: string;
 
   beforeEach(() => {

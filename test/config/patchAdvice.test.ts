@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 import { configIn } from '../support/typed-stacks';
 
 const MAC = '02:00:00:00:00:11';

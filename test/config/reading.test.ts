@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { pastedToken } from '../../config/secretKeys';
+import { pastedToken } from '../../config/values/secretKeys';
 import { sameFingerprint } from '../../driver/features/init/certificate';
 import { checkStackText } from '../../driver/stack/stackDocument';
 import { problemLine, readStackFile } from '../../driver/stack/stackFile';

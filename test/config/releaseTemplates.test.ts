@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { planCluster } from '../../config/plan';
-import { releaseTemplates } from '../../config/releaseTemplates';
+import { releaseTemplates } from '../../config/automation/releaseTemplates';
 import type { StackConfig } from '../../config/schema';
 import { production } from '../support/stack-files';
 

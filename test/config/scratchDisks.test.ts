@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as pulumi from '@pulumi/pulumi';
 import { ignoredPaths, nodeVmArgs, replacingPaths } from '../../components/nodeVm';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 import { planCluster, targetOf } from '../../config/plan';
 import { inspect, validate } from '../../config/validate';
 

@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict';
-import { differenceBetween, nextKubernetes, nextTalos, pathProblem, type NextStep } from '../../config/upgradePath';
+import {
+  differenceBetween,
+  nextKubernetes,
+  nextTalos,
+  pathProblem,
+  type NextStep,
+} from '../../config/releases/upgradePath';
 
 describe('the upgrade path', () => {
   const words = (steps: NextStep[]) =>

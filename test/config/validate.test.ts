@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 import { ConfigError } from '../../config/problem';
 import { validate } from '../../config/validate';
 import { checkStackText } from '../../driver/stack/stackDocument';
@@ -100,7 +100,7 @@ describe('config/validate', () => {
   });
 });
 
-describe('config/advice', () => {
+describe('config/advice/advice', () => {
   it('has no advice for the production cluster', () => {
     assert.deepEqual(adviceFor(production()), []);
   });

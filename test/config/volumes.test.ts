@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 import { inspect, validate } from '../../config/validate';
 import { twoHosts, type Edits } from '../support/two-hosts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { nextWindow, type MaintenanceWindow } from '../../config/windows';
+import { nextWindow, type MaintenanceWindow } from '../../config/releases/windows';
 
 const HOUR = 3600;
 const SUNDAY = { cron: '0 2 * * SUN', duration: 4 * HOUR, timeZone: 'Europe/Berlin' };

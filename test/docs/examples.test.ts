@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { adviceFor } from '../../config/advice';
+import { adviceFor } from '../../config/advice/advice';
 import { failuresOf } from '../../config/failures/index';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';

@@ -9,7 +9,7 @@ const PAGES = [
   ...readdirSync(join(REPOSITORY, '.github')).map((file) => join('.github', file)),
   ...readdirSync(join(REPOSITORY, 'docs'), { recursive: true, encoding: 'utf8' }).map((file) => join('docs', file)),
 ].filter((file) => file.endsWith('.md'));
-/** Source files that a page names, like `driver/rollout/roll.ts`. Names in capitals are placeholders. */
+/** Source files that a page names, like `driver/rollout/commands/roll.ts`. Names in capitals are placeholders. */
 const SOURCE_FILE = /`((?:[a-z][\w.-]*\/)+[a-z][\w.-]*\.ts)`/g;
 
 describe('the documentation', () => {

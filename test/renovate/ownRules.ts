@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { pins } from '../../config/pins';
+import { pins } from '../../config/shapes/pins';
 import { ACTIONS } from '../../driver/cli/ci/init/steps';
 import { renovateConfig } from '../support/renovate';
 import { REPOSITORY } from '../support/stack-files';

@@ -6,23 +6,23 @@ export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '
 /** The compiled product, which is what users run. Its functions are typed by their sources. */
 interface Product {
   'build/config/plan': typeof import('../../config/plan');
-  'build/config/bootConfiguration': typeof import('../../config/bootConfiguration');
-  'build/config/marks': typeof import('../../config/marks');
-  'build/config/overrides': typeof import('../../config/overrides');
+  'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
+  'build/config/run/marks': typeof import('../../config/run/marks');
+  'build/config/run/overrides': typeof import('../../config/run/overrides');
   'build/driver/cli/commands/health': typeof import('../../driver/cli/commands/health');
   'build/driver/cli/program': typeof import('../../driver/cli/program');
   'build/driver/plan/preflightReport': typeof import('../../driver/plan/preflightReport');
   'build/driver/plan/rolloutContext': typeof import('../../driver/plan/rolloutContext');
-  'build/driver/rollout/withoutDrain': typeof import('../../driver/rollout/withoutDrain');
+  'build/driver/rollout/commands/withoutDrain': typeof import('../../driver/rollout/commands/withoutDrain');
   'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
   'build/driver/features/power/cluster': typeof import('../../driver/features/power/cluster');
   'build/driver/features/power/host': typeof import('../../driver/features/power/host');
-  'build/driver/rollout/nodesInProgress': typeof import('../../driver/rollout/nodesInProgress');
-  'build/driver/rollout/reboot': typeof import('../../driver/rollout/reboot');
+  'build/driver/rollout/methods/nodesInProgress': typeof import('../../driver/rollout/methods/nodesInProgress');
+  'build/driver/rollout/commands/reboot': typeof import('../../driver/rollout/commands/reboot');
   'build/driver/engine/repairs/reconcile': typeof import('../../driver/engine/repairs/reconcile');
-  'build/driver/rollout/requestedRollback': typeof import('../../driver/rollout/requestedRollback');
-  'build/driver/rollout/roll': typeof import('../../driver/rollout/roll');
-  'build/driver/rollout/runningNode': typeof import('../../driver/rollout/runningNode');
+  'build/driver/rollout/commands/requestedRollback': typeof import('../../driver/rollout/commands/requestedRollback');
+  'build/driver/rollout/commands/roll': typeof import('../../driver/rollout/commands/roll');
+  'build/driver/rollout/node/runningNode': typeof import('../../driver/rollout/node/runningNode');
   'build/driver/run/exit': typeof import('../../driver/run/exit');
   'build/driver/show/text': typeof import('../../driver/show/text');
   'build/driver/stack/stackDocument': typeof import('../../driver/stack/stackDocument');

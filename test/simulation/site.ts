@@ -18,12 +18,12 @@ import { configurationOf } from './world/settings';
 import type { Workload } from './world/workloads';
 import { World, type VolumeSpec } from './world/world';
 
-const { rollBackOnRequest } = product('build/driver/rollout/requestedRollback');
-const { roll } = product('build/driver/rollout/roll');
+const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
+const { roll } = product('build/driver/rollout/commands/roll');
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
-const { rebootNode } = product('build/driver/rollout/reboot');
-const { runningNode } = product('build/driver/rollout/runningNode');
-const { abortRollout } = product('build/driver/rollout/nodesInProgress');
+const { rebootNode } = product('build/driver/rollout/commands/reboot');
+const { runningNode } = product('build/driver/rollout/node/runningNode');
+const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
 const { CommandError } = product('build/driver/run/exit');

@@ -7,7 +7,7 @@ import { Scenario } from './scenario';
 
 const { preflightReport } = product('build/driver/plan/preflightReport');
 const { readRolloutContext } = product('build/driver/plan/rolloutContext');
-const { planUp } = product('build/driver/rollout/withoutDrain');
+const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 
 const NODES = ['w1', 'w2'];
 const THEIRS = "max-pods: '200'";

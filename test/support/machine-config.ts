@@ -1,5 +1,5 @@
-import { machinePatches } from '../../config/machinePatches';
-import { contractOf } from '../../config/contract';
+import { machinePatches } from '../../config/machines/machinePatches';
+import { contractOf } from '../../config/releases/contract';
 import { installerImage, planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { Talosctl } from '../../lab/plugins/talos/talosctl.js';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { patchLayers } from '../../config/machinePatches';
+import { patchLayers } from '../../config/machines/machinePatches';
 import { installerImage, type NodePlan, planCluster, targetOf } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { firstAddress, vmHardware } from '../../config/vmHardware';
+import { firstAddress, vmHardware } from '../../config/machines/vmHardware';
 import { newSecrets, renderMachine } from '../../driver/stack/renderMachine';
 import { Closers } from '../../lab/daemon/closers';
 import { command } from '../../lab/real/command';

@@ -1,8 +1,8 @@
-import { hasSecureBoot } from '../../../config/images';
+import { hasSecureBoot } from '../../../config/nodes/images';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { differenceBetween, type Difference } from '../../../config/upgradePath';
-import { schematicText } from '../../../config/variants';
+import { differenceBetween, type Difference } from '../../../config/releases/upgradePath';
+import { schematicText } from '../../../config/nodes/variants';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */
 export interface Decision {

@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { schematicText } from '../../../config/variants';
+import { schematicText } from '../../../config/nodes/variants';
 import type { StackConfig } from '../../../config/schema';
 import { readableStack, type Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { readState, SCHEMATIC_TYPE, type StackState } from '../../engine/state';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
-import { namesInProgress } from '../../rollout/nodesInProgress';
+import { namesInProgress } from '../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../run/eventLog';
 import { ExitCode } from '../../run/exit';
 import { splitUrn } from '../../run/urn';

@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { patchLists } from '../../../config/patches/expand';
-import { fileNamedBy, readPatchFile } from '../../../config/patches/patchFiles';
-import { cleanStack } from '../../../config/reading/cleanStack';
+import { patchLists } from '../../../config/reading/expand';
+import { fileNamedBy, readPatchFile } from '../../../config/reading/patchFiles';
+import { cleanStack } from '../../../config/rules/cleanStack';
 import { isSopsText } from '../../../config/reading/sops';
 import { valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';

@@ -1,5 +1,5 @@
-import { abortRollout } from '../../rollout/nodesInProgress';
-import { refuseDrainedHost, tryReadLease } from '../../rollout/lease';
+import { abortRollout } from '../../rollout/methods/nodesInProgress';
+import { refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { ExitCode } from '../../run/exit';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';

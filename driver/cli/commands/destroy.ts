@@ -26,7 +26,7 @@ import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { projectFrom, type RunOptions } from './options';
-import { hasProxmox } from '../../../config/metal';
+import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
 
 export interface DestroyCommandOptions extends RunOptions {

@@ -3,7 +3,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { say, sayResult } from '../../../tools/print';
 import { openStack, type Project } from '../../engine/project';
 import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
-import { ownNode } from '../../rollout/ownNode';
+import { ownNode } from '../../rollout/guards/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { confirmed } from '../ask';

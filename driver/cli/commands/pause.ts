@@ -3,7 +3,7 @@ import { sayResult } from '../../../tools/print';
 import { requireLockableBackend } from '../../engine/backend';
 import { readableStack } from '../../engine/project';
 import { readState } from '../../engine/state';
-import { pauseNote } from '../../rollout/pause';
+import { pauseNote } from '../../rollout/guards/pause';
 import { actor } from '../../run/actor';
 import { ExitCode } from '../../run/exit';
 import { projectFrom, type CommonOptions } from './options';

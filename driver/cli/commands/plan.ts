@@ -5,9 +5,9 @@ import { sayResult } from '../../../tools/print';
 import { planBatches } from '../../plan/batches';
 import { addSummary } from '../ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
-import { leaseIn } from '../../rollout/lease';
-import { interruptedSettings } from '../../rollout/nodesInProgress';
-import { refuseWrongNodes } from '../../rollout/roll';
+import { leaseIn } from '../../rollout/common/lease';
+import { interruptedSettings } from '../../rollout/methods/nodesInProgress';
+import { refuseWrongNodes } from '../../rollout/commands/roll';
 import { planRoll, type RollPlan } from '../../plan/plan';
 import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
@@ -16,7 +16,7 @@ import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { withPlanOptions, type PlanFlags } from './planOptions';
-import { plannedComponents } from '../../rollout/talosManifests';
+import { plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
 export interface PlanCommandOptions extends CommonOptions, PlanFlags {

@@ -1,6 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { PlanOptions } from '../../../config/planner/planner';
-import { ownNode } from '../../rollout/ownNode';
+import { ownNode } from '../../rollout/guards/ownNode';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 
 /** The flags that `roll` and `plan` share. */

@@ -2,7 +2,7 @@ import { provideTalosctl } from '../../engine/talosctl';
 import { readableStack } from '../../engine/project';
 import { inTime, powerAccess } from '../../features/power/access';
 import { shutDownCluster, startCluster, type PowerRun } from '../../features/power/cluster';
-import { ownNode } from '../../rollout/ownNode';
+import { ownNode } from '../../rollout/guards/ownNode';
 import { actor, holder, newRunId } from '../../run/actor';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import { RunLog } from '../../run/runLog';

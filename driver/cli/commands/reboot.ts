@@ -1,9 +1,9 @@
 import { confirmed } from '../ask';
 import { ExitCode } from '../../run/exit';
-import { runningNode } from '../../rollout/runningNode';
-import { refuseOwnNode } from '../../rollout/ownNode';
+import { runningNode } from '../../rollout/node/runningNode';
+import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
-import { type RebootOptions, rebootNode } from '../../rollout/reboot';
+import { type RebootOptions, rebootNode } from '../../rollout/commands/reboot';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';

@@ -13,7 +13,7 @@ import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { inSession } from '../inSession';
 import { readState, type StackState } from '../../engine/state';
-import { refuseFailures } from '../../rollout/blockers';
+import { refuseFailures } from '../../rollout/guards/blockers';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
 import { fingerprint } from '../../features/secrets/bundle';

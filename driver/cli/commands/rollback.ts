@@ -5,10 +5,10 @@ import { RunBackups } from '../../features/backup/automatic';
 import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { CommandError, ExitCode } from '../../run/exit';
-import { refuseOwnNode } from '../../rollout/ownNode';
+import { refuseOwnNode } from '../../rollout/guards/ownNode';
 import { openToChange } from '../../engine/project';
 import { inSession, reconcileFirst } from '../inSession';
-import { rollBackOnRequest } from '../../rollout/requestedRollback';
+import { rollBackOnRequest } from '../../rollout/commands/requestedRollback';
 import { setNodeSlot, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { projectFrom, type RunOptions } from './options';
 

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { pastedToken, type SECRET_KEYS } from '../../../config/secretKeys';
+import { pastedToken, type SECRET_KEYS } from '../../../config/values/secretKeys';
 import { say } from '../../../tools/print';
 import { openStack } from '../../engine/project';
 import { CommandError, ExitCode } from '../../run/exit';

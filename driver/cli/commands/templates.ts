@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { planCluster } from '../../../config/plan';
-import { releaseTemplates } from '../../../config/releaseTemplates';
+import { releaseTemplates } from '../../../config/automation/releaseTemplates';
 import { ExitCode } from '../../run/exit';
 import { readStackFile } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';

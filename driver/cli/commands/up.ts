@@ -13,14 +13,14 @@ import { update } from '../../engine/engine';
 import { doing } from '../../run/activity';
 import { Blocked, type ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
-import { isUpToDate, noteFullUpdate } from '../../rollout/lastUpdate';
-import { contextOf, type ReplacementOptions } from '../../rollout/update';
+import { isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
+import { contextOf, type ChangeOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
-import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/withoutDrain';
+import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/commands/withoutDrain';
 import { openToChange } from '../../engine/project';
 import { requireBootstrapFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
-import { refuseFailures, refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/blockers';
+import { refuseFailures, refuseMissingPrivileges, refuseUsedAddresses } from '../../rollout/guards/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { RecordFile } from '../../features/rebuild/record';
 import { importEncryptedSecrets } from '../../features/secrets/importing';
@@ -33,7 +33,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { stepText } from '../../show/resourceWords';
 import { say } from '../../../tools/print';
 import { ofKind } from '../../../config/planner/differences';
-import { hasProxmox } from '../../../config/metal';
+import { hasProxmox } from '../../../config/nodes/metal';
 
 export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
@@ -95,7 +95,7 @@ async function up(options: UpCommandOptions): Promise<ExitCode> {
 const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };
 
 /** Updates the whole stack. @returns what the engine's events have shown. */
-async function updateAll(run: Session & ReplacementOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
+async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] }): Promise<typeof NOTHING_SEEN> {
   const { stack, signal, policyPacks, log } = run;
   const seen = { ...NOTHING_SEEN };
   const onEvent = (event: EngineEvent): void => {

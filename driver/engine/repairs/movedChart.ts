@@ -2,7 +2,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { isPath } from '../../../config/ciliumRelease';
+import { isPath } from '../../../config/addOns/ciliumRelease';
 import { stackConfig } from '../../stack/stackFile';
 import { plain, secret, type Deployment } from '../deployment';
 

@@ -6,7 +6,7 @@ import { realClock } from '@prox-ops/operations/runtime/clock';
 import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { nodeImage, templateImage } from '../../../config/adopted';
+import { nodeImage, templateImage } from '../../../config/nodes/adopted';
 import type { Mapping } from '../../../config/reading/values';
 import { inspect } from '../../../config/validate';
 import { Blocked, type CommandError } from '../../run/exit';

@@ -3,7 +3,7 @@ import type { LinstorAccess } from '@prox-ops/operations/runtime/contract';
 import semver from 'semver';
 import type { Details, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { hasHostnameDocument, newestContract } from '../../../config/contract';
+import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
 import type { Mapping } from '../../../config/reading/values';
 import { mainDocument, objects } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';

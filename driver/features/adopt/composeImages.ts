@@ -1,4 +1,4 @@
-import { isPrivateExtension, releaseInTag } from '../../../config/images';
+import { isPrivateExtension, releaseInTag } from '../../../config/nodes/images';
 import type { Mapping } from '../../../config/reading/values';
 import { customization } from '../../../config/shapes/images';
 import { mainDocument } from '../../plan/machines/documents';

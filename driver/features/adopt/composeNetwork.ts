@@ -1,4 +1,12 @@
-import { addressText, contains, familyOf, networkOf, parseNetwork, shortForm, urlHost } from '../../../config/ip';
+import {
+  addressText,
+  contains,
+  familyOf,
+  networkOf,
+  parseNetwork,
+  shortForm,
+  urlHost,
+} from '../../../config/values/ip';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { INTERFACES, mainDocument, objects } from '../../plan/machines/documents';
 import type { Findings } from './findings';

@@ -1,7 +1,7 @@
 import type { Details } from '@prox-ops/operations/clients/proxmox/details';
 import { templateName } from '../../../config/plan';
 import type { Variant } from '../../../config/schema';
-import { BUILT_IN_VARIANTS } from '../../../config/variants';
+import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
 import type { Variants } from './composeVariants';
 import type { Pair } from './pairing';
 

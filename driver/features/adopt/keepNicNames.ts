@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/nicNames';
+import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import { validate } from '../../../config/validate';
 import { macsOf } from '../../plan/machines/compare';

@@ -3,7 +3,7 @@ import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubern
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
-import { familyOf } from '../../../config/ip';
+import { familyOf } from '../../../config/values/ip';
 import { valueAt, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { readImage, type LiveImage } from '../../plan/machines/image';

@@ -1,4 +1,4 @@
-import { newKinds } from '../../../config/newForm';
+import { newKinds } from '../../../config/releases/newForm';
 import type { Findings } from './findings';
 import type { LiveNode } from './liveCluster';
 

@@ -1,7 +1,7 @@
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { read, type Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { unreadable } from '@prox-ops/operations/preflight/dataDisks';
-import { hasGpuDrivers } from '../../../config/conditions';
+import { hasGpuDrivers } from '../../../config/nodes/conditions';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
 import { numbered } from './properties';

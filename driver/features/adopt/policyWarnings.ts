@@ -1,6 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
-import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/capacity';
-import { onlyVms } from '../../../config/metal';
+import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/values/capacity';
+import { onlyVms } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { hostLoads } from '../../show/stackCheck';

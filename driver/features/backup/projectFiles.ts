@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, isAbsolute, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { bootstrapFiles } from '../../../config/bootstrap';
+import { bootstrapFiles } from '../../../config/addOns/bootstrap';
 import { isSopsFile } from '../../../config/reading/sops';
 import type { StackConfig } from '../../../config/schema';
 import { root } from '../../../tools/locations';

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { shareDurations } from '../../plan/history';
-import { failedRelease, isWanted, releaseOf, type FailedRelease } from '../../rollout/failedReleases';
+import { failedRelease, isWanted, releaseOf, type FailedRelease } from '../../rollout/common/failedReleases';
 import { isGood, type Recorded } from '../../run/events';
 import { messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';

@@ -2,7 +2,7 @@ import { connect } from '@prox-ops/operations/clients/session';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { cephLostWithVms } from '@prox-ops/operations/storage/rookCeph/teardown';
-import { patchesOf } from '../../../config/bootConfiguration';
+import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Machine } from './machines';

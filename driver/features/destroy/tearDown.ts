@@ -9,7 +9,7 @@ import { dependenciesOf, plain, type StateEntry } from '../../engine/deployment'
 import { destroy } from '../../engine/engine';
 import { recordDeleted } from '../../engine/repairs/repairs';
 import { SECRETS_TYPE } from '../../engine/stateEntries';
-import { ClusterProgress } from '../../rollout/clusterProgress';
+import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
@@ -17,7 +17,7 @@ import type { Session } from '../../run/session';
 import { stateEntries } from '../secrets/held';
 import { type Machine, machinesOf } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
-import { hasProxmox } from '../../../config/metal';
+import { hasProxmox } from '../../../config/nodes/metal';
 
 export interface TeardownPlan {
   machines: Machine[];

@@ -3,7 +3,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { proxmoxOrigin } from '../../../config/reading/typed';
-import { pastedToken, PROXMOX_TOKEN } from '../../../config/secretKeys';
+import { pastedToken, PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { secrets } from '../../run/secretFilter';
 import { certificateProblem, certificateToTrust, readCertificate, sameFingerprint } from './certificate';
 import { checkProxmox, CREATE_TOKEN } from './checks';

@@ -2,8 +2,8 @@ import { connect, isIPv4 } from 'node:net';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { hostAddressProblem } from '../../../config/conditions';
-import { addressNumber, addressText, parseNetwork } from '../../../config/ip';
+import { hostAddressProblem } from '../../../config/nodes/conditions';
+import { addressNumber, addressText, parseNetwork } from '../../../config/values/ip';
 
 /** Milliseconds. A machine in the same network answers within a few. */
 const PATIENCE = 1_500;

@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { trustProxmoxCertificate } from '@prox-ops/operations/clients/proxmox/request';
 import type { ResourceRow } from '@prox-ops/operations/clients/proxmox/guests';
-import { hostOf } from '../../../config/ip';
+import { hostOf } from '../../../config/values/ip';
 import { Refused } from './dialog';
 
 const TIMEOUT = 10_000;

@@ -3,7 +3,7 @@ import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { type Details, readDetails } from '@prox-ops/operations/clients/proxmox/details';
-import { contains, hostOf, networkOf, parseNetwork } from '../../../config/ip';
+import { contains, hostOf, networkOf, parseNetwork } from '../../../config/values/ip';
 
 /** What a new cluster can use. */
 export interface InitFacts extends Details {

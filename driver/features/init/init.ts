@@ -9,7 +9,7 @@ import { withoutPrefix, withV } from '../../../config/reading/typed';
 import type { Release, StackConfig } from '../../../config/schema';
 import { version } from '../../../config/shapes/scalars';
 import type { Project } from '../../engine/project';
-import { refuseMissingPrivileges } from '../../rollout/blockers';
+import { refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import { knownPins } from '../../stack/pins';
 import { checkStackText } from '../../stack/stackDocument';
 import { findUsed, freeBlock, hasRoom, range } from './addresses';

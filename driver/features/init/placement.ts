@@ -1,6 +1,6 @@
 import type { LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/capacity';
+import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/values/capacity';
 import type { CommandError } from '../../run/exit';
 import { Refused } from './dialog';
 

@@ -2,7 +2,7 @@ import { packagePath } from '@prox-ops/operations/runtime/packagePath';
 import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
-import { newestContract } from '../../../config/contract';
+import { newestContract } from '../../../config/releases/contract';
 import type { Release } from '../../../config/schema';
 import { range } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';

@@ -6,7 +6,7 @@ import type { NodeChange, PreflightRequest } from '@prox-ops/operations/prefligh
 import type { Clock } from '@prox-ops/operations/runtime/contract';
 import { distinct, findingsAbout, type Finding } from '@prox-ops/operations/runtime/finding';
 import semver from 'semver';
-import { isSupportedKubernetes } from '../../../config/versions';
+import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
 
 /** The releases to upgrade to. Without them, the path between releases is not checked. */

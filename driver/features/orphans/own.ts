@@ -4,8 +4,8 @@ import { planCluster, stableUuid, templateName } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { nodeOf, splitUrn } from '../../run/urn';
 import { DATA_DISK_TYPE, readState, VM_TYPE } from '../../engine/state';
-import { placeOf } from '../../../config/placement';
-import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/variants';
+import { placeOf } from '../../../config/nodes/placement';
+import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/nodes/variants';
 
 const FILE_TYPE = 'proxmoxve:download/file:File';
 

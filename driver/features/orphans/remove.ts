@@ -7,7 +7,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { clusterAccess, proxmoxToken, settingsOfSteps } from '../../engine/access';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
-import { tryReadLease } from '../../rollout/lease';
+import { tryReadLease } from '../../rollout/common/lease';
 import type { Session } from '../../run/session';
 import { bytesText } from '../../run/format';
 import { isSame, type Leftover, type Machine, type Target } from './leftover';

@@ -15,7 +15,7 @@ import { judgeMembers } from './judgeMembers';
 import { byKind, type Survey } from './leftover';
 import { ownOf } from './own';
 import { stalePci } from './pciMappings';
-import { hasProxmox } from '../../../config/metal';
+import { hasProxmox } from '../../../config/nodes/metal';
 
 export interface Surveyed {
   stack: Stack;

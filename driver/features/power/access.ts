@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { isMap, parseDocument } from 'yaml';
-import { linstorAccess } from '../../../config/linstorAccess';
+import { linstorAccess } from '../../../config/addOns/linstorAccess';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken, talosAccess } from '../../engine/access';

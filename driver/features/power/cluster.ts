@@ -6,7 +6,7 @@ import { planCluster, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
-import { stepOptions } from '../../rollout/procedureRun';
+import { stepOptions } from '../../rollout/node/procedureRun';
 import { Blocked, ExitCode } from '../../run/exit';
 import type { Session } from '../../run/session';
 import { refusalText } from '../../show/findings';

@@ -12,11 +12,11 @@ import { connectCluster, proxmoxToken } from '../../engine/access';
 import { clusterPorts } from '../../engine/ports';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readClusterSnapshot } from '../../plan/rolloutContext';
-import { cleanUpAfterCrash } from '../../rollout/rolloutStatus';
-import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/lease';
-import { stepOptions } from '../../rollout/procedureRun';
-import { nodeInputs } from '../../rollout/runningNode';
-import type { ReplacementOptions } from '../../rollout/update';
+import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
+import { isActive, isInUse, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
+import { stepOptions } from '../../rollout/node/procedureRun';
+import { nodeInputs } from '../../rollout/node/runningNode';
+import type { ChangeOptions } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import { blockerLines, refusalText, warningLines } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
@@ -69,7 +69,7 @@ export function hostPlanText(host: string, plan: HostPlan): string {
 }
 
 /** Drains the nodes of the plan and shuts them down. The rollout lease names them until `resumeHost`. */
-export async function drainHost(run: ReplacementOptions, host: string, plan: HostPlan): Promise<ExitCode> {
+export async function drainHost(run: ChangeOptions, host: string, plan: HostPlan): Promise<ExitCode> {
   const { blockers } = bySeverity(plan);
   if (blockers.length > 0)
     throw new CommandError(
@@ -90,7 +90,7 @@ export async function drainHost(run: ReplacementOptions, host: string, plan: Hos
 }
 
 /** Starts the nodes of a drained host, and returns them to service. @param givesUp only ends the drain. */
-export async function resumeHost(run: ReplacementOptions, host: string, givesUp = false): Promise<ExitCode> {
+export async function resumeHost(run: ChangeOptions, host: string, givesUp = false): Promise<ExitCode> {
   const config = await stackConfig(run.stack);
   const { kubernetes, proxmox } = await connectCluster(run.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
@@ -126,7 +126,7 @@ export async function resumeHost(run: ReplacementOptions, host: string, givesUp 
   return ExitCode.ok;
 }
 
-async function giveUp({ log }: ReplacementOptions, method: HostDrain): Promise<ExitCode> {
+async function giveUp({ log }: ChangeOptions, method: HostDrain): Promise<ExitCode> {
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
@@ -145,7 +145,7 @@ function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): v
 }
 
 async function unitOf(
-  run: ReplacementOptions,
+  run: ChangeOptions,
   command: string,
   host: string,
   names: string[],

@@ -1,6 +1,6 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
-import { exitCodeOf } from '../../rollout/outcome';
+import { exitCodeOf } from '../../rollout/common/outcome';
 import { CommandError } from '../../run/exit';
 import type { Session } from '../../run/session';
 

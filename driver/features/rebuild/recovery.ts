@@ -15,7 +15,7 @@ import { talosAccess } from '../../engine/access';
 import { preview, update } from '../../engine/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
-import { contextOf } from '../../rollout/update';
+import { contextOf } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type Session, stage } from '../../run/session';

@@ -5,13 +5,13 @@ import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import semver from 'semver';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { etcdOf } from '../../../config/etcd';
+import { etcdOf } from '../../../config/releases/etcd';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { Blocked, ExitCode, failAs } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import type { SecretsBundle } from '../secrets/bundle';
-import { minorOf } from '../../../config/versions';
+import { minorOf } from '../../../config/releases/versions';
 
 /** A verified snapshot of this cluster that the planned releases can read. */
 export interface ChosenSnapshot {

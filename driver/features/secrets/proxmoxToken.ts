@@ -1,7 +1,7 @@
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { PROXMOX_TOKEN } from '../../../config/secretKeys';
+import { PROXMOX_TOKEN } from '../../../config/values/secretKeys';
 import { Blocked, type CommandError } from '../../run/exit';
 import { decryptedConfig } from '../../engine/stackSecrets';
 import { secrets } from '../../run/secretFilter';

@@ -12,7 +12,7 @@ import { Blocked, CommandError } from '../../run/exit';
 import { planRoll, type RollPlan } from '../../plan/plan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/stackSecrets';
-import { contextOf } from '../../rollout/update';
+import { contextOf } from '../../rollout/common/update';
 import type { Session } from '../../run/session';
 import { differences } from './bundle';
 import { mustBeSame } from './copy';
@@ -46,7 +46,7 @@ export async function refusePendingChanges(stack: Stack, interrupted: boolean): 
   const plan = await planRoll(stack);
   const pending = interrupted
     ? notInPlace(plan)
-    : [...notInPlace(plan), ...[...plan.prepare, ...plan.inPlace].map(named)];
+    : [...notInPlace(plan), ...[...plan.prepare, ...plan.remaining].map(named)];
   if (pending.length === 0) return;
   throw new Blocked(
     `The credentials cannot be rotated while other changes are pending (${listed(pending)}). ` +
@@ -130,8 +130,8 @@ function assertOnlyCredentials(before: Deployment, after: Deployment): void {
     );
 }
 
-function notInPlace({ nodes, prepare, inPlace }: RollPlan): string[] {
-  const more = [...prepare, ...inPlace].filter(({ ops }) => ops.some((op) => op !== 'update' && op !== 'same'));
+function notInPlace({ nodes, prepare, remaining }: RollPlan): string[] {
+  const more = [...prepare, ...remaining].filter(({ ops }) => ops.some((op) => op !== 'update' && op !== 'same'));
   return [...nodes.map(({ name, action }) => `${action} ${name}`), ...more.map(named)];
 }
 

@@ -3,7 +3,7 @@ import type { ExpectedCluster, HeldCertificate } from '@prox-ops/operations/veri
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { kubeconfigClient, talosClient } from '../../engine/stateEntries';
-import { extensionsOf } from '../../../config/variants';
+import { extensionsOf } from '../../../config/nodes/variants';
 
 /**
  * The cluster that the stack file describes, with the certificates from the state.

@@ -1,4 +1,4 @@
-import { familyOf } from '../../../config/ip';
+import { familyOf } from '../../../config/values/ip';
 import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 
 export const INTERFACES = ['machine', 'network', 'interfaces'];

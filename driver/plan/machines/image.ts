@@ -1,10 +1,10 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
-import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/images';
+import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
 import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { extensionsOf } from '../../../config/variants';
+import { extensionsOf } from '../../../config/nodes/variants';
 import { oneLine, withoutSecrets } from './shown';
 
 export interface LiveImage {

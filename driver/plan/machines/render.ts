@@ -1,7 +1,7 @@
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { imageKeyOf, ownImageOf } from '../../../config/images';
-import { patchLayers } from '../../../config/machinePatches';
+import { imageKeyOf, ownImageOf } from '../../../config/nodes/images';
+import { patchLayers } from '../../../config/machines/machinePatches';
 import { installerImage, planCluster, type ClusterPlan } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';

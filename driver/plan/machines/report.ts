@@ -18,7 +18,7 @@ import { changesSettings } from '../../../config/planner/change';
 import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
-import { hasProxmox } from '../../../config/metal';
+import { hasProxmox } from '../../../config/nodes/metal';
 
 /** A setting that the rollout changes. It has no secret. */
 export interface MachineDifference {
@@ -35,7 +35,7 @@ export interface MachineReport {
   findings: Finding[];
 }
 
-export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'inPlace' | 'refused'>>;
+export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'remaining' | 'refused'>>;
 
 const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   replace: 'vm',
@@ -68,7 +68,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const node = planned.name;
     const entries = plan.nodes.filter(({ name }) => name === node);
     const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
-    const isConfigured = plan.inPlace?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
+    const isConfigured = plan.remaining?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
     const keepsConfiguration = planned.found?.keepConfiguration === true;
     const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;

@@ -1,7 +1,7 @@
 import { Document, visit } from 'yaml';
 import { plainValue } from '../../../config/reading/plainScalar';
 import { isMapping } from '../../../config/reading/values';
-import { secretShape } from '../../../config/secretShapes';
+import { secretShape } from '../../../config/values/secretShapes';
 
 export const HIDDEN = '(hidden)';
 

@@ -5,7 +5,7 @@ import type { NodePlan } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { vmArguments } from '../../../config/shapes/vm';
-import { firstAddress, vmHardware } from '../../../config/vmHardware';
+import { firstAddress, vmHardware } from '../../../config/machines/vmHardware';
 import { oneLine } from './shown';
 
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */

@@ -12,14 +12,14 @@ import { wantedSchematics } from '../../plan/staleness';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
-import { stepOptions } from '../procedureRun';
-import { withRollback } from '../rollback';
-import { runningNode, type RunningNode } from '../runningNode';
-import { applyUpdate, type ReplacementOptions } from '../update';
-import { talosRollback } from '../wayBack';
+import { stepOptions } from '../node/procedureRun';
+import { withRollback } from './rollback';
+import { runningNode, type RunningNode } from '../node/runningNode';
+import { applyUpdate, type ChangeOptions } from '../common/update';
+import { talosRollback } from './wayBack';
 import { recordInState } from './recordInState';
 
-export async function talosUpgrade(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { stack } = options;
   const { name, keepsRelease } = node;
   const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
@@ -44,7 +44,7 @@ export async function talosUpgrade(options: ReplacementOptions, node: PlannedNod
 }
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
-export async function kubernetesUpdate(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { name, part, kubernetes } = node;
   options.log.progress(whyOf(node).join('; '), name);
   // Its entry would apply again in a rollback, and keep the configuration with the new Kubernetes.
@@ -63,7 +63,7 @@ export async function kubernetesUpdate(options: ReplacementOptions, node: Planne
 
 /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
 function kubernetesPart(
-  options: ReplacementOptions,
+  options: ChangeOptions,
   { name, urns, part = 'kubelet' }: PlannedNode,
   { config, planned, inputs }: RunningNode,
   back?: { slot: Slot; withoutApi: boolean },

@@ -3,8 +3,8 @@ import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import type { PlannedNode } from '../../plan/plan';
 import { CommandError, messageOf } from '../../run/exit';
-import { policyPacksFor } from '../policyChecks';
-import { applyUpdate, type ReplacementOptions } from '../update';
+import { policyPacksFor } from '../common/policyChecks';
+import { applyUpdate, type ChangeOptions } from '../common/update';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 
 interface Recorded {
@@ -17,7 +17,7 @@ interface Recorded {
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
 export async function recordInState(
-  options: ReplacementOptions,
+  options: ChangeOptions,
   planned: NodePlan,
   node: PlannedNode,
   { what, again, run }: Recorded,

@@ -7,14 +7,14 @@ import { readState } from '../../engine/state';
 import { replacedVms, type PlannedNode } from '../../plan/plan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
-import { policyPacksFor } from '../policyChecks';
-import { readProgress } from '../progress';
-import { repeatLeftSteps } from '../repeatInterruptedLeave';
-import { applyUpdate, unstoppable, type ReplacementOptions } from '../update';
-import { Leftover } from './leftover';
+import { policyPacksFor } from '../common/policyChecks';
+import { readProgress } from '../node/progress';
+import { repeatLeftSteps } from './repeatInterruptedLeave';
+import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
+import { Restorable } from './restorable';
 
 /** Gives a node a new VM; also adds or removes one. `LIFECYCLE` says which steps the engine runs, all in `change`. */
-export class Replacement extends Leftover {
+export class Replacement extends Restorable {
   /** The nodes whose VMs are replaced in the same update. */
   private batch: { members: Replacement[]; update?: Promise<void> } = { members: [this] };
   private readonly driverSteps = driverSteps(this.options.batch !== undefined);
@@ -25,14 +25,14 @@ export class Replacement extends Leftover {
 
   /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
   constructor(
-    options: ReplacementOptions,
+    options: ChangeOptions,
     private readonly node: PlannedNode,
     private readonly withoutApi = false,
   ) {
     super(options, node.name);
   }
 
-  static together(options: ReplacementOptions, nodes: PlannedNode[]): Replacement[] {
+  static together(options: ChangeOptions, nodes: PlannedNode[]): Replacement[] {
     const batch = { members: nodes.map((node) => new Replacement(options, node)) };
     for (const member of batch.members) member.batch = batch;
     return batch.members;
@@ -82,7 +82,7 @@ export class Replacement extends Leftover {
     return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(progress)), failed };
   }
 
-  private async repeatLeave(options: ReplacementOptions): Promise<void> {
+  private async repeatLeave(options: ChangeOptions): Promise<void> {
     const { node, tracker } = this;
     if (replacedVms([node]).length > 0 && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
   }

@@ -14,20 +14,20 @@ import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
 import { whyOf } from '../../show/reasons';
 import { valueAt } from '../../../config/reading/values';
-import { vmHardware } from '../../../config/vmHardware';
+import { vmHardware } from '../../../config/machines/vmHardware';
 import { plain } from '../../engine/deployment';
 import { DATA_DISK_SIZE_TYPE, readState, VM_TYPE, type StackState } from '../../engine/state';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/plan';
-import { isInUse, tryReadLease } from '../lease';
-import { stepOptions } from '../procedureRun';
-import { nodeInputs } from '../runningNode';
-import { applyUpdate, unstoppable, type ReplacementOptions } from '../update';
+import { isInUse, tryReadLease } from '../common/lease';
+import { stepOptions } from '../node/procedureRun';
+import { nodeInputs } from '../node/runningNode';
+import { applyUpdate, unstoppable, type ChangeOptions } from '../common/update';
 import { recordInState } from './recordInState';
 
 /** The method for an entry of the plan that changes settings. */
-export async function settingsMethod(options: ReplacementOptions, node: PlannedNode): Promise<Method> {
+export async function settingsMethod(options: ChangeOptions, node: PlannedNode): Promise<Method> {
   const { stack, log } = options;
   const { name, differences } = node;
   const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
@@ -83,7 +83,7 @@ function staysPending(previous: Record<string, unknown>, next: object): boolean 
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
 async function needsNoGate(
-  options: ReplacementOptions,
+  options: ChangeOptions,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
   { method, configuration, previousVm: vm, grows }: NewSettings,
@@ -112,7 +112,7 @@ function nothing(): Promise<void> {
 }
 
 /** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
-export async function takeBackSettings(options: ReplacementOptions, name: string, undo: Undo): Promise<void> {
+export async function takeBackSettings(options: ChangeOptions, name: string, undo: Undo): Promise<void> {
   const [{ inputs, joined }, state] = await Promise.all([nodeInputs(options.stack, name), readState(options.stack)]);
   const steps = new NodeSteps(inputs, stepOptions(unstoppable(options), name));
   await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
@@ -137,7 +137,7 @@ function vmInputs(state: StackState, name: string): Record<string, unknown> {
 
 /** Only the VM and the sizes of its disks. Its description names the release and the patches, which follow later. */
 async function updateVm(
-  options: ReplacementOptions,
+  options: ChangeOptions,
   name: string,
   release: ReleaseTarget | undefined,
   kept: Record<string, unknown> = {},

@@ -1,7 +1,7 @@
 import { IDENTITY_VARIABLE } from '@prox-ops/operations/clients/identity';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { firstNicAddresses } from '../../../config/nodeAddresses';
+import { firstNicAddresses } from '../../../config/nodes/nodeAddresses';
 import { connectKubernetes } from '../../engine/access';
 import { decryptedConfig } from '../../engine/stackSecrets';
 import type { Session } from '../../run/session';

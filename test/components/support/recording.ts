@@ -1,7 +1,7 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import * as pulumi from '@pulumi/pulumi';
 import { Cluster } from '../../../components/cluster';
-import { ciliumRelease } from '../../../config/ciliumRelease';
+import { ciliumRelease } from '../../../config/addOns/ciliumRelease';
 import { planCluster, type ClusterPlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';

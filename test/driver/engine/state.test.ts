@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
-import { progressIn } from '../../../driver/rollout/progress';
+import { progressIn } from '../../../driver/rollout/node/progress';
 
 describe('the state of an earlier version', () => {
   it('is corrected once, so that deleting a VM keeps disks that it does not use', () => {

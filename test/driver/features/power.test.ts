@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { nodeImage } from '../../../config/adopted';
+import { nodeImage } from '../../../config/nodes/adopted';
 import { planCluster } from '../../../config/plan';
 import { powerAccess } from '../../../driver/features/power/access';
-import { refuseDrainedHost } from '../../../driver/rollout/lease';
+import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
 

@@ -15,11 +15,11 @@ describe('resources that a rollout deletes', () => {
     { urn: 'chart', provider: 'provider::id' },
   ] as unknown as StateEntry[];
   const ops = { template: 'delete', role: 'delete', chart: 'update' };
-  const inPlace = Object.entries(ops).map(([urn, op]) => ({ urn, ops: [op] }) as Change);
+  const remaining = Object.entries(ops).map(([urn, op]) => ({ urn, ops: [op] }) as Change);
 
   function order(node: string): string[][] {
-    const plan = withEarlyDeletions({ nodes: [{ urns: [node] } as PlannedNode], prepare: [], inPlace }, state);
-    return [plan.prepare, plan.inPlace].map((changes) => changes.map(({ urn }) => urn));
+    const plan = withEarlyDeletions({ nodes: [{ urns: [node] } as PlannedNode], prepare: [], remaining }, state);
+    return [plan.prepare, plan.remaining].map((changes) => changes.map(({ urn }) => urn));
   }
 
   it('go first if they depend on a node that changes', () => {

@@ -19,7 +19,7 @@ describe('a larger disk', () => {
       if (disk === 'data') changes.push({ ...changes[0]!, type: VM_TYPE, ops: ['same'] });
       const plan = await readPlan(
         {} as Stack,
-        { nodes: [], prepare: [], inPlace: changes, changes },
+        { nodes: [], prepare: [], remaining: changes, changes },
         { config: production(), state },
         {},
       );

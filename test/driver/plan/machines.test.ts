@@ -4,7 +4,7 @@ import { lostSettingFindings } from '@prox-ops/operations/preflight/lostSettings
 import { stringify } from 'yaml';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { firstAddress, vmHardware } from '../../../config/vmHardware';
+import { firstAddress, vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state';
 import { compareMachine, type Renewal, type Sources } from '../../../driver/plan/machines/compare';
 import { differenceLines } from '../../../driver/show/differences';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { stringify } from 'yaml';
-import { adviceFor } from '../../../config/advice';
-import { hasPredictableNames } from '../../../config/nicNames';
+import { adviceFor } from '../../../config/advice/advice';
+import { hasPredictableNames } from '../../../config/values/nicNames';
 import { planCluster } from '../../../config/plan';
 import { inspect, validate } from '../../../config/validate';
 import { VM_TYPE } from '../../../driver/engine/state';

@@ -62,8 +62,8 @@ describe('driver/plan', () => {
     for (const parent of ['urn:pulumi:lab::prox-ops::', `${CLUSTER}$`]) {
       const event = step('update', 'dns:index:Record', 'mine', '');
       event.resourcePreEvent!.metadata.urn = `${parent}dns:index:Record::mine`;
-      const { prepare, inPlace } = planOf(event);
-      assert.deepEqual([prepare, inPlace.map(({ name }) => name)], [[], ['mine']]);
+      const { prepare, remaining } = planOf(event);
+      assert.deepEqual([prepare, remaining.map(({ name }) => name)], [[], ['mine']]);
     }
   });
 
@@ -167,13 +167,13 @@ describe('driver/plan', () => {
   it('does not replace a node when only the inputs of a lifecycle step change', () => {
     const plan = planOf(vm('same', 'w1', 'worker', 8004), leaseStep('update', 'w1'));
     assert.deepEqual(plan.nodes, []);
-    assert.equal(plan.inPlace.length, 1);
+    assert.equal(plan.remaining.length, 1);
   });
 
   it('deletes an unused template at the end, not before the first replacement', () => {
     const plan = planOf(step('delete', 'proxmoxve:index/vmLegacy:VmLegacy', 'template-a-thor', CLUSTER, {}));
     assert.deepEqual(plan.prepare, []);
-    assert.equal(plan.inPlace.length, 1);
+    assert.equal(plan.remaining.length, 1);
   });
 
   it('needs no new VM for Talos, memory or a patch release of Kubernetes', () => {
@@ -220,7 +220,7 @@ describe('driver/plan', () => {
       adopted.nodes.map(({ action, kubernetes }) => [action, kubernetes]),
       [['kubernetes', { from: 'v1.34.1', to: 'v1.34.2' }]],
     );
-    assert.deepEqual(adopted.inPlace, []);
+    assert.deepEqual(adopted.remaining, []);
     const own = planOf(vm('replace', 'w1', 'worker', 8004, 'v1.11.3', 'v1.11.3'), gate('v1.34.1', 'v1.34.2')).nodes[0];
     assert.deepEqual([own?.action, own?.differences.map(({ kind }) => kind)], ['replace', ['kubernetes']]);
     const both = planOf(vm('replace', 'w1', 'worker', 8004), gate('v1.34.1', 'v1.34.2')).nodes[0];
@@ -239,7 +239,7 @@ describe('driver/plan', () => {
 
   it('is empty for an unchanged stack', () => {
     const plan = planOf(vm('same', 'w1', 'worker', 8004), leaseStep('same', 'w1'));
-    assert.deepEqual(plan, { nodes: [], prepare: [], inPlace: [] });
+    assert.deepEqual(plan, { nodes: [], prepare: [], remaining: [] });
   });
 
   it('never targets a provider, which would delete nodes that are no longer in the program', () => {
@@ -254,7 +254,7 @@ describe('driver/plan', () => {
       ['image'],
     );
     assert.deepEqual(
-      plan.inPlace.map(({ name }) => name),
+      plan.remaining.map(({ name }) => name),
       ['proxmox'],
     );
   });

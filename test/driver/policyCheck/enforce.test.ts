@@ -49,7 +49,7 @@ describe('the change policies in a command that changes the cluster', () => {
     const stack = { name: 'home', workspace: { workDir, envVars: {} } } as Stack;
     await enforceChangePolicies(
       { stack, log, policyPacks },
-      { nodes: [W1], prepare: [], inPlace: [], changes: [change] },
+      { nodes: [W1], prepare: [], remaining: [], changes: [change] },
       nodes,
     );
     return subjects;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations';
-import { noAccess } from '../../../driver/rollout/blockers';
+import { noAccess } from '../../../driver/rollout/guards/blockers';
 
-describe('driver/rollout/blockers: Proxmox refuses the first request', () => {
+describe('driver/rollout/guards/blockers: Proxmox refuses the first request', () => {
   const advice = (message: string): string =>
     noAccess(new ProxmoxError(`Proxmox did not answer GET /version: ${message}`), 'a@pam!b=c', 'https://pve:8006')
       .message;

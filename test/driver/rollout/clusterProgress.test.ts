@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { DATA_DISK_TYPE, VM_TYPE } from '../../../driver/engine/state';
-import { ClusterProgress } from '../../../driver/rollout/clusterProgress';
+import { ClusterProgress } from '../../../driver/rollout/node/clusterProgress';
 import type { RunLog } from '../../../driver/run/runLog';
 
 function finished(op: 'create' | 'delete', types: string, name: string, outputs: object = {}): EngineEvent {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import type { MeasuredReplacement } from '../../../driver/plan/history';
-import type { RollOptions } from '../../../driver/rollout/update';
+import type { RollOptions } from '../../../driver/rollout/common/update';
 import type { Event } from '../../simulation/faults';
 import { product } from '../../simulation/product';
 import type { RollRequest } from '../../simulation/request';
 import { Scenario } from '../../simulation/scenario';
 
-const { roll } = product('build/driver/rollout/roll');
+const { roll } = product('build/driver/rollout/commands/roll');
 
 const MINUTE = 60_000;
 const WORKERS = { nodes: ['w1', 'w2', 'w3'], keepsDisks: true } satisfies RollRequest;

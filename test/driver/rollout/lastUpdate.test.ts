@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/changes';
-import { isUpToDate, noteFullUpdate } from '../../../driver/rollout/lastUpdate';
+import { isUpToDate, noteFullUpdate } from '../../../driver/rollout/common/lastUpdate';
 
 const urnOf = (types: string, name: string): string => `urn:pulumi:home::prox-ops::${types}::${name}`;
 const STACK = { urn: urnOf('pulumi:pulumi:Stack', 'prox-ops-home'), type: 'pulumi:pulumi:Stack', op: 'same' };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { afterSettings } from '../../../driver/rollout/outcome';
+import { afterSettings } from '../../../driver/rollout/common/outcome';
 import { ExitCode } from '../../../driver/run/exit';
 
 describe('the advice after settings were taken back', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { noteSuccessor, refuseWithoutSuccessor } from '@prox-ops/operations/lifecycle/successors';
-import { hasImageOf } from '../../../config/images';
+import { hasImageOf } from '../../../config/nodes/images';
 import { planCluster, targetOf } from '../../../config/plan';
 import { validate } from '../../../config/validate';
 import { compareImage, readImage } from '../../../driver/plan/machines/image';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { CommandError } from '../../../driver/run/exit';
 import { ownNodeLast } from '../../../config/planner/order';
-import { ownNode, refuseOwnNode } from '../../../driver/rollout/ownNode';
+import { ownNode, refuseOwnNode } from '../../../driver/rollout/guards/ownNode';
 import { OWN_NODE } from '../../../driver/run/choices';
 import type { PlannedNode } from '../../../driver/plan/plan';
 
@@ -14,7 +14,7 @@ function node(name: string, role: PlannedNode['role'], action: PlannedNode['acti
 const NODES = [node('c1', 'controlplane'), node('c2', 'controlplane'), node('w1', 'worker'), node('w2', 'worker')];
 const names = (nodes: PlannedNode[]) => nodes.map(({ name }) => name);
 
-describe('driver/rollout/ownNode: the order of a rollout', () => {
+describe('driver/rollout/guards/ownNode: the order of a rollout', () => {
   it('puts the own node last of its role, so that all others are finished when the driver has to leave', () => {
     assert.deepEqual(names(ownNodeLast(NODES, 'w1')), ['c1', 'c2', 'w2', 'w1']);
     assert.deepEqual(names(ownNodeLast(NODES, 'c1')), ['c2', 'c1', 'w1', 'w2']);
@@ -54,7 +54,7 @@ describe('driver/rollout/ownNode: the order of a rollout', () => {
   });
 });
 
-describe('driver/rollout/ownNode', () => {
+describe('driver/rollout/guards/ownNode', () => {
   it('comes from the downward API, and is undefined outside the cluster', () => {
     assert.deepEqual(
       [{ [OWN_NODE]: 'w1' }, { [OWN_NODE]: '' }, {}].map((environment) => ownNode(environment)),

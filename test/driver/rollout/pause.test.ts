@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { UnattendedRun } from '../../../driver/cli/unattended';
-import { pauseNote, watchPause } from '../../../driver/rollout/pause';
+import { pauseNote, watchPause } from '../../../driver/rollout/guards/pause';
 import { RunLog } from '../../../driver/run/runLog';
 import type { Session } from '../../../driver/run/session';
 import type { Event } from '../../simulation/faults';
@@ -9,7 +9,7 @@ import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import { describeCluster, emptyProject } from '../features/backup/sample';
 
-const { roll } = product('build/driver/rollout/roll');
+const { roll } = product('build/driver/rollout/commands/roll');
 
 describe('a pause', () => {
   const project = emptyProject();

@@ -6,8 +6,8 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { OWN_PACK } from '../../../driver/engine/policyPacks';
 import type { PlannedNode } from '../../../driver/plan/plan';
 import { planDigest } from '../../../driver/plan/planDigest';
-import { policyPacksFor } from '../../../driver/rollout/policyChecks';
-import type { ReplacementOptions } from '../../../driver/rollout/update';
+import { policyPacksFor } from '../../../driver/rollout/common/policyChecks';
+import type { ChangeOptions } from '../../../driver/rollout/common/update';
 
 const OTHER = '/packs/company';
 
@@ -17,7 +17,7 @@ function nodes(known: boolean, ...names: string[]): PlannedNode[] {
 
 describe('driver: when the policies check a node', () => {
   let directory: string;
-  let options: ReplacementOptions;
+  let options: ChangeOptions;
 
   const edit = (text: string): void => writeFileSync(join(directory, 'Pulumi.lab.yaml'), text);
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations';
-import { RolloutStatus } from '../../../driver/rollout/rolloutStatus';
+import { RolloutStatus } from '../../../driver/rollout/cluster/rolloutStatus';
 import { ExitCode } from '../../../driver/run/exit';
 import type { RunLog } from '../../../driver/run/runLog';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { RolloutLease } from '@prox-ops/operations';
 import type { Change } from '../../../driver/engine/changes';
 import { CONFIGURATION_TYPE } from '../../../driver/engine/state';
-import { urgentConfigurations } from '../../../driver/rollout/urgentConfigurations';
+import { urgentConfigurations } from '../../../driver/rollout/cluster/urgentConfigurations';
 
 const change = (node: string, type = CONFIGURATION_TYPE): Change => ({
   urn: '',
@@ -11,7 +11,7 @@ const change = (node: string, type = CONFIGURATION_TYPE): Change => ({
   ops: ['update'],
   node,
 });
-const plan = { inPlace: [change('w1'), change('w2'), change('w3'), change('w3', 'other')] };
+const plan = { remaining: [change('w1'), change('w2'), change('w3'), change('w3', 'other')] };
 const node = (name: string, status = 'True') => ({
   metadata: { name },
   status: { conditions: [{ type: 'Ready', status }] },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { leaseText } from '../../../driver/cli/commands/status';
-import { namesInProgress } from '../../../driver/rollout/nodesInProgress';
+import { namesInProgress } from '../../../driver/rollout/methods/nodesInProgress';
 import { messageFor } from '../../../driver/show/notify/messages';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/plan';
 import { planJson, planMarkdown, planText } from '../../../driver/show/plan';
@@ -10,11 +10,11 @@ import { reportOf } from '../../../driver/run/runReport';
 import { stepSummary } from '../../../driver/show/report/stepSummary';
 import { reportText } from '../../../driver/show/report/table';
 import { runTimeline } from '../../../driver/show/report/timeline';
-import { contextOf } from '../../../driver/rollout/update';
+import { contextOf } from '../../../driver/rollout/common/update';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state';
 import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
-import { progressIn } from '../../../driver/rollout/progress';
+import { progressIn } from '../../../driver/rollout/node/progress';
 
 function worker(name: string, vmId: number): PlannedNode {
   const release = { from: 'v1.11.3', to: 'v1.12.4' };
@@ -31,7 +31,7 @@ function worker(name: string, vmId: number): PlannedNode {
 }
 
 const NODES = [worker('w1', 1), worker('w2', 2), worker('w3', 3)];
-const PLAN: RollPlan = { nodes: NODES, prepare: [], inPlace: [] };
+const PLAN: RollPlan = { nodes: NODES, prepare: [], remaining: [] };
 const PREFLIGHT: PreflightReport = { blockers: [], warnings: [], replicas: {}, storage: {}, expected: {} };
 const WITH_BATCHES: PreflightReport = {
   ...PREFLIGHT,

@@ -50,7 +50,7 @@ describe('the terminal', () => {
     const nodes = [120, 30, 30].map(
       (watch, index) => ({ ...worker, name: `w${index}`, watch }) as unknown as PlannedNode,
     );
-    const text = planText({ nodes, prepare: [], inPlace: [] }).replaceAll(/\s+/g, ' ');
+    const text = planText({ nodes, prepare: [], remaining: [] }).replaceAll(/\s+/g, ' ');
     assert.match(text, /The health checks keep running for 2m00s after w0; 30s after each of the others\./);
   });
 
@@ -70,7 +70,7 @@ describe('the terminal', () => {
       ],
     });
     const nodes = changesOf([node('k8s-ctrl-1', 'controlplane'), node('k8s-work-14', 'worker')], configIn(BRIEF), {});
-    const text = planText({ nodes, prepare: [], inPlace: [] });
+    const text = planText({ nodes, prepare: [], remaining: [] });
     assert.ok(text.indexOf('\n') < 80, text);
     assert.match(text, /k8s-ctrl-1: Talos v1.12.10 -> v1.13.10; the only control plane keeps its VM/);
     assert.match(text, /k8s-work-14: Talos v1.12.10 -> v1.13.10; a new VM, because only patch/);
@@ -79,10 +79,10 @@ describe('the terminal', () => {
   it('says which VMs are deleted, and does not count what exists only in the state', () => {
     const node = (name: string, action: string) =>
       ({ name, role: 'worker', vmId: 1, to: 'v1', action, differences: [] }) as unknown as PlannedNode;
-    const inPlace = [
+    const remaining = [
       { urn: urn(`prox-ops:node:TalosNode$${HEALTH_GATE_TYPE}`, 'w1-turn'), ops: ['update'] },
-    ] as RollPlan['inPlace'];
-    const text = (...nodes: PlannedNode[]) => planText({ nodes, prepare: [], inPlace }).split('\n').at(-1);
+    ] as RollPlan['remaining'];
+    const text = (...nodes: PlannedNode[]) => planText({ nodes, prepare: [], remaining }).split('\n').at(-1);
     assert.equal(text(), 'Nothing changes in the cluster: prox-ops only updates its own records.');
     assert.equal(text(node('w1', 'remove')), 'The VM of w1 will be deleted, which cannot be undone.');
     assert.equal(

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { withSettings } from '../../../config/overrides';
+import { withSettings } from '../../../config/run/overrides';
 import { settingsFrom } from '../../../driver/stack/settings';
 import { production } from '../../support/stack-files';
 

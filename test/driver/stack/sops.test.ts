@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
-import { adviceFor } from '../../../config/advice';
+import { adviceFor } from '../../../config/advice/advice';
 import { validate } from '../../../config/validate';
 import type { CiFacts } from '../../../driver/cli/ci/init/facts';
 import { credentials } from '../../../driver/cli/ci/init/steps';

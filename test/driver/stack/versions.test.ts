@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Extensions, NodeState } from '@prox-ops/operations';
-import type { Pins } from '../../../config/pins';
+import type { Pins } from '../../../config/shapes/pins';
 import type { StackConfig } from '../../../config/schema';
 import { compareVersions, type Installed } from '../../../driver/stack/versions';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { V1ObjectMeta, V1Pod } from '@kubernetes/client-node';
 import { KubernetesClient, realClock, resumeKustomizations, suspendKustomizations } from '@prox-ops/operations';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { kustomizations } from '../../../config/kustomizations';
+import { kustomizations } from '../../../config/values/kustomizations';
 import type { Connection } from '../../../lab/kubernetes/connection.js';
 import { LAB_USERS } from '../../../lab/kubernetes/index.js';
 import { applyWorkloads, workloadsSettled } from '../../../lab/kubernetes/workloads/index.js';

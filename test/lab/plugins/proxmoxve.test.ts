@@ -8,7 +8,7 @@ import type { Created } from './plugin-client.js';
 import { IMAGE_URL, ProxmoxLab } from './proxmox-lab.js';
 import { planCluster } from '../../../config/plan.js';
 import { validate } from '../../../config/validate.js';
-import { vmHardware } from '../../../config/vmHardware.js';
+import { vmHardware } from '../../../config/machines/vmHardware.js';
 import { twoHosts, VM_ARGUMENTS } from '../../support/two-hosts.js';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { isSupportedKubernetes } from '../../../config/versions';
+import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { listedPatch, refusedOptions } from '../../../operations/src/preflight/kubernetesOptions';
 
 describe('the lists of the flags and gates of Kubernetes', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isTargeted } from '../../../config/narrowing';
+import { isTargeted } from '../../../config/run/narrowing';
 import { lookAtProcess } from '../../../operations/src/runtime/processes';
 import { restoredEnvironment, temporaryFolder } from '../../tools/fakes';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { V1NodeList, V1PodList, V1PodSpec } from '@kubernetes/client-node';
-import { pinnedImage } from '../../../config/pins';
+import { pinnedImage } from '../../../config/shapes/pins';
 import { GATEWAY, PORTS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
 import { testComeBack } from './comeBack';

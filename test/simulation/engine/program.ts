@@ -16,9 +16,9 @@ import { configurationProvider, vmProvider } from './providers';
 
 const planning = product('build/config/plan');
 const { describeMachine, targetOf } = planning;
-const { bootConfiguration } = product('build/config/bootConfiguration');
-const { markNodes } = product('build/config/marks');
-const { inRun } = product('build/config/overrides');
+const { bootConfiguration } = product('build/config/nodes/bootConfiguration');
+const { markNodes } = product('build/config/run/marks');
+const { inRun } = product('build/config/run/overrides');
 
 export const VM_TYPE = 'proxmoxve:index/vmLegacy:VmLegacy';
 const NODE_TYPE = 'prox-ops:node:TalosNode';

@@ -7,7 +7,7 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ProxmoxClient } from '@prox-ops/operations';
-import { newestContract } from '../../../../config/contract';
+import { newestContract } from '../../../../config/releases/contract';
 import { planCluster } from '../../../../config/plan';
 import { checkProxmox } from '../../../../driver/features/init/checks';
 import { originOf } from '../../../../driver/features/init/access';

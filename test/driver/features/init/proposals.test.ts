@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { runtime } from '@pulumi/pulumi';
 import fc from 'fast-check';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
-import { pins } from '../../../../config/pins';
+import { pins } from '../../../../config/shapes/pins';
 import { validate } from '../../../../config/validate';
 import { place, proposeSize, type Size } from '../../../../driver/features/init/placement';
 import { stackText } from '../../../../driver/features/init/stackText';

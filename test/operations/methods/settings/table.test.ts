@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { patchLayers } from '../../../../config/machinePatches';
+import { patchLayers } from '../../../../config/machines/machinePatches';
 import { planCluster } from '../../../../config/plan';
 import { validate } from '../../../../config/validate';
 import { newSecrets, renderMachine } from '../../../../driver/stack/renderMachine';

@@ -1,0 +1,146 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
+import { parseDocument } from 'yaml';
+import { parseNetwork } from '../values/ip';
+import { ConfigError, Problem } from '../problem';
+import type { StackConfig } from '../schema';
+import { isMapping } from '../reading/values';
+import { readOldBooleans, yamlErrorText } from '../reading/yaml';
+
+type Values = Record<string, unknown>;
+
+/** Chart and values of the first Cilium. */
+export interface CiliumRelease {
+  /** For a local chart, the path from the working directory. */
+  chart: string;
+  version?: string;
+  values: Values;
+}
+
+/** A value without which Cilium does not start on Talos, or Kubernetes services do not work. */
+interface Needed {
+  path: string;
+  expected: string;
+  isRight: (value: unknown) => boolean;
+}
+
+const LOADS_MODULES = 'SYS_MODULE';
+
+const NEEDED: Needed[] = [
+  {
+    path: 'kubeProxyReplacement',
+    expected: 'true, because kube-proxy is off',
+    isRight: (value) => value === true || value === 'true',
+  },
+  {
+    path: 'k8sServiceHost',
+    expected: 'localhost (KubePrism), because the API has no service address before Cilium runs',
+    isRight: (value) => typeof value === 'string' && value !== '',
+  },
+  {
+    path: 'k8sServicePort',
+    expected: '7445 (KubePrism)',
+    isRight: (value) => value !== undefined && value !== '',
+  },
+  {
+    path: 'cgroup.autoMount.enabled',
+    expected: 'false, because Talos has mounted cgroups and allows no other mount',
+    isRight: (value) => value === false || value === 'false',
+  },
+  { path: 'cgroup.hostRoot', expected: '/sys/fs/cgroup', isRight: (value) => value === '/sys/fs/cgroup' },
+  ...['ciliumAgent', 'cleanCiliumState'].map((container) => ({
+    path: `securityContext.capabilities.${container}`,
+    expected: `a list without ${LOADS_MODULES}, because Talos lets no pod load kernel modules`,
+    isRight: (value: unknown) => Array.isArray(value) && !value.includes(LOADS_MODULES),
+  })),
+];
+
+/** Cilium waits until its node has a pod network of each family that is enabled. */
+function neededFamilies({ subnet, ipv6 }: StackConfig['cluster']): Needed[] {
+  const { family } = parseNetwork(subnet);
+  return [
+    { key: 'ipv4', enabled: family === 4, byDefault: true },
+    { key: 'ipv6', enabled: family === 6 || ipv6 !== undefined, byDefault: false },
+  ].map(({ key, enabled, byDefault }) => ({
+    path: `${key}.enabled`,
+    expected: `${enabled}, as for the pods of this cluster`,
+    isRight: (value) => [enabled, String(enabled)].includes((value ?? byDefault) as boolean),
+  }));
+}
+
+/**
+ * The first Cilium; undefined if prox-ops does not install it.
+ * @param directory of the stack file. @throws ConfigError with all problems.
+ */
+export function ciliumRelease(config: StackConfig, directory: string): CiliumRelease | undefined {
+  const { values, problems } = inspectFiles(config, directory);
+  if (problems.length > 0) throw new ConfigError(problems);
+  if (!values || !config.cilium) return undefined;
+  const { chart, version } = config.cilium;
+  const found = isPath(chart) ? relative(process.cwd(), resolve(directory, chart)) : chart;
+  return { chart: found, ...(version !== undefined && { version }), values: withOperators(values, config) };
+}
+
+/** The chart runs two operators on different nodes. With one node, the second would be Pending forever. */
+function withOperators(values: Values, { nodes }: StackConfig): Values {
+  if (Object.keys(nodes).length > 1) return values;
+  return { ...values, operator: { replicas: 1, ...(isMapping(values.operator) && values.operator) } };
+}
+
+/** Problems in the files that `prox-ops:cilium` names. */
+export function ciliumFileProblems(config: StackConfig, directory: string): Problem[] {
+  return inspectFiles(config, directory).problems;
+}
+
+/** Undefined if prox-ops does not install Cilium, or cannot read its values. */
+export function ciliumValues(config: StackConfig, directory: string): Values | undefined {
+  return inspectFiles(config, directory).values;
+}
+
+function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { values?: Values; problems: Problem[] } {
+  if (cluster.cni !== 'cilium' || !cilium) return { problems: [] };
+  const missing = isPath(cilium.chart) && !existsSync(resolve(directory, cilium.chart));
+  const problems = missing ? [new Problem(['cilium', 'chart'], 'a chart at this path', `no ${cilium.chart}`)] : [];
+  const needed = [...NEEDED, ...neededFamilies(cluster)];
+  const { values, problems: inValues } = inspectValues(cilium.values, directory, needed);
+  return { ...(values && { values }), problems: [...problems, ...inValues] };
+}
+
+export function isPath(chart: string): boolean {
+  return !/^(oci|https?):/.test(chart);
+}
+
+function inspectValues(file: string, directory: string, needed: Needed[]): { values?: Values; problems: Problem[] } {
+  const wrong = (expected: string, found: string) => ({
+    problems: [new Problem(['cilium', 'values'], expected, found)],
+  });
+  let text: string;
+  try {
+    text = readFileSync(resolve(directory, file), 'utf8');
+  } catch (error) {
+    return wrong('a readable file', `${file}: ${(error as NodeJS.ErrnoException).code ?? 'unreadable'}`);
+  }
+  const document = parseDocument(text);
+  const [error] = document.errors;
+  // The rest of the message quotes the file.
+  if (error) return wrong('YAML', `${file}: ${yamlErrorText(error).replace(/:?\n[^]*/, '')}`);
+  readOldBooleans(document);
+  const values: unknown = document.toJS();
+  if (!isMapping(values)) return wrong('Helm values', `${file} without any`);
+  return { values, problems: needed.flatMap((one) => missingValue(one, values, file)) };
+}
+
+function missingValue({ path, expected, isRight }: Needed, values: Values, file: string): Problem[] {
+  const value = path.split('.').reduce<unknown>((inner, key) => (isMapping(inner) ? inner[key] : undefined), values);
+  if (isRight(value)) return [];
+  const found = value === undefined ? 'none' : JSON.stringify(value);
+  return [
+    new Problem(
+      ['cilium', 'values'],
+      `${path} in ${file} to be ${expected}`,
+      found,
+      `Cilium would not work, because ${file} ` +
+        `${value === undefined ? `does not set ${path}` : `sets ${path} to ${found}`}. Set it to ${expected}.`,
+    ),
+  ];
+}

@@ -1,0 +1,92 @@
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { installedAutomation } from '../addOns/installed';
+import { driverHosts, HOSTS_FOR_HANDOVER } from '../machines/driverHosts';
+import { appendedLists } from '../patches/appended';
+import { missingDns } from '../patches/clusterDns';
+import { repeatedInterfaces } from '../patches/interfaces';
+import { loadBalancerLabel } from '../patches/loadBalancerLabel';
+import { overwrittenSettings } from '../patches/overwritten';
+import { missingKernelArguments } from '../patches/kernelArguments';
+import { installersWithoutDigest } from './imageAdvice';
+import { Problem } from '../problem';
+import { volumesWithoutDisk } from '../rules/dataDisks';
+import { nodesOf } from '../rules/rule';
+import type { StackConfig } from '../schema';
+import { duplicates, hasGpuDrivers, hasNvidia } from '../nodes/conditions';
+import { extensionsOf, hasNvidiaGpu } from '../nodes/variants';
+import { onlyVms } from '../nodes/metal';
+
+/** Warnings about a valid configuration. */
+export function adviceFor(config: StackConfig): Problem[] {
+  return [
+    ...controlPlaneSpread(onlyVms(config)),
+    ...mixedGpus(config),
+    ...overwrittenSettings(config),
+    ...appendedLists(config),
+    ...repeatedInterfaces(config),
+    ...missingKernelArguments(config),
+    ...installersWithoutDigest(config),
+    ...loadBalancerLabel(config),
+    ...missingDns(config),
+    ...tooFewDriverHosts(config),
+    ...volumesWithoutDisk(onlyVms(config)),
+  ];
+}
+
+/** Not an error: a cluster that has lost a worker must still be able to remove it. */
+function tooFewDriverHosts(config: StackConfig): Problem[] {
+  const { names } = driverHosts(config);
+  if (names.length >= HOSTS_FOR_HANDOVER) return [];
+  const expected = 'two workers without a taint, or three control planes with cluster.allowSchedulingOnControlPlanes';
+  const found =
+    names.length === 0
+      ? 'no node for its pods: they stay Pending'
+      : `only ${names.join()}: a run cannot change that node, and the next pod stays Pending. Run npx prox-ops roll outside the cluster`;
+  const sentence =
+    names.length === 0
+      ? `A rollout cannot run inside the cluster, because no node takes its pod. It needs ${expected}.`
+      : `A rollout inside the cluster cannot change ${names.join()}, because no other node takes its pod. ` +
+        `It needs ${expected}. Until then, run this outside the cluster: ${proxOps('roll')}`;
+  const installed = installedAutomation(config.automation);
+  const features = (['runners', 'trigger'] as const).filter((name) => installed[name] !== undefined);
+  return features.map((name) => new Problem(['automation', name], expected, found, sentence));
+}
+
+/** Control planes on one host fail together: with more than their share on it, etcd can lose its majority. */
+function controlPlaneSpread(config: StackConfig): Problem[] {
+  const controlPlanes = nodesOf(config).filter(([, { role }]) => role === 'controlplane');
+  const share = Math.ceil(controlPlanes.length / config.proxmox.hosts.length);
+  return controlPlanes.flatMap(([name, { host }], index) => {
+    const before = controlPlanes.slice(0, index).filter(([, other]) => other.host === host);
+    if (before.length < share) return [];
+    const others = before.map(([other]) => other).join(', ');
+    return [
+      new Problem(
+        ['nodes', name, 'host'],
+        'a host with fewer control planes',
+        `${host}, which has ${others}`,
+        `${name} and ${others} would fail together, because they share the host ${host}. The policy ` +
+          `control-planes-on-different-hosts refuses that, so move ${name} to a host with fewer control planes.`,
+      ),
+    ];
+  });
+}
+
+/** The name of a mapping does not show the maker of its card. */
+function mixedGpus(config: StackConfig): Problem[] {
+  const nodes = nodesOf(config).filter(([, node]) => hasNvidiaGpu(config, node));
+  return [...duplicates(nodes, ([, { variant }]) => variant)].flatMap(([variant, sharing]) => {
+    if (!hasGpuDrivers(extensionsOf(config, variant).filter((name) => !hasNvidia([name])))) return [];
+    const found = `drivers of several, so ${sharing.map(([name]) => name).join(', ')} all load NVIDIA's modules`;
+    return [
+      new Problem(
+        ['talos', 'extensions', variant],
+        'a separate variant for each maker of GPUs',
+        found,
+        `Every node of the variant ${variant} (${named(sharing.map(([name]) => name))}) loads NVIDIA's ` +
+          'modules, even if its GPU is of another maker. Use a separate variant for each maker.',
+      ),
+    ];
+  });
+}

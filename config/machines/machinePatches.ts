@@ -1,0 +1,157 @@
+import { contractOf, hasHostnameDocument } from '../releases/contract';
+import { familyOf, hostOf } from '../values/ip';
+import { patchText } from '../reading/patchText';
+import type { NodePlan } from '../plan';
+import type { StackConfig } from '../schema';
+import { taintsOf } from '../values/taints';
+import { hasNvidiaGpu } from '../nodes/variants';
+import { installDisk } from '../nodes/vmArguments';
+
+/**
+ * Patches of a machine configuration. Later ones win: cluster, role, variant, node, each followed by those of the stack
+ * file. Installer image, kubelet and hostname come last, so that the stack file cannot change them.
+ */
+export function patchLayers(config: StackConfig, node: NodePlan, installer: string): object[] {
+  const own = config.talos.patches;
+  const patches = [
+    clusterPatch(config),
+    ...own.cluster,
+    rolePatch(config, node),
+    ...own[node.role],
+    variantPatch(config, node),
+    ...(own[node.variant] ?? []),
+    nodePatch(config, node),
+    ...node.patches,
+    { machine: { install: { disk: node.metal?.installDisk ?? installDisk(node.vm), image: installer } } },
+    kubeletPatch(node),
+    hostnamePatch(config, node),
+  ];
+  // Talos parses an empty patch as a JSON patch and refuses it.
+  return patches.filter((patch) => Object.keys(patch).length > 0);
+}
+
+/** The same as YAML. */
+export function machinePatches(config: StackConfig, node: NodePlan, installer: string): string[] {
+  return patchLayers(config, node, installer).map(patchText);
+}
+
+function clusterPatch({ cluster, talos }: StackConfig): object {
+  const { extraArgs } = talos.kubelet;
+  const mirrors = Object.entries(talos.registryMirrors).map(([registry, endpoints]) => [registry, { endpoints }]);
+  return {
+    machine: {
+      network: { nameservers: cluster.nameservers, disableSearchDomain: true },
+      time: { servers: cluster.timeServers },
+      kubelet: {
+        // Without it, the kubelet could choose an address on a VLAN.
+        nodeIP: { validSubnets: inOrder(cluster, [cluster.subnet], cluster.ipv6?.subnet) },
+        ...(Object.keys(extraArgs).length > 0 && { extraArgs }),
+      },
+      ...(mirrors.length > 0 && { registries: { mirrors: Object.fromEntries(mirrors) as object } }),
+      features: { kubePrism: { enabled: true, port: 7445 } },
+    },
+    cluster: {
+      network: {
+        // Talos can install only flannel.
+        cni: { name: cluster.cni === 'flannel' ? 'flannel' : 'none' },
+        podSubnets: inOrder(cluster, cluster.podSubnets, cluster.ipv6?.podSubnet),
+        serviceSubnets: inOrder(cluster, cluster.serviceSubnets, cluster.ipv6?.serviceSubnet),
+      },
+      proxy: { disabled: cluster.cni !== 'flannel' },
+    },
+  };
+}
+
+/**
+ * The first subnet decides the family of a Service and the kubelet's first address. The API server advertises that address,
+ * and does not start unless the first service subnet has its family.
+ */
+function inOrder({ ipv6 }: StackConfig['cluster'], subnets: string[], ofIpv6: string | undefined): string[] {
+  if (ofIpv6 === undefined) return subnets;
+  return ipv6?.first === true ? [ofIpv6, ...subnets] : [...subnets, ofIpv6];
+}
+
+function rolePatch(config: StackConfig, node: NodePlan): object {
+  if (node.role === 'worker') return {};
+  const { subnet, ipv6 } = config.cluster;
+  return {
+    cluster: {
+      allowSchedulingOnControlPlanes: runsPodsOnControlPlanes(config),
+      apiServer: { certSANs: apiNames(config) },
+      etcd: { advertisedSubnets: ipv6?.first === true ? [ipv6.subnet, subnet] : [subnet] },
+    },
+  };
+}
+
+/** Talos adds the addresses of the control plane itself. */
+function apiNames({ cluster: { vip, endpoint } }: StackConfig): string[] {
+  return [...new Set([vip, endpoint && hostOf(endpoint)])].filter((name) => name !== undefined);
+}
+
+export function runsPodsOnControlPlanes({ cluster, nodes }: StackConfig): boolean {
+  return cluster.allowSchedulingOnControlPlanes ?? Object.values(nodes).every(({ role }) => role === 'controlplane');
+}
+
+/** All kernel modules are in one patch, because Talos appends the lists of several patches. */
+function variantPatch(config: StackConfig, node: NodePlan): object {
+  const drbd = [{ name: 'drbd', parameters: ['usermode_helper=disabled'] }, { name: 'drbd_transport_tcp' }];
+  const nvidia = ['nvidia', 'nvidia_uvm', 'nvidia_drm', 'nvidia_modeset'].map((name) => ({ name }));
+  const others = config.talos.kernelModules.map(({ name, parameters }) => ({
+    name,
+    ...(parameters.length > 0 && { parameters }),
+  }));
+  const modules = [...(node.satellite ? drbd : []), ...(hasNvidiaGpu(config, node) ? nvidia : []), ...others];
+  return modules.length === 0 ? {} : { machine: { kernel: { modules } } };
+}
+
+function nodePatch(config: StackConfig, node: NodePlan): object {
+  const vip = node.role === 'controlplane' ? config.cluster.vip : undefined;
+  const interfaces = node.nics.map((nic, index) => ({
+    // Talos compares hardware addresses in lower case.
+    deviceSelector: { hardwareAddr: nic.mac.toLowerCase() },
+    dhcp: index === 0 && config.cluster.dhcp,
+    // A trunk has no address, because only pods use its VLANs.
+    addresses: [index === 0 && config.cluster.dhcp ? undefined : nic.address, nic.ipv6].filter(
+      (address) => address !== undefined,
+    ),
+    ...(index === 0 ? { routes: defaultRoutes(config) } : {}),
+    ...(index === 0 && vip !== undefined ? { vip: { ip: vip } } : {}),
+    ...(nic.mtu !== undefined && { mtu: nic.mtu }),
+  }));
+  return {
+    machine: {
+      ...(interfaces.length > 0 && { network: { interfaces } }),
+      ...(Object.keys(node.labels).length > 0 ? { nodeLabels: node.labels } : {}),
+      ...(Object.keys(node.taints).length > 0 ? taintSettings(config, node) : {}),
+    },
+  };
+}
+
+/**
+ * Kubernetes refuses `nodeTaints` of a worker, and the labels with them. Its kubelet registers with the taints, and the
+ * lifecycle resource NodeReady sets later changes.
+ */
+function taintSettings({ talos: { patches } }: StackConfig, node: NodePlan): object {
+  if (node.role === 'controlplane') return { nodeTaints: node.taints };
+  const own = JSON.stringify([patches.cluster, patches.worker, patches[node.variant], node.patches]);
+  // Talos appends the lists of several patches, and a node with the same taint twice cannot register.
+  if (own.includes('"registerWithTaints"')) return {};
+  return { kubelet: { extraConfig: { registerWithTaints: taintsOf(node.taints) } } };
+}
+
+function defaultRoutes({ cluster: { dhcp, gateway, ipv6 } }: StackConfig): object[] {
+  return [
+    ...(dhcp ? [] : [{ network: familyOf(gateway) === 4 ? '0.0.0.0/0' : '::/0', gateway }]),
+    ...(ipv6?.gateway === undefined ? [] : [{ network: '::/0', gateway: ipv6.gateway }]),
+  ];
+}
+
+/** Keeps the kubelet at its current version until all API servers are upgraded. */
+function kubeletPatch({ kubelet }: NodePlan): object {
+  return kubelet === undefined ? {} : { machine: { kubelet: { image: `ghcr.io/siderolabs/kubelet:${kubelet}` } } };
+}
+
+function hostnamePatch(config: StackConfig, { name, release }: NodePlan): object {
+  if (!hasHostnameDocument(contractOf(config, release))) return { machine: { network: { hostname: name } } };
+  return { apiVersion: 'v1alpha1', kind: 'HostnameConfig', hostname: name, auto: 'off' };
+}

@@ -1,0 +1,117 @@
+import type { NextVm } from '@prox-ops/operations/vm/diskCopy';
+import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
+import { serialOf } from '@prox-ops/operations/clients/diskSlots';
+import type { Unwrap } from '@pulumi/pulumi';
+import { familyOf } from '../values/ip';
+import type { DataDiskPlan } from '../nodes/placement';
+import type { NicPlan, NodePlan } from '../plan';
+import type { StackConfig } from '../schema';
+import { SCRATCH, scratchDisksOf } from '../nodes/scratchDisks';
+import { hasGuestAgent } from '../nodes/variants';
+import { systemDiskSlot } from '../nodes/vmArguments';
+
+export type VmHardware = Partial<Unwrap<VmLegacyArgs>>;
+type Disk = NonNullable<VmHardware['disks']>[number];
+type Nic = NonNullable<VmHardware['networkDevices']>[number];
+
+/**
+ * Do not wait for the agent: it starts only after the machine is configured, which happens after the VM is created. Each
+ * creation and refresh would last until the timeout.
+ */
+const AGENT = { enabled: true, trim: true, timeout: '5s', waitForIp: { disabled: true } };
+
+/**
+ * The devices of a node's VM, as arguments of the provider.
+ * @param volumes of its data disks, in their order; see `dataDiskOf`.
+ */
+export function vmHardware(config: StackConfig, node: NodePlan, volumes: string[] = []): VmHardware {
+  const { cores, sockets, memory } = node.hardware;
+  const { agent, efiDisk, tpmState, usbs, watchdog, ...vm } = node.vm;
+  const datastoreId = node.storage;
+  // Without the extension in its schematic, each shutdown would wait for an agent that does not exist.
+  const hasAgent = hasGuestAgent(config, node.variant);
+  return {
+    machine: 'q35',
+    scsiHardware: 'virtio-scsi-single',
+    ...vm,
+    bios: node.bios,
+    ...(node.bios === 'ovmf' && { efiDisk: { datastoreId, type: '4m', preEnrolledKeys: false, ...efiDisk } }),
+    ...(tpmState && { tpmState: { datastoreId, ...tpmState } }),
+    ...(watchdog && { watchdog: { enabled: true, ...watchdog } }),
+    ...(hasAgent && { agent: { ...AGENT, ...agent } }),
+    cpu: { ...vm.cpu, cores, sockets, type: node.cpuType },
+    memory: { ...vm.memory, dedicated: memory },
+    operatingSystem: { type: 'l26', ...vm.operatingSystem },
+    serialDevices: [{ device: 'socket' }],
+    vga: { type: 'serial0', ...vm.vga },
+    smbios: { ...vm.smbios, uuid: node.uuid },
+    networkDevices: node.nics.map((nic, index) => ({ ...vm.networkDevices?.[`net${index}`], ...networkDevice(nic) })),
+    disks: [
+      systemDiskOf(node),
+      ...node.dataDisks.map((disk, index) => dataDiskOf(config, node, disk, volumes[index])),
+      ...scratchDisks(node),
+    ],
+    hostpcis: node.pci.map((mapping, index) => {
+      const device = `hostpci${index}`;
+      return { device, mapping, pcie: true, rombar: true, ...vm.hostpcis?.[device] };
+    }),
+    ...(node.usb.length > 0 && { usbs: node.usb.map((mapping, index) => ({ mapping, ...usbs?.[`usb${index}`] })) }),
+  };
+}
+
+function networkDevice({ bridge, mac, vlan, trunks, mtu }: NicPlan): Nic {
+  return {
+    bridge,
+    macAddress: mac,
+    ...(vlan !== undefined && { vlanId: vlan }),
+    ...(trunks !== undefined && trunks.length > 0 && { trunks: trunks.join(';') }),
+    ...(mtu !== undefined && { mtu }),
+  };
+}
+
+export function systemDiskOf(node: NodePlan): Disk {
+  const { vm, storage, hardware } = node;
+  return { ...diskAt(systemDiskSlot(vm), node), ...vm.disks?.system, datastoreId: storage, size: hardware.disk };
+}
+
+export function nextVmOf(node: NodePlan): NextVm {
+  const { name, vmId, host, templateVmId, vm, hardware, storage } = node;
+  return { name, vmId, host, templateVmId, disk: { interface: systemDiskSlot(vm), size: hardware.disk, storage } };
+}
+
+/** @param volume empty, as in a first preview: the VM gets a disk that is deleted with it. */
+export function dataDiskOf(
+  { proxmox }: StackConfig,
+  node: NodePlan,
+  { slot, size, storage }: DataDiskPlan,
+  volume = '',
+): Disk {
+  const disk = { ...diskAt(`scsi${slot}`, node), ...node.vm.disks?.[`scsi${slot}`], size };
+  if (volume === '') return { ...disk, datastoreId: storage };
+  const [datastoreId = '', pathInDatastore = ''] = volume.split(/:(.*)/);
+  return { ...disk, datastoreId, pathInDatastore, serial: serialOf(slot), backup: proxmox.backupDataDisks === true };
+}
+
+export function scratchDisks(node: NodePlan): Disk[] {
+  return scratchDisksOf(node).map(({ slot, size, storage }) => {
+    const options = { ...diskAt(`scsi${slot}`, node), ...node.vm.disks?.[`scsi${slot}`] };
+    return { ...options, size, datastoreId: storage, serial: `${SCRATCH}${slot}` };
+  });
+}
+
+function diskAt(slot: string, { vm }: NodePlan): Disk {
+  const isScsi = slot.startsWith('scsi');
+  return { interface: slot, iothread: !isScsi || vm.scsiHardware !== 'virtio-scsi-pci', discard: 'on', ssd: isScsi };
+}
+
+/** Of the first NIC, for cloud-init. */
+export function firstAddress({ cluster: { dhcp, gateway } }: StackConfig, { nics, address }: NodePlan) {
+  if (dhcp) return { ipv4: { address: 'dhcp' } };
+  const fixed = { address: nics[0]?.address ?? address, gateway };
+  return familyOf(address) === 4 ? { ipv4: fixed } : { ipv6: fixed };
+}
+
+/** Whether the rules of its VM in Proxmox have an effect. */
+export function usesFirewall({ vm }: Pick<NodePlan, 'vm'>): boolean {
+  return Object.values(vm.networkDevices ?? {}).some(({ firewall }) => firewall === true);
+}

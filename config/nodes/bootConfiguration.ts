@@ -1,0 +1,38 @@
+import { createHash } from 'node:crypto';
+import { isStaged } from '@prox-ops/operations/methods/settings/table';
+import { mapping } from '@prox-ops/operations/runtime/values';
+import { patchJson } from '../reading/patchText';
+import type { NodeConfig, StackConfig } from '../schema';
+
+type Patch = Record<string, unknown>;
+
+/**
+ * Digest of the settings in the stack file's patches that a running Talos refuses; undefined if there are none. The
+ * patches of `config/machines/machinePatches.ts` have no such settings.
+ */
+export function bootConfiguration(
+  config: Pick<StackConfig, 'talos'>,
+  node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
+): string | undefined {
+  const own = patchesOf(config, node);
+  const read = own.filter((patch) => patch.kind === undefined).map((patch) => readAtBoot(patch));
+  const settings = read.filter((patch) => Object.keys(patch).length > 0);
+  if (settings.length === 0) return undefined;
+  return createHash('sha256').update(patchJson(settings)).digest('hex').slice(0, 12);
+}
+
+/** The stack file's patches for a node, in the order in which they are applied. */
+export function patchesOf(
+  { talos: { patches } }: Pick<StackConfig, 'talos'>,
+  node: Pick<NodeConfig, 'role' | 'variant' | 'patches'>,
+): Patch[] {
+  return [...patches.cluster, ...patches[node.role], ...(patches[node.variant] ?? []), ...node.patches];
+}
+
+function readAtBoot(part: Patch, path: string[] = []): Patch {
+  const staged = Object.fromEntries(Object.entries(part).filter(([key]) => isStaged([...path, key])));
+  const section = ['machine', 'features'][path.length];
+  if (section === undefined) return staged;
+  const inner = readAtBoot(mapping(part[section]), [...path, section]);
+  return Object.keys(inner).length === 0 ? staged : { ...staged, [section]: inner };
+}

@@ -1,0 +1,16 @@
+import type { DataDiskPlan } from './placement';
+import type { VmArguments } from '../shapes/vm';
+
+/** Talos and the policies recognise a scratch disk by the start of its serial number. */
+export const SCRATCH = 'scratch';
+
+/** The disks of `vm.disks` that have a size. Proxmox creates them with each VM, and deletes them with it. */
+export function scratchDisksOf({ vm, storage }: { vm: VmArguments; storage: string }): DataDiskPlan[] {
+  const disks = Object.entries(vm.disks ?? {}).flatMap(([key, disk]) => {
+    const { size = 0, datastoreId = storage } = disk as { size?: number; datastoreId?: string };
+    return size > 0 && key.startsWith('scsi')
+      ? [{ slot: Number(key.slice('scsi'.length)), size, storage: datastoreId }]
+      : [];
+  });
+  return disks.sort((left, right) => left.slot - right.slot);
+}

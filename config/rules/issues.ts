@@ -1,0 +1,90 @@
+import { closest, distance } from 'fastest-levenshtein';
+import type { z } from 'zod';
+import { Problem } from '../problem';
+import { keysOf, partOf, unitOf } from '../reading/shapeParts';
+import type { Unit } from '../reading/typed';
+import { valueAt } from '../reading/values';
+import { stackShape } from '../schema';
+import { withoutSecret } from '../values/secretShapes';
+
+const TYPES: Record<string, string> = {
+  object: 'a mapping',
+  record: 'a mapping',
+  array: 'a list',
+};
+
+/** Translates a schema issue into our messages. */
+export function problemsOf(issue: z.core.$ZodIssue, raw: unknown): Problem[] {
+  const at = issue.path;
+  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyAt(at, key, keysAt(at)));
+  if (issue.code === 'invalid_key') return issue.issues.map((inner) => keyProblem(at, inner));
+  const [expected, found] = [withUnit(expectedBy(issue), at), describe(valueAt(raw, at))];
+  if (expected === NO_VM) return [withoutVm(at, found)];
+  const missing =
+    expected === TYPES['object'] ? 'This section is missing. Add it.' : `This value is missing. Set it to ${expected}.`;
+  return [new Problem(at, expected, found, found === 'nothing' ? missing : undefined)];
+}
+
+const NO_VM = 'none, because a node with `metal` has no VM';
+
+/** A key of a VM on a node that has none. */
+export function withoutVm(at: PropertyKey[], found: string): Problem {
+  return new Problem(at, NO_VM, found, 'This key has no effect, because a node with `metal` has no VM. Remove it.');
+}
+
+const EXAMPLES: Record<Unit, string> = { MiB: '8GiB', GiB: '100GiB', seconds: '10m' };
+
+function withUnit(expected: string, at: PropertyKey[]): string {
+  const shapes = at.map((_, index) => at.slice(0, index + 1).reduce<unknown>(partOf, stackShape));
+  const unit = shapes.reduce<Unit | undefined>((outer, shape) => unitOf(shape, outer), undefined);
+  const isAmount = unit !== undefined && expected.startsWith('a whole number');
+  return isAmount ? `${expected} (${unit}, or with a unit like ${EXAMPLES[unit]})` : expected;
+}
+
+/** Values in our schema have their own message. This adds those for mappings and lists. */
+function expectedBy(issue: z.core.$ZodIssue): string {
+  const own = /^expected (.*)$/s.exec(issue.message)?.[1];
+  if (own !== undefined) return own;
+  if (issue.code === 'invalid_type') return TYPES[issue.expected] ?? issue.expected;
+  if (issue.code === 'too_small') return `at least ${issue.minimum} of a list`;
+  return issue.message;
+}
+
+function keyProblem(at: PropertyKey[], issue: z.core.$ZodIssue): Problem {
+  return new Problem(at, `a key that is ${expectedBy(issue)}`, describe(at.at(-1)));
+}
+
+function keysAt(at: PropertyKey[]): string[] {
+  return keysOf(at.reduce<unknown>(partOf, stackShape));
+}
+
+/** The paths of the keys that the user probably meant, if the issue is about mistyped ones. */
+export function meantKeys(issue: z.core.$ZodIssue): PropertyKey[][] {
+  if (issue.code !== 'unrecognized_keys') return [];
+  return issue.keys.flatMap((key) => meantKey(key, keysAt(issue.path)) ?? []).map((key) => [...issue.path, key]);
+}
+
+/** The known key of which this one is probably a misspelling. */
+export function meantKey(key: string, known: string[]): string | undefined {
+  const best = closest(key, known);
+  return distance(key, best) <= Math.max(2, key.length / 3) ? best : undefined;
+}
+
+const NO_RNG = 'Leave this key out. Talos needs no VirtIO random device, because Linux gathers its own entropy.';
+
+/** @param at of the mapping that has the key. */
+export function unknownKeyAt(at: PropertyKey[], key: string, known: string[]): Problem {
+  if (at.at(-1) === 'vm' && /^rng[s0]?$/.test(key)) return new Problem([...at, key], 'no such key', `'${key}'`, NO_RNG);
+  const meant = meantKey(key, known);
+  if (meant === undefined) return new Problem([...at, key], `one of the keys ${known.join(', ')}`, `'${key}'`);
+  const sentence = `There is no key '${key}'. Did you mean '${meant}'?`;
+  return new Problem([...at, key], `a known key (did you mean '${meant}'?)`, `'${key}'`, sentence);
+}
+
+/** A value for a message. */
+function describe(value: unknown): string {
+  if (value === undefined || value === null) return 'nothing';
+  const text = JSON.stringify(value);
+  // Secrets must be replaced before the text is cut, because half of one is not recognized.
+  return text.length > 80 ? `${withoutSecret(text).slice(0, 77)}...` : text;
+}

@@ -1,0 +1,72 @@
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
+import type { StackConfig } from '../schema';
+import { ConfigError, Problem } from '../problem';
+import { validate } from '../validate';
+
+/** Sections that a run may override: they define how nodes are replaced, not the nodes. */
+export const SETTABLE = ['rollout', 'linstor'] as const;
+export type Settings = NonNullable<RunContext['overrides']>;
+
+/** The stack file's configuration, as this run changes it. @throws ConfigError */
+export function inRun(config: StackConfig, { overrides, slots, importSecrets, replacedVms }: RunContext): StackConfig {
+  const changed = withNewVms(withSlots(withSettings(config, overrides), slots), replacedVms);
+  return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
+}
+
+/** The next VM of an adopted node is that of the stack file, also if it is replaced without a new release. */
+function withNewVms(config: StackConfig, replaced: readonly string[] = []): StackConfig {
+  if (!replaced.some((name) => name in config.adopted.nodes)) return config;
+  const nodes = Object.entries(config.adopted.nodes).filter(([name]) => !replaced.includes(name));
+  return { ...config, adopted: { ...config.adopted, nodes: Object.fromEntries(nodes) } };
+}
+
+/** Overrides settings. @throws ConfigError for an unknown setting or an invalid value. */
+export function withSettings(config: StackConfig, settings: Settings | undefined): StackConfig {
+  if (settings === undefined) return config;
+  const given = SETTABLE.filter((section) => settings[section] !== undefined);
+  const absent = given.filter((section) => config[section] === undefined);
+  if (absent.length > 0)
+    throw new ConfigError(
+      absent.map(
+        (section) =>
+          new Problem(
+            [section],
+            'this section, because it is set',
+            'none',
+            `The stack file has no section ${section}, so there is no setting to change.`,
+          ),
+      ),
+    );
+  const changed = given.map((section) => [section, overridden({ ...config[section] }, { ...settings[section] })]);
+  return validate({ ...config, ...(Object.fromEntries(changed) as object) }, undefined, { decrypted: true });
+}
+
+/** Text for a list adds its entries, which commas separate. */
+function overridden(section: Record<string, unknown>, given: Record<string, unknown>): Record<string, unknown> {
+  const changes = Object.entries(given).map(([key, value]): [string, unknown] => {
+    const list = section[key];
+    if (!Array.isArray(list) || typeof value !== 'string') return [key, value];
+    return [key, [...new Set<unknown>([...(list as unknown[]), ...value.split(',').map((entry) => entry.trim())])]];
+  });
+  return { ...section, ...Object.fromEntries(changes) };
+}
+
+/** Overrides the release slot of single nodes. @throws ConfigError for an unknown node or an empty slot. */
+export function withSlots(config: StackConfig, slots: RunContext['slots']): StackConfig {
+  if (slots === undefined) return config;
+  const nodes = { ...config.nodes };
+  for (const [name, release] of Object.entries(slots)) {
+    const node = nodes[name];
+    if (!node)
+      throw new ConfigError([
+        new Problem(
+          ['nodes', name],
+          'a node, because this run changes it',
+          'none',
+          `This run changes ${name}, but the stack file has no such node. Add it again.`,
+        ),
+      ]);
+    nodes[name] = { ...node, release };
+  }
+  return validate({ ...config, nodes }, undefined, { decrypted: true });
+}

@@ -1,0 +1,69 @@
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { compareManifests, type Component } from '@prox-ops/operations/manifests/compare';
+import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { clusterAccess } from '../../engine/access';
+import type { RollPlan } from '../../plan/plan';
+import { isKubernetesUp, type RolloutContext } from '../../plan/rolloutContext';
+import { messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { bestEffort } from '../common/bestEffort';
+import { tryReadLease } from '../common/lease';
+import type { ChangeOptions } from '../common/update';
+import { clusterPorts } from '../../engine/ports';
+
+type Options = Pick<ChangeOptions, 'stack' | 'log' | 'signal'>;
+
+/** None while a node is in progress. */
+async function outdatedComponents(stack: Options['stack']): Promise<Component[]> {
+  const access = await clusterAccess(stack, await stackConfig(stack));
+  const { deps, clock } = clusterPorts(stack);
+  const components = await compareManifests(await deps.connect(access, clock), access.controlPlanes);
+  const outdated = components.filter(({ state }) => state === 'outdated');
+  return outdated.length > 0 && (await tryReadLease(stack))?.inProgress.length ? [] : outdated;
+}
+
+/** False if that is not known. */
+export async function hasOutdatedComponents(stack: Options['stack']): Promise<boolean> {
+  return (await outdatedComponents(stack).catch(() => [])).length > 0;
+}
+
+function changeOf({ name, runs, wanted }: Component): string {
+  return `${name} from ${runs} to ${wanted}`;
+}
+
+/** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. None if that is not known. */
+export async function plannedComponents(
+  stack: Options['stack'],
+  plan: RollPlan,
+  context: RolloutContext,
+): Promise<string[]> {
+  if (plan.nodes.length > 0 || !isKubernetesUp(context)) return [];
+  return (await outdatedComponents(stack).catch(() => [])).map(changeOf);
+}
+
+/** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */
+export async function updateComponents(options: Options): Promise<string | undefined> {
+  const { stack, log, signal } = options;
+  const outdated: Component[] = [];
+  const left = `kube-proxy, flannel and CoreDNS may be outdated. Next: ${proxOps('roll')}`;
+  await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
+  for (const component of outdated) {
+    const config = await stackConfig(stack);
+    const access = await clusterAccess(stack, config);
+    const { deps, clock } = clusterPorts(stack);
+    const { kubernetes } = await deps.connect(access, clock);
+    const report = (line: string): void => log.progress(line);
+    const waiting = { clock, signal, report, timeout: config.rollout.healthTimeout };
+    try {
+      signal.throwIfAborted();
+      report(`updating ${changeOf(component)}`);
+      await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
+    } catch (error) {
+      const next = (error instanceof PreconditionFailed && error.next) || proxOps('roll');
+      return `All nodes are up to date, but ${component.name} is not. ${ended(messageOf(error))}\nNext: ${next}`;
+    }
+  }
+  return undefined;
+}

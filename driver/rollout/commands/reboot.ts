@@ -1,0 +1,34 @@
+import type { RebootMode } from '@prox-ops/operations/clients/talos';
+import { Reboot } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
+import type { ExitCode } from '../../run/exit';
+import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
+import { exitCodeOf } from '../common/outcome';
+import { procedureRun, stepOptions } from '../node/procedureRun';
+import type { RunningNode } from '../node/runningNode';
+import type { ChangeOptions } from '../common/update';
+
+export interface RebootOptions {
+  mode: RebootMode;
+  /** Seconds for the machine to boot and its node to be Ready. Default: rollout.nodeReadyTimeout. */
+  timeout?: number;
+}
+
+/** Drains a node, reboots it through Talos and returns it to service. */
+export async function rebootNode(
+  run: ChangeOptions,
+  { config, planned, inputs }: RunningNode,
+  { mode, timeout }: RebootOptions,
+): Promise<ExitCode> {
+  const { log, runId, holder, stack, signal } = run;
+  const { name, role } = planned;
+  const { talos } = inputs.release;
+  const nodes = [{ name, role, from: talos, to: talos }];
+  log.emit({ type: 'run.started', runId, command: 'reboot', stack: stack.name, holder, nodes });
+  const settings = { ...inputs.settings, ...(timeout !== undefined && { nodeReadyTimeout: timeout }) };
+  const reboot = new Reboot({ ...inputs, settings }, stepOptions(run, name), mode);
+  const ending = await changeNodes([reboot], procedureRun(run, nodes, 'rebooted'));
+  // A rollout that has found the lease held leaves Flux to its holder.
+  await cleanUpAfterCrash(run, config);
+  return exitCodeOf(ending, signal);
+}

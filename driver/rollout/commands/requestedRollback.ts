@@ -1,0 +1,144 @@
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { noDiskFor, noNewVm } from '../../../config/nodes/images';
+import { withSlots } from '../../../config/run/overrides';
+import { planCluster } from '../../../config/plan';
+import type { Slot } from '../../../config/schema';
+import { readState } from '../../engine/state';
+import { wantedSchematics } from '../../plan/staleness';
+import { planRoll, type PlannedNode } from '../../plan/plan';
+import { readPlan } from '../../plan/readPlan';
+import { needNewVm } from '../../../config/planner/planner';
+import { reasonsOf } from '../../../config/planner/reasons';
+import { enforceChangePolicies } from '../../policyCheck/enforce';
+import { Blocked, ExitCode } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { refuse, refuseUncreatable } from '../guards/blockers';
+import { tryReadLease } from '../common/lease';
+import { Replacement } from '../methods/replace';
+import { exitCodeOf } from '../common/outcome';
+import { readProgress } from '../node/progress';
+import { forRollback, otherSlot, rollBack } from '../methods/rollback';
+import { runningNode } from '../node/runningNode';
+import type { ChangeOptions } from '../common/update';
+import { noWayBack, talosRollback } from '../methods/wayBack';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { recordInState } from '../methods/recordInState';
+
+/** Gives a node the release of the other slot. Call `reconcile` first. @throws Blocked; then nothing was changed. */
+export async function rollBackOnRequest(
+  run: ChangeOptions,
+  name: string,
+  confirm: (question: string) => Promise<boolean>,
+): Promise<ExitCode> {
+  const options = forRollback(run);
+  const { stack } = options;
+  const config = await stackConfig(stack);
+  const kept = config.nodes[name]?.release;
+  // After a rollback that failed, the other slot is the one with the broken release.
+  if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
+    throw new Blocked(
+      `The rollback of ${name} to slot ${kept} is not finished. Nothing was changed. Next: ${proxOps(`roll --nodes ${name}`)}`,
+    );
+  const slot = otherSlot(config, name);
+  const release = config.releases[slot];
+  if (!release) throw new Blocked(`${name} cannot be rolled back: slot ${slot} of the stack file has no release.`);
+  const { talos: to, kubernetes } = release;
+  const { method, from } = await methodFor(options, name, slot, to);
+  const replaces = method instanceof Replacement;
+  const rollback = {
+    atFault: false,
+    manual: true,
+    obstacle: await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish'),
+  };
+  const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
+  if (action === 'refuse')
+    throw new Blocked(
+      `${name} cannot be rolled back. ${reason} Nothing was changed. See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
+    );
+  const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
+  const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
+  if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
+  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'The command rollback has asked for it.' }));
+}
+
+async function methodFor(
+  options: ChangeOptions,
+  name: string,
+  slot: Slot,
+  to: string,
+  forced?: string[],
+): Promise<{ method: Method; from: string }> {
+  const { stack, policyPacks } = options;
+  const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
+  const node = plan.nodes.find((one) => one.name === name);
+  if (node?.metal) return inPlace(options, node, slot);
+  if (node) {
+    const back = { ...node, action: 'roll back' as const };
+    await enforceChangePolicies(options, plan, [back]);
+    const previous = withSlots(config, { [name]: slot });
+    const [noDisk, needs] = [noDiskFor(previous, name), needNewVm(node, previous)];
+    if (noDisk && needs.length > 0)
+      throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
+    if (noDisk) return inPlace(options, node, slot);
+    await refuseUncreatable(stack, config, node);
+    return { method: new Replacement(options, back), from: node.from ?? '' };
+  }
+  // The state gets a change in place only when the node is healthy.
+  const running = await runningNode(stack, name).catch(() => undefined);
+  const runs = running?.inputs.release;
+  const isHeld = (await tryReadLease(stack))?.inProgress.some((one) => one.node === name);
+  // A machine does not report which own installer it has.
+  const mayDiffer = isHeld && (isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic));
+  if (running && runs && (runs.talos !== to || mayDiffer))
+    return { method: talosRollback(options, running, runs), from: runs.talos };
+  if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
+  // Its machine does not boot, or has a new Kubernetes.
+  if (config.nodes[name]?.metal)
+    throw new Blocked(
+      `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
+        `its boot menu, and run ${proxOps('abort')}`,
+    );
+  return methodFor(options, name, slot, to, [name]);
+}
+
+/**
+ * A node without a VM, or without a disk image, gets the Talos of the other slot from its installer.
+ * @throws Blocked if Kubernetes differs, too.
+ */
+async function inPlace(
+  options: ChangeOptions,
+  node: PlannedNode,
+  slot: Slot,
+): Promise<{ method: Method; from: string }> {
+  const { name, to, kubernetes } = node;
+  if (kubernetes)
+    throw new Blocked(
+      `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. Nothing was changed. To go ` +
+        `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
+    );
+  const running = await runningNode(options.stack, name);
+  const { release } = running.inputs;
+  const { nodes } = planCluster(withSlots(running.config, { [name]: slot }));
+  const planned = nodes.find((one) => one.name === name) ?? running.planned;
+  const joined = running.joined ?? release;
+  const ofFactory = isOwnInstaller(joined.schematic)
+    ? wantedSchematics(await readState(options.stack))[planned.variant]
+    : joined.schematic;
+  const schematic = planned.installer ?? ofFactory;
+  if (schematic === undefined)
+    throw new Blocked(
+      `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
+    );
+  const previous = { ...joined, talos: to, schematic };
+  const method: Method = talosRollback(options, { ...running, joined: previous }, release);
+  // The state gets the schematic that was installed, not a newer one of the stack file.
+  const run = { slots: { [name]: slot }, changedInPlace: { [name]: { release: previous } } };
+  const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), run };
+  method.record = () => recordInState(options, planned, node, recorded);
+  return { method, from: release.talos };
+}

@@ -1,0 +1,273 @@
+import type { Stack } from '@pulumi/pulumi/automation';
+import { kustomizations } from '../../../config/values/kustomizations';
+import { planCluster } from '../../../config/plan';
+import { connectKubernetes } from '../../engine/access';
+import type { Change } from '../../engine/changes';
+import type { HalfMade } from '../../engine/halfMade';
+import { clusterPorts } from '../../engine/ports';
+import { reconcile } from '../../engine/repairs/reconcile';
+import { refuseStaleState } from '../../engine/repairs/staleState';
+import { readState } from '../../engine/state';
+import type { ExpectedDuration } from '../../plan/history';
+import { planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
+import { planPorts } from '../../plan/ports';
+import type { PreflightReport } from '../../plan/preflightReport';
+import { removedNodes } from '../../plan/renamedNodes';
+import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { enforceChangePolicies } from '../../policyCheck/enforce';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { findBlockers } from '../guards/blockers';
+import { Deadline } from '../common/deadline';
+import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
+import { refuseFailedReleases } from '../common/failedReleases';
+import { FluxSuspension } from '../cluster/fluxSuspension';
+import { leaseIn } from '../common/lease';
+import { copyableNodes, linkableNodes } from '../methods/linkedClones';
+import { readPlan, type FullPlan } from '../../plan/readPlan';
+import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from '../methods/nodesInProgress';
+import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
+import { rollOut } from './rollOut';
+import { plannedComponents } from '../cluster/talosManifests';
+import { contextOf, type RollOptions } from '../common/update';
+import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+
+/** `began`: the time limit counts from there, also if the run plans again. */
+type Request = RollOptions & { began: number };
+
+/** What a run knows for one plan. A stage that changes the cluster is the last one to use it. */
+interface Planning {
+  options: Request;
+  context: RolloutContext;
+  /** The nodes that earlier runs have left out of service. */
+  inProgress: string[];
+  halfMade: HalfMade[];
+  digest: string;
+  previewed: RollPlan;
+  /** Set by `chooseMethods`. */
+  plan: FullPlan;
+  /** Set by `preflight`. */
+  estimates: Pick<PreflightReport, 'expected' | 'replicas'>;
+  urgent: Change[];
+}
+
+/** A stage that ends this plan returns the result of the run. It may get that from another plan. */
+type Ending = Promise<Result | undefined>;
+
+const NOT_CONFIRMED = stopped(ExitCode.interrupted, 'Nothing was changed, because you did not confirm it.');
+
+/** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
+const STAGES = [takeBackFirst, keepRequests, chooseMethods, removeHalfMade, endIfDone, preflight, endIfLate, confirm];
+
+/**
+ * Replaces every node that differs from the stack file, one after the other, or several workers at a time with
+ * `parallel`. Nothing is changed before the user has confirmed it. Failures are logged, not thrown. @returns the exit code.
+ */
+export async function roll(options: RollOptions): Promise<ExitCode> {
+  const started = Date.now();
+  const { outcome, exitCode, message } = await planAndRun({
+    ...options,
+    began: clusterPorts(options.stack).clock.now(),
+  });
+  options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+  return exitCode;
+}
+
+/** Cleans up after a killed run, then reads the plan, the state and the cluster. */
+async function readPlanning(options: Request): Promise<Planning> {
+  const { stack, replace = [] } = options;
+  await refuseWrongNodes(stack, options);
+  const halfMade = await reconcile({ ...options, keepHalfMade: true }).catch(async (error: unknown) => {
+    if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
+    throw error;
+  });
+  if (halfMade.length === 0) await refuseStaleState(stack);
+  const digest = planPorts(stack).planDigest(stack);
+  const [previewed, context] = await Promise.all([
+    planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, replace),
+    readRolloutContext(stack),
+  ]);
+  const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
+  const later = { plan: { ...previewed, pending: [] }, estimates: { expected: {}, replicas: {} }, urgent: [] };
+  return { options, context, inProgress, halfMade, digest, previewed, ...later };
+}
+
+async function planAndRun(request: Request): Promise<Result> {
+  const planning = await readPlanning(request);
+  for (const stage of STAGES) {
+    const result = await stage(planning);
+    if (result) return result;
+  }
+  const { options, context, digest, plan, estimates, urgent } = planning;
+  const { nodes } = plan;
+  const { config, snapshot } = context;
+  logStart(options, nodes, estimates.expected);
+  await configureFirst(options, urgent);
+  // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
+  const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
+  const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
+  const run = { ...options, ...flux, ...clones, planDigest: digest };
+  return rollOut(run, config, { plan, nodes, deadline: deadlineOf(planning) });
+}
+
+/** The plan was made with the half changed node, so a new one follows. */
+async function takeBackFirst({ options, context }: Planning): Ending {
+  const { config } = context;
+  const takenBack = interruptedSettings(options, leaseIn(context));
+  if (takenBack.length === 0) return undefined;
+  if (!(await options.confirm({ nodes: [], prepare: [], remaining: [], takenBack }))) return NOT_CONFIRMED;
+  const flux = new FluxSuspension(await connectKubernetes(options.stack, config), options);
+  try {
+    // The way back may drain the node again.
+    await flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
+    await takeBackInterrupted(options, takenBack);
+  } catch (error) {
+    return stoppedBy(error);
+  } finally {
+    await cleanUpAfterCrash(options, config);
+  }
+  return planAndRun(options);
+}
+
+/** A new plan has the VMs that an interrupted `roll --replace` has asked for. */
+function keepRequests({ options, context }: Planning): Ending | undefined {
+  const { replace = [] } = options;
+  const requested = stillRequested(options, context).filter((name) => !replace.includes(name));
+  return requested.length > 0 ? planAndRun({ ...options, replace: [...replace, ...requested] }) : undefined;
+}
+
+async function chooseMethods(planning: Planning): Promise<undefined> {
+  const { options, context, previewed } = planning;
+  planning.plan = await readPlan(options.stack, previewed, context, options);
+}
+
+/** Half-made VMs are part of what the user confirms. A new plan follows their removal. */
+async function removeHalfMade({ options, plan, halfMade }: Planning): Ending {
+  if (halfMade.length === 0) return undefined;
+  const removed = halfMade.map(({ vm }) => `VM ${vm.vmId} (${vm.name})`);
+  if (!(await options.confirm({ ...plan, removed }))) return NOT_CONFIRMED;
+  await reconcile(options);
+  return planAndRun({ ...options, confirm: () => Promise.resolve(true) });
+}
+
+async function endIfDone({ options, context, plan }: Planning): Ending {
+  const { nodes, pending, refused = [] } = plan;
+  // No preview shows a node that only has to return to service.
+  const lease = leaseIn(context);
+  const interrupted = namesInProgress(lease).some(
+    (name) => lease?.batch ?? !pending.some((node) => node.name === name),
+  );
+  // Changes in place wait until no node is left to replace.
+  const others = pending.length > 0 ? plan.prepare : [...plan.prepare, ...plan.remaining];
+  plan.components = await plannedComponents(options.stack, { ...plan, nodes: pending }, context);
+  if (interrupted || nodes.length + refused.length + others.length + plan.components.length > 0) return undefined;
+  const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
+  await cleanUpAfterCrash(options, context.config, result);
+  return result;
+}
+
+async function preflight(planning: Planning): Ending {
+  const { options, context, inProgress, previewed, plan } = planning;
+  const { unattended = false, failedReleases = [] } = options;
+  const { blocked: found, ...estimates } = await findBlockers(options, plan, context);
+  const waiting = plan.nodes.filter(({ name }) => !inProgress.includes(name));
+  const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
+  planning.estimates = estimates;
+  const remaining = previewed.remaining.filter(
+    ({ node }) => !plan.nodes.some(({ name, forced }) => name === node && forced),
+  );
+  planning.urgent = plan.refused?.length ? [] : urgentConfigurations({ remaining }, context, options);
+  if (blocked === undefined) return undefined;
+  return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));
+}
+
+/**
+ * A node that is out of service must not wait for a blocker of another node: it may be the reason for that blocker. So
+ * the run finishes it, and then stops.
+ */
+async function finishOnly({ options, context, plan }: Planning, blocked: string): Ending {
+  const lease = leaseIn(context);
+  // An update may have run since the plan.
+  const inProgress = namesInProgress(lease, (await readState(options.stack)).halfReplacedNodes());
+  const planned = [...new Set(plan.nodes.map(({ name }) => name))];
+  const unfinished = planned.filter((name) => inProgress.includes(name));
+  if (unfinished.length === 0 || unfinished.length === planned.length) {
+    // This run would not change them, so it cannot finish them.
+    const others = inProgress.filter((name) => !planned.includes(name)).join(', ');
+    if (isKubernetesUp(context)) await cleanUpAfterCrash(options, context.config);
+    // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
+    if (others === '' || lease?.host !== undefined) return stopped(ExitCode.blocked, blocked);
+    const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${proxOps('roll')}`;
+    return stopped(ExitCode.blocked, `${blocked}\n${advice}`);
+  }
+  const names = unfinished.join(', ');
+  options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
+  const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${proxOps('roll')}`;
+  const finished = await planAndRun({ ...options, nodes: unfinished });
+  if (finished.outcome !== 'done') return finished;
+  // No one reads that advice in time. A new plan shows whether the others are still blocked.
+  return options.unattended === true ? planAndRun(options) : stopped(ExitCode.blocked, message);
+}
+
+async function endIfLate(planning: Planning): Ending {
+  const { options, context, inProgress } = planning;
+  const { nodes } = planning.plan;
+  const deadline = deadlineOf(planning);
+  const hasTime = nodes.length > 0 ? deadline.fitting(nodes).length > 0 : !deadline.isOver();
+  if (hasTime || inProgress.length > 0) return undefined;
+  const result = outOfTime(deadline.outOfTime(nodes, false));
+  await cleanUpAfterCrash(options, context.config, result.outcome === 'paused' ? result : undefined);
+  return result;
+}
+
+function deadlineOf({ options: { stack, timeLimit, began, unattended }, context, estimates }: Planning): Deadline {
+  const windows = unattended ? context.config.rollout.windows : [];
+  return new Deadline({ windows, timeLimit, began }, estimates, clusterPorts(stack).clock);
+}
+
+async function confirm({ options, plan }: Planning): Ending {
+  await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
+  return (await options.confirm(plan)) ? undefined : NOT_CONFIRMED;
+}
+
+export async function refuseWrongNodes(stack: Stack, options: Pick<RollOptions, 'nodes' | 'replace'>): Promise<void> {
+  await refuseUnknownNodes(stack, options.nodes, options.replace && '--replace');
+  const { nodes } = await stackConfig(stack);
+  const name = options.replace?.find((one) => nodes[one]?.metal);
+  if (name === undefined) return;
+  throw new Blocked(
+    `${name} cannot be replaced, because it has no VM. Nothing was changed. To install it again, remove it from the stack file ` +
+      `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
+  );
+}
+
+/** Without this check, a misspelt node name would end as "nothing to do". */
+export async function refuseUnknownNodes(stack: Stack, nodes: string[] = [], option = '--nodes'): Promise<void> {
+  const config = await stackConfig(stack);
+  const known = planCluster(config).nodes.map((node) => node.name);
+  const others = nodes.filter((name) => !known.includes(name));
+  // The removal of a node is a change, too, and the stack file no longer has its name.
+  const removed = others.length > 0 && option === '--nodes' ? removedNodes(config, await readState(stack)) : [];
+  const unknown = others.filter((name) => !removed.some((node) => node.name === name));
+  if (unknown.length > 0)
+    throw new CommandError(
+      `${option}: expected nodes of the stack (${known.join(', ')}), found ${unknown.join(', ')}.`,
+    );
+}
+
+function logStart(
+  { log, runId, holder, stack, parallel, command = 'roll' }: RollOptions,
+  nodes: PlannedNode[],
+  expected: Record<string, ExpectedDuration>,
+): void {
+  const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
+    const ms = expected[name]?.ms;
+    const versions = kubernetes && { kubernetes };
+    return { name, role, from, to, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
+  });
+  // A node may have several changes. The last one has its final release.
+  const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
+  const atOnce = parallel !== undefined && parallel > 1 && { parallel };
+  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, nodes: unique, ...atOnce });
+}

@@ -1,0 +1,164 @@
+import { packagePath } from '@prox-ops/operations/runtime/packagePath';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { kustomizations } from '../../../config/values/kustomizations';
+import type { StackConfig } from '../../../config/schema';
+import { connectKubernetes } from '../../engine/access';
+import { UpdateError } from '../../engine/engine';
+import { readState } from '../../engine/state';
+import { planNextBatch } from '../../plan/batches';
+import type { PlannedNode } from '../../plan/plan';
+import { changesSettings, isDrained } from '../../../config/planner/change';
+import { CommandError, ExitCode } from '../../run/exit';
+import { settingsOf } from '../../stack/settings';
+import { changeBatch } from '../methods/changeBatch';
+import type { Deadline } from '../common/deadline';
+import { pullKubernetesImages } from '../methods/kubernetesImages';
+import { isLeaseHeldByAnotherRun, tryReadLease } from '../common/lease';
+import { namesInProgress, resume } from '../methods/nodesInProgress';
+import { afterRollback } from '../methods/rollback';
+import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
+import type { FullPlan } from '../../plan/readPlan';
+import { RolloutStatus } from '../cluster/rolloutStatus';
+import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
+import { applyUpdate, type RollOptions } from '../common/update';
+
+interface Confirmed {
+  plan: FullPlan;
+  /** The changes of this run, in their order. */
+  nodes: PlannedNode[];
+  deadline: Deadline;
+}
+
+interface Rollout extends Confirmed {
+  options: RollOptions;
+  status: RolloutStatus;
+}
+
+/** The stages that follow the confirmation. The first one that returns a result ends the run. */
+const STAGES = [prepare, resumeNodes, changeBatches, applyRemainingChanges];
+
+/** Suspends Flux, runs the stages, and resumes Flux however they end. */
+export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
+  const status = new RolloutStatus(await connectKubernetes(options.stack, config), options);
+  await status.flux.suspend(kustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
+  await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
+  const rollout = { ...confirmed, options: { ...options, beforeUpdate: () => status.flux.suspendAgain() }, status };
+  let result: Result | undefined;
+  try {
+    for (const stage of STAGES) result ??= await stage(rollout);
+    return (result ??= { outcome: 'done', exitCode: ExitCode.ok });
+  } finally {
+    // Flux and the labels of nodes belong to the run that holds the lease.
+    if (!(await isLeaseHeldByAnotherRun(options)))
+      await status.end(result ?? stopped(ExitCode.error, 'stopped by an unexpected error'));
+  }
+}
+
+/** Creates the new release's templates and images on every host, before the first node is drained. */
+async function prepare({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
+  const { log, signal } = options;
+  const targets = plan.prepare.map(({ urn }) => urn);
+  try {
+    if (targets.length > 0) {
+      const started = Date.now();
+      log.emit({ type: 'prepare.started', resources: targets.length });
+      await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: 'prox-ops roll: prepare', signal });
+      log.emit({ type: 'prepare.finished', ms: Date.now() - started });
+    }
+    await pullKubernetesImages(options, nodes);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
+    return stopped(
+      ExitCode.blocked,
+      `${what}${error.message}\nNo node was changed. Fix the cause, then run ${proxOps('roll')}`,
+    );
+  }
+}
+
+async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
+  try {
+    rollout.nodes = await resume(rollout.options, rollout.plan.pending, rollout.nodes);
+    return undefined;
+  } catch (error) {
+    return stoppedBy(error);
+  }
+}
+
+async function changeBatches({ options, plan, nodes, status, deadline }: Rollout): Promise<Result | undefined> {
+  for (let left = nodes; left.length > 0;) {
+    const { nodes: next, alone } = await planNextBatch(options, left);
+    const pause = await options.whyPaused?.();
+    const batch = await inTime(options, next, pause === undefined ? deadline.fitting(next) : []);
+    if (batch.length === 0 && pause !== undefined) return paused(next.map(({ name }) => name).join(', '), pause);
+    if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
+    const [first] = batch as [PlannedNode];
+    if (options.signal.aborted)
+      return stopped(ExitCode.interrupted, `The run stopped before ${first.name}. To continue: ${proxOps('roll')}`);
+    if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
+    if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
+    const names = batch.map(({ name }) => name).join(', ');
+    const index = nodes.length - left.length;
+    await status.rolling(`${names}, ${index + 1} of ${nodes.length}`);
+    await status.flux.suspendAgain();
+    const ending = await deadline.measure(batch, () =>
+      changeBatch(options, batch, [index, nodes.length], options.parallel),
+    );
+    const exitCode = exitCodeOf(ending, options.signal);
+    if (exitCode !== ExitCode.ok && batch.some(changesSettings))
+      return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
+    if (exitCode === ExitCode.interrupted)
+      return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${proxOps('roll')}`);
+    if (exitCode === ExitCode.outOfService)
+      return stopped(exitCode, `The change of ${names} is not finished. Fix the cause, then run ${proxOps('roll')}`);
+    if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
+    if (exitCode !== ExitCode.ok) return stopped(exitCode);
+    left = left.filter((node) => !batch.includes(node));
+  }
+  return undefined;
+}
+
+/**
+ * Applies changes that replace no node, and deletes templates that are no longer used, if no node is left to change.
+ * Settings of only this run (`--set`) are in the state of the nodes that joined with them: the update removes them.
+ */
+async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout): Promise<Result | undefined> {
+  const { stack, signal } = options;
+  if (new Set(nodes.map(({ name }) => name)).size < plan.pending.length) return undefined;
+  const pause = await options.whyPaused?.();
+  if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
+    return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
+  const message = 'prox-ops roll: apply remaining changes';
+  if (plan.remaining.length > 0 || settingsOf(stack) !== undefined)
+    await applyUpdate(options, { run: { overrides: undefined }, message, signal });
+  await options.afterLastUpdate?.(options);
+  const failure = await updateComponents(options);
+  return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
+}
+
+function paused(before: string, why: string): Result {
+  return { outcome: 'paused', exitCode: ExitCode.ok, message: `The run stopped before ${before}, because ${why}` };
+}
+
+/** The nodes of a batch that the run has time for. One that an earlier run has left out of service cannot wait. */
+async function inTime({ stack }: RollOptions, batch: PlannedNode[], fitting: PlannedNode[]): Promise<PlannedNode[]> {
+  if (fitting.length > 0) return fitting;
+  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
+  return batch.filter(({ name }) => inProgress.includes(name));
+}
+
+/** The next node is the one that this driver runs on. A driver on another node has to continue. */
+async function handOver(name: string, status: RolloutStatus): Promise<Result> {
+  if (await status.keepDriversOff(name))
+    return stopped(
+      ExitCode.handedOver,
+      `The run stopped before ${name}, because it runs on that node itself. To continue, run on another node: ${proxOps('roll')}`,
+    );
+  return stopped(
+    ExitCode.blocked,
+    `${name} cannot be changed, because this run is on that node, like the one before it. Give its pod ` +
+      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: ${proxOps('roll')}`,
+  );
+}

@@ -1,0 +1,106 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import { openStep } from '@prox-ops/operations/step/step';
+import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { StackConfig } from '../../../config/schema';
+import { readState } from '../../engine/state';
+import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { groupedBy } from '../../run/format';
+import { refuse, refuseLostSettings } from '../guards/blockers';
+import { changeBatch } from '../methods/changeBatch';
+import { tryReadLease } from '../common/lease';
+import { readPlan } from '../../plan/readPlan';
+import { VERBS } from '../../show/plan';
+import { changesSettings, settingsAction } from '../../../config/planner/change';
+import { interruptedSettings, takeBackInterrupted } from '../methods/nodesInProgress';
+import { afterSettings, exitCodeOf } from '../common/outcome';
+import { stepOptions } from '../node/procedureRun';
+import { nodeInputs } from '../node/runningNode';
+import { firstOfEachKind } from '../../../config/planner/order';
+import { applyUpdate, contextOf, type ChangeOptions } from '../common/update';
+
+// What `prox-ops up` does to running nodes before its update.
+
+/** `up` has met a change that only a rollout may make. */
+export class NeedsRollout extends Blocked {}
+
+/** @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
+export async function planUp(
+  options: ChangeOptions,
+  config: StackConfig,
+): Promise<{ plan: RollPlan; changes: PlannedNode[] }> {
+  const { stack, policyPacks } = options;
+  const preview = (): Promise<RollPlan> => planRoll(stack, contextOf(options), policyPacks);
+  // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
+  if (!(await readState(stack)).isBootstrapped()) return { plan: await preview(), changes: [] };
+  const [previewed, lease] = await Promise.all([preview(), tryReadLease(stack)]);
+  const interrupted = interruptedSettings(options, lease);
+  if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
+    throw new Blocked(
+      `The change of ${interrupted.join(', ')} was interrupted. Nothing was changed. Next: ${proxOps('roll')}`,
+    );
+  if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
+  const current = interrupted.length > 0 ? await preview() : previewed;
+  const plan = await readPlan(stack, current, { config, state: await readState(stack) }, { approveMajor: true });
+  refuse(plan.refused ?? []);
+  const nodes = plan.nodes.flatMap(withoutReboot);
+  refuseRollout(nodes);
+  await refuseLostSettings(stack, { ...plan, nodes });
+  return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+}
+
+/** A disk can grow now, and the node can boot later. */
+function withoutReboot(node: PlannedNode): PlannedNode[] {
+  const differences = node.differences.filter(({ kind }) => kind !== 'larger disk');
+  if (!changesSettings(node) || differences.length === node.differences.length) return [node];
+  // The update that follows grows the disks.
+  return differences.length === 0 ? [] : [{ ...node, differences, action: settingsAction(differences) }];
+}
+
+function refuseRollout(nodes: PlannedNode[]): void {
+  const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
+  const groups = [...groupedBy(ofRollout, ({ action }) => VERBS[action === 'finish' ? 'replace' : action])];
+  const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
+  if (what.length > 0)
+    throw new NeedsRollout(`This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`);
+}
+
+/** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
+const ORDER = ['broken', 'working', 'silent'] as const;
+
+/**
+ * Gives running nodes their new settings, one after the other, without a drain.
+ * @throws CommandError at the first node that does not get them.
+ */
+export async function applyWithoutDrain(
+  options: ChangeOptions,
+  config: StackConfig,
+  { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
+): Promise<void> {
+  const { log, runId, holder, stack } = options;
+  if (nodes.length === 0) return;
+  const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
+  const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
+  const watched = firstOfEachKind(ordered, config);
+  const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));
+  log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
+  const targets = plan.prepare.filter(isOnlyDeleted).map(({ urn }) => urn);
+  const early = { targets, run: { onlyNodes: [] }, message: 'prox-ops up: prepare', signal: options.signal };
+  if (targets.length > 0) await applyUpdate(options, early);
+  for (const [index, node] of watched.entries()) {
+    if (options.signal.aborted)
+      throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
+    // The update of the whole stack records the last node, unless it would replace its VM.
+    const isReplaced = plan.changes?.some((one) => one.node === node.name && one.ops.includes('replace'));
+    const run = { ...options, isRecordedNext: node === watched.at(-1) && !isReplaced };
+    const exitCode = exitCodeOf(await changeBatch(run, [node], [index, nodes.length]), options.signal);
+    if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
+  }
+}
+
+async function conditionOfNode(options: ChangeOptions, name: string): Promise<(typeof ORDER)[number]> {
+  const { ctx, deps } = stepOptions(options, name);
+  return conditionOf(await openStep('apply', (await nodeInputs(options.stack, name)).inputs, ctx, deps));
+}

@@ -1,0 +1,59 @@
+import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { isHeld } from '@prox-ops/operations/preflight/lease';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { connectKubernetes } from '../../engine/access';
+import type { RolloutContext } from '../../plan/rolloutContext';
+import { Blocked } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { clusterPorts } from '../../engine/ports';
+
+/**
+ * The cluster's rollout lease. Undefined before the first rollout, and also when the cluster does not answer. The lifecycle
+ * step that needs the cluster then reports it better.
+ */
+export async function tryReadLease(stack: Stack): Promise<RolloutLease | undefined> {
+  try {
+    const config = await stackConfig(stack);
+    return await readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The rollout lease when the plan was made. Undefined also when the cluster did not answer. */
+export function leaseIn({ snapshot }: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
+  if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return undefined;
+  return snapshot.kubernetes.value.lease;
+}
+
+/** Whether its holder is at work, as far as this machine can know. */
+export function isActive(stack: Stack, lease: RolloutLease | undefined): boolean {
+  const { clock, deps } = clusterPorts(stack);
+  return isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
+}
+
+/** A run. A plan has no id. */
+export interface Asker {
+  stack: Stack;
+  runId?: string;
+}
+
+/** Whether another run is at work. */
+export function isInUse({ stack, runId }: Asker, lease: RolloutLease | undefined): boolean {
+  return lease?.run !== runId && isActive(stack, lease);
+}
+
+/** False also when the cluster does not answer. */
+export async function isLeaseHeldByAnotherRun({ stack, runId }: Required<Asker>): Promise<boolean> {
+  const lease = await tryReadLease(stack);
+  return lease !== undefined && lease.holder !== '' && lease.run !== runId;
+}
+
+/** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
+export function refuseDrainedHost(lease: RolloutLease | undefined): void {
+  if (lease?.host === undefined) return;
+  throw new Blocked(
+    `Host ${lease.host} is drained. Nothing was changed. Next: ${proxOps(`host resume ${lease.host}`)}`,
+  );
+}

@@ -1,0 +1,62 @@
+import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import type { RunEvent } from '../../run/events';
+import { CommandError, ExitCode } from '../../run/exit';
+import type { OutOfTime } from './deadline';
+
+/** How a roll has ended. */
+export interface Result {
+  exitCode: ExitCode;
+  outcome: Extract<RunEvent, { type: 'run.finished' }>['outcome'];
+  message?: string;
+}
+
+export function stopped(exitCode: ExitCode, message?: string): Result {
+  return { outcome: 'stopped', exitCode, ...(message !== undefined && { message }) };
+}
+
+/** @throws the error if it is a defect. */
+export function stoppedBy(error: unknown): Result {
+  if (!(error instanceof CommandError)) throw error;
+  return stopped(error.exitCode, error.message);
+}
+
+export function outOfTime({ isFinal, message }: OutOfTime): Result {
+  return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
+}
+
+const EXIT_CODES: Record<Ending, ExitCode> = {
+  changed: ExitCode.ok,
+  refused: ExitCode.blocked,
+  locked: ExitCode.held,
+  restored: ExitCode.restored,
+  'rolled back': ExitCode.restored,
+  unfinished: ExitCode.outOfService,
+};
+
+/** The exit code of every command that changes nodes. @param signal Ctrl-C, which counts if it has prevented the change. */
+export function exitCodeOf(ending: Ending, signal?: AbortSignal): ExitCode {
+  const isUnchanged = ending === 'refused' || ending === 'locked' || ending === 'restored';
+  return isUnchanged && signal?.aborted ? ExitCode.interrupted : EXIT_CODES[ending];
+}
+
+/** What to do after a node did not get its new settings. @param done how many changes of the run have succeeded. */
+export function afterSettings(exitCode: ExitCode, name: string, done: number, command: string): string {
+  const others = done === 0 ? 'no other node was changed' : 'no further node was changed';
+  if (exitCode === ExitCode.outOfService)
+    return `The change of ${name} is not finished, and ${others}. Fix the cause, then run ${proxOps('roll')}`;
+  // The cause need not be in the stack file: Proxmox may have locked the VM, for example.
+  if (exitCode === ExitCode.restored)
+    return `${name} has its previous settings again, and ${others}. Fix the cause, then run ${proxOps(command)}`;
+  return `${name} keeps its settings, and ${others}. To continue: ${proxOps(command)}`;
+}
+
+/** For nodes whose `release` names the other slot. */
+export function keptLines(names: string[] = []): string[] {
+  if (names.length === 0) return [];
+  const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];
+  return [
+    `The stack file keeps ${named(names)} on the previous release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
+  ];
+}

@@ -1,0 +1,110 @@
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { creationProblems } from '@prox-ops/operations/preflight/creatable';
+import type { Finding } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { StackConfig } from '../../../config/schema';
+import { CONFIGURATION_TYPE, readState } from '../../engine/state';
+import { machineReport } from '../../plan/machines/report';
+import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
+import { preflightRequest } from '../../plan/preflightRequest';
+import { missingPrivileges, neededPrivileges, readTokenAccess } from '../../plan/privileges';
+import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import type { PlannedNode, RollPlan } from '../../plan/plan';
+import { failureFindings } from '../../plan/failures';
+import { usedAddresses } from '../../plan/usedAddresses';
+import { Blocked, type CommandError } from '../../run/exit';
+import type { ChangeOptions } from '../common/update';
+import { refusalText } from '../../show/findings';
+import { clusterPorts } from '../../engine/ports';
+import { proxmoxToken } from '../../engine/access';
+import { hasProxmox } from '../../../config/nodes/metal';
+
+/**
+ * Checks and logs what the plan will meet, before anything is changed.
+ * @returns why the roll must not begin, undefined when it may, and how long each replacement is expected to take. A
+ * held stack lock does not block: the roll waits for it, and names its holder when it gives up.
+ */
+export async function findBlockers(
+  { log, stack }: ChangeOptions,
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining' | 'refused'>,
+  context: RolloutContext,
+): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
+  const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);
+  log.emit({ type: 'preflight', blockers, warnings, replicas });
+  const blocking = blockers.filter(({ topic }) => topic !== 'lock');
+  if (blocking.length === 0) return { expected, replicas };
+  const blocked = `${refusalText(blocking)}\nTo see the whole plan, run ${proxOps('plan')}`;
+  return { blocked, expected, replicas };
+}
+
+/** Without a preflight, `up` and `rebuild` configure nodes. @throws CommandError if one is certain to fail. */
+export async function refuseFailures(stack: ChangeOptions['stack'], config: StackConfig): Promise<void> {
+  const findings = await failureFindings(stack, { config, state: await readState(stack) });
+  refuse(findings.filter(({ severity }) => severity === 'blocker'));
+}
+
+/** @throws CommandError with every privilege that the API token lacks. Call it before the first change. */
+export async function refuseMissingPrivileges(token: string, config: StackConfig): Promise<void> {
+  if (!hasProxmox(config)) return;
+  const access = await readTokenAccess(config.proxmox.endpoint, token, []).catch((error: unknown) => {
+    if (!(error instanceof ProxmoxError)) throw error;
+    throw noAccess(error, token, config.proxmox.endpoint);
+  });
+  refuse(missingPrivileges(access, neededPrivileges(config)));
+}
+
+/** Without a preflight, `up` adds nodes. @throws CommandError if another device has the address of one. */
+export async function refuseUsedAddresses(plan: RollPlan, config: StackConfig): Promise<void> {
+  refuse(await usedAddresses(preflightRequest(plan, config).changes, config));
+}
+
+/** Without a preflight, `up` configures nodes. @throws CommandError if one would lose a setting that the state lacks. */
+export async function refuseLostSettings(stack: ChangeOptions['stack'], plan: RollPlan): Promise<void> {
+  const isConfigured = plan.remaining.some(({ type }) => type === CONFIGURATION_TYPE);
+  if (!isConfigured && !plan.nodes.some(({ action }) => action === 'apply')) return;
+  const { findings } = await machineReport(stack, plan, await readRolloutContext(stack));
+  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  refuse(blockers, `\nThe command up has no --set. To let a setting go, add that flag to ${proxOps('roll')}`);
+}
+
+/** Without a preflight, `rollback` deletes a VM. @throws CommandError if the next one could not be created or booted. */
+export async function refuseUncreatable(
+  stack: ChangeOptions['stack'],
+  { proxmox }: StackConfig,
+  { name, vmId }: PlannedNode,
+): Promise<void> {
+  const site = await clusterPorts(stack)
+    .proxmox(proxmox.endpoint, await proxmoxToken(stack))
+    .site();
+  refuse(creationProblems(site, { name, vmId, cpuType: proxmox.cpuType }));
+}
+
+export function refuse(findings: Finding[], more = ''): void {
+  if (findings.length === 0) return;
+  throw new Blocked(refusalText(findings) + more);
+}
+
+/** Exported for its test. */
+export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
+  const failed = (what: string, next: string) =>
+    new Blocked(`${what} (${error.message}). Nothing was changed.\nNext: ${next}`);
+  if (error.status === 401)
+    return failed(
+      `${endpoint} does not accept the API token ${token.split('=')[0] ?? ''}`,
+      'correct PROXMOX_VE_API_TOKEN, or the secret prox-ops:proxmoxToken',
+    );
+  if (/not yet valid|has expired/.test(error.message))
+    return failed(
+      `The certificate of ${endpoint} is not valid at ${new Date().toISOString()}`,
+      'correct the clock of this machine; or renew the certificate on that host: pvecm updatecerts --force',
+    );
+  if (/certificate/.test(error.message))
+    return failed(
+      `The certificate of ${endpoint} is not trusted`,
+      'set proxmox.certificate in the stack file to the text of /etc/pve/pve-root-ca.pem',
+    );
+  return failed(
+    `Proxmox cannot be reached at ${endpoint}`,
+    'check that host, or correct proxmox.endpoint in the stack file',
+  );
+}

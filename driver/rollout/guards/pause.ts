@@ -1,0 +1,36 @@
+import { z } from 'zod';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import type { Project } from '../../engine/project';
+import { StackNote } from '../../engine/stackNote';
+
+const shape = z.object({
+  /** Absent if rollouts are not paused. */
+  pause: z.object({ by: z.string(), at: z.string(), reason: z.string().optional() }).optional(),
+});
+export type Pause = NonNullable<z.infer<typeof shape>['pause']>;
+
+/** It is next to the state, so it reaches a run on any machine, and needs neither the stack's lock nor the cluster. */
+export function pauseNote(project: Project): StackNote<z.infer<typeof shape>> {
+  return new StackNote(project, 'pause', shape);
+}
+
+export async function readPause(project: Project): Promise<Pause | undefined> {
+  return (await pauseNote(project).read())?.pause;
+}
+
+export function pauseText({ by, at, reason }: Pause): string {
+  const why = reason === undefined ? '' : ` (${reason})`;
+  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: ${proxOps('pause --clear')}`;
+}
+
+/**
+ * An unattended run obeys every pause. A run that a person has started obeys only a later one: it may be the repair.
+ * @returns a function that returns why the run must begin no further node.
+ */
+export async function watchPause(project: Project, isUnattended: boolean): Promise<() => Promise<string | undefined>> {
+  const earlier = isUnattended ? undefined : await readPause(project);
+  return async () => {
+    const pause = await readPause(project);
+    return pause && pause.at !== earlier?.at ? pauseText(pause) : undefined;
+  };
+}

@@ -1,0 +1,61 @@
+import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { PlannedNode } from '../../plan/plan';
+import { changesSettings } from '../../../config/planner/change';
+import type { Outcome } from '../../run/events';
+import { withDiskCopies } from './diskCopies';
+import { kubernetesUpdate, talosUpgrade } from './inPlace';
+import { Replacement } from './replace';
+import { settingsMethod } from './settings';
+import { procedureRun, type Place } from '../node/procedureRun';
+import { repeatAllSteps } from './repeatInterruptedLeave';
+import { withRollback } from './rollback';
+import type { ChangeOptions } from '../common/update';
+
+const SUCCESS: Record<PlannedNode['action'], Outcome> = {
+  replace: 'replaced',
+  upgrade: 'upgraded',
+  kubernetes: 'updated',
+  apply: 'configured',
+  drain: 'configured',
+  reboot: 'rebooted',
+  restart: 'restarted',
+  'roll back': 'rolled back',
+  finish: 'finished',
+  add: 'added',
+  remove: 'removed',
+};
+
+/** Runs the procedure with the method of the planned action. Only replacements share a batch. */
+export function changeBatch(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit = 1): Promise<Ending> {
+  return withDiskCopies(given, nodes, (options) => runProcedure(options, nodes, place, limit));
+}
+
+async function runProcedure(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit: number): Promise<Ending> {
+  const [first] = nodes as [PlannedNode];
+  const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };
+  const run = procedureRun(options, nodes, SUCCESS[first.action], place);
+  if (nodes.length === 1) return changeNodes(await methodOf(options, first), run);
+  const batch = nodes.map(({ name }) => name);
+  options.log.emit({ type: 'batch.started', nodes: batch, limit });
+  return changeNodes(replacements({ ...options, batch }, nodes), run);
+}
+
+async function methodOf(options: ChangeOptions, node: PlannedNode): Promise<Method[]> {
+  if (changesSettings(node)) return [await settingsMethod(options, node)];
+  if (node.action === 'upgrade') return [await talosUpgrade(options, node)];
+  if (node.action === 'kubernetes') return [await kubernetesUpdate(options, node)];
+  if (node.action === 'remove' || node.action === 'finish') await repeatAllSteps(options, node);
+  return replacements(options, [node]);
+}
+
+export function replacements(options: ChangeOptions, nodes: PlannedNode[]): Method[] {
+  return Replacement.together(options, nodes).map((method, index) => {
+    const node = nodes[index] as PlannedNode;
+    if (node.metal) return method;
+    return withRollback(method, options, node, (run, { withoutApi }) =>
+      withoutApi && !method.hasCreatedVm
+        ? 'An earlier run has created its VM, which may have data by now.'
+        : new Replacement(run, { ...node, action: 'roll back' }, withoutApi),
+    );
+  });
+}

@@ -1,0 +1,55 @@
+import { hasRoomForCopy, makeCopy } from '@prox-ops/operations/vm/diskCopy';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { planCluster } from '../../../config/plan';
+import { nextVmOf } from '../../../config/machines/vmHardware';
+import { proxmoxToken } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { recordDiskCopies } from '../../engine/repairs/diskCopies';
+import { readState, VM_TYPE } from '../../engine/state';
+import type { PlannedNode } from '../../plan/plan';
+import { messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { bestEffort } from '../common/bestEffort';
+import type { ChangeOptions } from '../common/update';
+
+/**
+ * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
+ * gets a full clone while it is away.
+ */
+export async function withDiskCopies<T>(
+  options: ChangeOptions,
+  nodes: PlannedNode[],
+  change: (options: ChangeOptions) => Promise<T>,
+): Promise<T> {
+  const { stack, log, copyable = [] } = options;
+  const candidates = nodes.filter(({ name, action }) => action === 'replace' && copyable.includes(name));
+  const begun: string[] = [];
+  const copied: string[] = [];
+  for (const { name } of candidates)
+    try {
+      if (!options.signal.aborted && (await copyFor(options, name, () => begun.push(name)))) copied.push(name);
+    } catch (error) {
+      log.progress(`its next system disk is copied after the drain. ${ended(messageOf(error))}`, name);
+    }
+  try {
+    return await change({ ...options, copied });
+  } finally {
+    const record = (): Promise<void> => recordDiskCopies(stack, { report: log.reconciled });
+    if (begun.length > 0) await bestEffort(log, 'Proxmox', record, 'The next run deletes the VM with the copied disk.');
+  }
+}
+
+async function copyFor({ stack, log }: ChangeOptions, name: string, begin: () => void): Promise<boolean> {
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const planned = planCluster(config).nodes.find((node) => node.name === name);
+  const vm = state.ofNode(name).find(({ type }) => type === VM_TYPE);
+  // Only the id in the state leads to a copy that a killed run has left. A node that is away already would gain nothing.
+  if (!planned || vm?.inputs.vmId !== planned.vmId || state.halfReplacedNodes().includes(name)) return false;
+  const { writer } = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const next = nextVmOf(planned);
+  if (!(await hasRoomForCopy(writer, next))) return false;
+  log.progress('copying its next system disk, while it still serves', name);
+  begin();
+  await makeCopy(writer, next);
+  return true;
+}

@@ -1,0 +1,38 @@
+import { kubernetesImages } from '@prox-ops/operations/methods/settings/differences';
+import { pullImage } from '@prox-ops/operations/node/downloads';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { connectCluster } from '../../engine/access';
+import { clusterPorts } from '../../engine/ports';
+import { readState } from '../../engine/state';
+import { configurationsOf } from '../../plan/machines/render';
+import type { PlannedNode } from '../../plan/plan';
+import { CommandError, messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { tryReadLease } from '../common/lease';
+import { namesInProgress } from './nodesInProgress';
+import type { ChangeOptions } from '../common/update';
+
+/**
+ * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
+ * place pulls its images before the first one is changed. @throws CommandError if one cannot.
+ */
+export async function pullKubernetesImages({ stack, log, signal }: ChangeOptions, nodes: PlannedNode[]): Promise<void> {
+  const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
+  if (updated.length === 0) return;
+  const [config, state, lease] = await Promise.all([stackConfig(stack), readState(stack), tryReadLease(stack)]);
+  const session = await connectCluster(stack, config);
+  const ctx = { clock: clusterPorts(stack).clock, signal };
+  const render = configurationsOf(stack, config, state);
+  // A node in progress has pulled them, and must be finished even if it cannot pull now.
+  for (const { name } of updated.filter((node) => !namesInProgress(lease).includes(node.name)))
+    for (const { image, namespace } of kubernetesImages(await render(name))) {
+      if (signal.aborted) return;
+      log.progress(`pulling ${image}`, name);
+      const node = { name, address: config.nodes[name]?.address ?? '' };
+      await pullImage({ node, session, ctx }, image, namespace).catch((error: unknown) => {
+        throw new CommandError(
+          `Kubernetes stays as it is, because ${name} cannot pull ${image}: ${ended(messageOf(error))}`,
+        );
+      });
+    }
+}

@@ -1,0 +1,183 @@
+import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { returnToService, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
+import { decideRecovery, type Facts } from '@prox-ops/operations/procedure/recovery';
+import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
+import { named } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { readState } from '../../engine/state';
+import type { PlannedNode } from '../../plan/plan';
+import type { RolloutContext } from '../../plan/rolloutContext';
+import { changesSettings } from '../../../config/planner/change';
+import { CommandError, ExitCode, messageOf } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { replacements } from './changeBatch';
+import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
+import { isInUse, leaseIn, tryReadLease, type Asker } from '../common/lease';
+import { Restorable, removedNode } from './restorable';
+import { exitCodeOf } from '../common/outcome';
+import { progressIn, type NodeProgress } from '../node/progress';
+import { runningNode } from '../node/runningNode';
+import type { ChangeOptions } from '../common/update';
+
+/** What earlier runs have left out of service. Only the lease shows a change in place. */
+export function namesInProgress(lease: RolloutLease | undefined, halfReplaced: string[] = []): string[] {
+  const held = (lease?.inProgress ?? []).filter(({ step }) => step !== ORPHAN_STEP);
+  return [...new Set([...held.map(({ node }) => node), ...halfReplaced])];
+}
+
+/**
+ * Restores every node that is out of service, or only `node`. Call `reconcile` first.
+ * @throws CommandError when a node cannot be restored, after all others were.
+ */
+export async function abortRollout(options: ChangeOptions, node?: string): Promise<void> {
+  const { stack, log } = options;
+  if (node !== undefined) await removedNode(stack, node);
+  const lease = await tryReadLease(stack);
+  const names = node === undefined ? namesInProgress(lease, (await readState(stack)).halfReplacedNodes()) : [node];
+  if (names.length === 0) log.progress('nothing to abort: no node is out of service');
+  const methods = names.map((name) => new Restorable(inBatchOf(lease, name, options), name));
+  const { ending, problems } = await recover(options, methods, 'abort');
+  if (ending === 'unfinished') throw await unfinished(options, problems);
+  await cleanUpAfterCrash(options, await stackConfig(stack), {
+    outcome: 'done',
+    exitCode: ExitCode.ok,
+    message: 'aborted',
+  });
+}
+
+/**
+ * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
+ * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
+ */
+export async function resume(run: ChangeOptions, pending: PlannedNode[], nodes: PlannedNode[]): Promise<PlannedNode[]> {
+  const lease = await tryReadLease(run.stack);
+  const batch = lease?.batch ? namesInProgress(lease) : [];
+  const finished = batch.length > 0 ? await resumeBatch(run, lease, pending) : [];
+  const state = await readState(run.stack);
+  const first: PlannedNode[] = [];
+  for (const name of namesInProgress(lease, state.halfReplacedNodes()))
+    if (!batch.includes(name)) first.push(...(await resumeNode(run, progressIn(state, name), nodes)));
+  const others = nodes.filter((node) => !first.includes(node));
+  return [
+    ...first,
+    ...others.map((node) => (finished.includes(node.name) ? { ...node, action: 'finish' as const } : node)),
+  ];
+}
+
+/** Gives the recovery table the facts about a node, and does what it decides. @returns the changes that must come first. */
+async function resumeNode(run: ChangeOptions, found: NodeProgress, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+  const { stack, log } = run;
+  const { name } = found;
+  // A node may be in the list several times. Only its first change of release moves, with the settings before it.
+  const own = nodes.filter((one) => one.name === name);
+  const node = own.find((one) => !changesSettings(one));
+  const next = name in (await stackConfig(stack)).nodes ? nextFor(found, node, nodes) : 'removal';
+  const method = new Restorable(run, name);
+  const mayWait = next === 'same change' && node?.action === 'replace' && !found.isPastLastCheck;
+  const hasOldConfiguration = mayWait && (await method.hasOldConfiguration(found));
+  const facts: Facts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
+  const { action } = decideRecovery(name, facts);
+  if (action === 'restore') {
+    const why = hasOldConfiguration ? ' with an old machine configuration' : '';
+    log.reconciled(`${name} was left in progress${why}: returning it to service`);
+    try {
+      // Fails at once if its machine is off.
+      if (!found.isHalfReplaced) await runningNode(stack, name);
+      await method.restore();
+    } catch (error) {
+      if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
+        throw await unfinished(run, [stillOut(name, messageOf(error)), noOther()]);
+      log.progress(messageOf(error), name);
+    }
+  }
+  return node && (action === 'finish' || next === 'other change') ? own.slice(0, own.indexOf(node) + 1) : [];
+}
+
+/** A replacement continues only if the run begins with it. If only the lease has the node, it was changed in place. */
+function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: PlannedNode[]): Facts['next'] {
+  if (found.isHalfReplaced) return found.name === first?.name ? 'same change' : undefined;
+  return node && (node.action === 'upgrade' || node.action === 'kubernetes' ? 'same change' : 'other change');
+}
+
+/** Nodes for which an interrupted `roll --replace` has asked for a new VM that they do not have yet. */
+export function stillRequested(run: Asker, context: RolloutContext): string[] {
+  const lease = leaseIn(context);
+  const requested = isInUse(run, lease) ? [] : (lease?.inProgress ?? []).filter(({ wantsNewVm }) => wantsNewVm);
+  const names = requested.map(({ node }) => node);
+  return names.filter((name) => name in context.config.nodes && !progressIn(context.state, name).hasUnjoinedVm);
+}
+
+/** Nodes whose change of settings an earlier run has left unfinished. */
+export function interruptedSettings(options: Asker, lease: RolloutLease | undefined): string[] {
+  return isInUse(options, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);
+}
+
+/**
+ * What worked before such a change is no longer known, so no health gate could judge it. It is taken back, and then begun
+ * again. @throws CommandError if a node stays in progress.
+ */
+export async function takeBackInterrupted(options: ChangeOptions, names: string[]): Promise<void> {
+  options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: taking it back first`);
+  const methods = names.map((name) => new Restorable(options, name));
+  const { ending, problems } = await recover(options, methods, 'resume');
+  if (ending === 'unfinished') throw await unfinished(options, [...problems, noOther()]);
+}
+
+function noOther(): string {
+  return `No other node was changed. Fix the cause, then run ${proxOps('roll')}`;
+}
+
+/** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
+async function resumeBatch(
+  options: ChangeOptions,
+  lease: RolloutLease | undefined,
+  pending: PlannedNode[],
+): Promise<string[]> {
+  const names = namesInProgress(lease);
+  if (isInUse(options, lease))
+    throw new CommandError(`${lease?.holder} is replacing these nodes now: ${names.join(', ')}`, exitCodeOf('locked'));
+  options.log.reconciled(`an interrupted run left ${names.join(', ')} out of service: returning them to service`);
+  const methods = names.flatMap((name) => {
+    const node = pending.find((one) => one.name === name);
+    const run = inBatchOf(lease, name, options);
+    return node ? replacements(run, [node]) : new Restorable(run, name);
+  });
+  const { ending, problems, changed } = await recover(options, methods, 'resume');
+  if (problems.length === 0) return changed;
+  const text =
+    ending === 'unfinished' ? [...problems, noOther()].join('\n') : `Not all of ${named(names)} were replaced.`;
+  throw new CommandError(text, exitCodeOf(ending));
+}
+
+async function recover(
+  { log }: ChangeOptions,
+  methods: Method[],
+  cause: 'resume' | 'abort',
+): Promise<{ ending: Ending; problems: string[]; changed: string[] }> {
+  const problems: string[] = [];
+  const changed: string[] = [];
+  const began = Date.now();
+  const ended = (name: string, ending: Ending, message = ''): void => {
+    // After a resume, the node's change follows and ends it.
+    if (cause === 'abort' && ending !== 'changed')
+      log.emit({ type: 'node.finished', node: name, outcome: ending, ms: Date.now() - began });
+    if (ending === 'unfinished') problems.push(stillOut(name, message));
+    if (ending === 'changed') changed.push(name);
+  };
+  const ending = await returnToService(methods, { ended, report: (text, name) => log.progress(text, name) }, cause);
+  return { ending, problems, changed };
+}
+
+function inBatchOf(lease: RolloutLease | undefined, name: string, options: ChangeOptions): ChangeOptions {
+  return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
+}
+
+async function unfinished(run: ChangeOptions, lines: string[]): Promise<CommandError> {
+  const isLocked = isInUse(run, await tryReadLease(run.stack));
+  return new CommandError(lines.join('\n'), exitCodeOf(isLocked ? 'locked' : 'unfinished'));
+}
+
+function stillOut(name: string, why: string): string {
+  return `${name} is still out of service. ${why}`;
+}

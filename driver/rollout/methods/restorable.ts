@@ -1,0 +1,179 @@
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
+import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/inPlace';
+import { undoOf } from '@prox-ops/operations/methods/settings/takeBack';
+import type { Method } from '@prox-ops/operations/procedure/changeNodes';
+import type { Progress } from '@prox-ops/operations/procedure/recovery';
+import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { StepInputs } from '@prox-ops/operations/step/step';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
+import { hasImageOf } from '../../../config/nodes/images';
+import { readDescription } from '../../../config/plan';
+import type { Slot, StackConfig } from '../../../config/schema';
+import { ChangeSet } from '../../engine/changes';
+import { preview, update, type UpdateOptions } from '../../engine/engine';
+import { CONFIGURATION_TYPE } from '../../engine/state';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { tryReadLease } from '../common/lease';
+import { PhaseTracker } from '../node/phaseTracker';
+import { stepOptions } from '../node/procedureRun';
+import { readProgress, type NodeProgress } from '../node/progress';
+import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
+import { contextOf, unstoppable, type ChangeOptions } from '../common/update';
+import { noWayBack, talosRollback } from './wayBack';
+import { takeBackSettings } from './settings';
+
+/** Returns a node to service as it is, whichever run or method has taken it out. A replacement builds on that. */
+export class Restorable implements Method {
+  protected readonly tracker: PhaseTracker;
+
+  constructor(
+    protected readonly options: ChangeOptions,
+    readonly name: string,
+  ) {
+    this.tracker = new PhaseTracker(name, options.log);
+  }
+
+  join(): Promise<void> {
+    return Promise.reject(new Blocked(`Its replacement is not in the plan. To see why, run ${proxOps('plan')}`));
+  }
+
+  /** The engine recreates the steps that it has deleted. The driver undoes the others. */
+  async restore(): Promise<void> {
+    const { options, name } = this;
+    const { stack, log } = options;
+    const removed = await removedNode(stack, name);
+    if (removed) return new NodeSteps(removed, stepOptions(options, name, this.tracker)).undoDrain();
+    const leased = (await tryReadLease(stack))?.inProgress.find(({ node }) => node === name);
+    const undo = leased && undoOf(leased);
+    if (undo) return takeBackSettings(options, name, undo);
+    if (leased?.installBoot && (await (await this.steps()).withoutLease('upgrade', hasPendingInstallation)))
+      return this.reinstall();
+    const progress = await readProgress(stack, name);
+    if (progress.isHalfReplaced) {
+      const tracker = new PhaseTracker(name, log);
+      const restoring = await this.restoring(progress, tracker);
+      await update(stack, { ...restoring, message: `prox-ops abort: ${name}` }, log.reconciled);
+    }
+    if (!progress.isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
+  }
+
+  async inspect(): Promise<Progress> {
+    const progress = await readProgress(this.options.stack, this.name);
+    if (!progress.isHalfReplaced) return { machine: 'old' };
+    return progress.hasVm ? this.withOldVm(progress) : { machine: 'changed' };
+  }
+
+  /** Whether `restore` would change the machine configuration, because the stack file was corrected meanwhile. */
+  async hasOldConfiguration(progress: NodeProgress): Promise<boolean> {
+    const changes = new ChangeSet();
+    try {
+      const restoring = await this.restoring(progress, changes);
+      await preview(this.options.stack, { ...restoring, run: { ...restoring.run, planOnly: true } });
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      // It cannot be restored. Its replacement may still be possible.
+      return false;
+    }
+    return changes.touched().some(({ type }) => type === CONFIGURATION_TYPE);
+  }
+
+  /** That VM cannot return to service if it was the last etcd member of its version, and has left. */
+  protected async withOldVm(progress: NodeProgress): Promise<Progress> {
+    const talos = runningOf(progress)?.talos;
+    return { machine: 'old', onlyForwards: talos && (await noWayBack(this.options.stack, this.name, talos, 'finish')) };
+  }
+
+  protected async steps(): Promise<NodeSteps> {
+    const { options, name, tracker } = this;
+    return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+  }
+
+  /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `slotOf`. */
+  private async restoring(progress: NodeProgress, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
+    const { options, name } = this;
+    const slots = { [name]: slotOf(await stackConfig(options.stack), progress) };
+    const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
+    const restored = joined && { restored: { [name]: joined } };
+    return {
+      targets: progress.resources.map(({ urn }) => urn),
+      run: { ...contextOf(options), slots, ...restored, onlyNodes: [name], wholeBatch: options.batch !== undefined },
+      onEvent: (event) => events.add(event),
+    };
+  }
+
+  /** Installs the release that it runs, over the one that its next boot would start. */
+  private async reinstall(): Promise<void> {
+    const { options, name } = this;
+    const running = await runningNode(options.stack, name);
+    options.log.progress('an interrupted upgrade may have installed another Talos: installing its own again', name);
+    const method = talosRollback(unstoppable(options), running, running.inputs.release);
+    await method.leave();
+    await method.change();
+    await method.join();
+  }
+}
+
+/**
+ * The inputs of a node that the stack file no longer has, from the state. An update would delete such a node, so only the
+ * driver can restore it. A later removal runs all steps again, see `repeatAllSteps`.
+ * @returns undefined for a node of the stack file.
+ * @throws CommandError if it has left etcd, or if its VM may be deleted without a further check.
+ */
+export async function removedNode(stack: Stack, name: string): Promise<StepInputs | undefined> {
+  const { nodes } = await stackConfig(stack);
+  if (nodes[name] !== undefined) return undefined;
+  const { state, resources, ready, hasVm, isHalfReplaced } = await readProgress(stack, name);
+  if (resources.length === 0)
+    throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${name}.`);
+  const node = ready?.inputs.node as NodeTarget | undefined;
+  // The driver undoes only the drain, and does not return a control plane to etcd.
+  const hasLeftEtcd =
+    node?.role === 'controlplane' && !resources.some(({ type }) => type === lifecycleType(STEP.EtcdMembership));
+  if (node && hasVm && !isHalfReplaced && !hasLeftEtcd) return inputsFromState(stack, state, node);
+  throw new CommandError(
+    `${name} cannot be restored, because it was removed from the stack file.\n` +
+      `To keep the node, add it there again, then run ${proxOps(`abort ${name}`)}\n` +
+      `To remove it from the cluster, run ${proxOps('roll')}`,
+    ExitCode.outOfService,
+  );
+}
+
+/**
+ * The release in the VM's description, which names only Talos if an early version wrote it. An adopted VM has none there:
+ * then the release of its last join.
+ */
+function runningOf({
+  vm,
+  ready,
+}: NodeProgress): ({ talos: string } & Partial<Record<'kubernetes' | 'schematic', string | undefined>>) | undefined {
+  if (vm === undefined) return undefined;
+  const { talos, kubernetes, schematic } = readDescription(vm.inputs.description);
+  return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };
+}
+
+/** The slot with the release that the node's VM runs. @throws CommandError if it has no VM, or no slot has that release. */
+function slotOf(config: StackConfig, progress: NodeProgress): Slot {
+  const node = progress.name;
+  const running = runningOf(progress);
+  if (running === undefined)
+    throw new CommandError(
+      `${node} cannot be restored, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
+      ExitCode.outOfService,
+    );
+  const { talos, kubernetes, schematic } = running;
+  // Both slots may have the same Talos, with a different Kubernetes.
+  const slots = (['a', 'b'] as const).filter((name) => {
+    const release = config.releases[name];
+    return release?.talos === talos && (kubernetes === undefined || release.kubernetes === kubernetes);
+  });
+  const slot = slots.find((name) => hasImageOf(config, name, node, schematic)) ?? slots[0];
+  if (slot !== undefined) return slot;
+  throw new CommandError(
+    `${node} cannot be restored, because it runs Talos ${talos}, which is in neither slot a nor b of the stack file.\n` +
+      `Next: add that release to a slot again, then run ${proxOps(`abort ${node}`)}`,
+    ExitCode.outOfService,
+  );
+}

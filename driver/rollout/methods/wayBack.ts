@@ -1,0 +1,65 @@
+import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
+import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
+import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { PreconditionFailed, mismatchText } from '@prox-ops/operations/runtime/errors';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { etcdOf } from '../../../config/releases/etcd';
+import { installerImage } from '../../../config/plan';
+import { clusterAccess } from '../../engine/access';
+import { etcdPathFindings } from '../../plan/etcdPath';
+import { stackConfig } from '../../stack/stackFile';
+import { clusterPorts } from '../../engine/ports';
+import { stepOptions } from '../node/procedureRun';
+import type { RunningNode } from '../node/runningNode';
+import type { ChangeOptions } from '../common/update';
+
+/**
+ * Why etcd keeps a node from going back to a Talos release; undefined if it does not. Asks the cluster only if a release
+ * slot has a newer etcd.
+ * @param action `roll back`: it gets a new VM. `finish`: its old VM returns to service.
+ */
+export async function noWayBack(
+  stack: Stack,
+  name: string,
+  talos: string,
+  action: 'roll back' | 'finish',
+): Promise<string | undefined> {
+  const config = await stackConfig(stack);
+  const own = etcdOf(config, name, talos);
+  const { a, b } = config.releases;
+  if (![a, b].some((release) => release && isOlderEtcd(own, etcdOf(config, name, release.talos)))) return undefined;
+  const { talosconfig, controlPlanes } = await clusterAccess(stack, config);
+  try {
+    const view = await readEtcd(clusterPorts(stack).talos(talosconfig), controlPlanes);
+    const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
+      ({ severity }) => severity === 'blocker',
+    );
+    return blocker && ended(mismatchText(blocker));
+  } catch (error) {
+    if (!(error instanceof PreconditionFailed)) throw error;
+    // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.
+    return action === 'roll back' && controlPlanes.length > 1
+      ? `The version of etcd is not known. ${error.reason}`
+      : undefined;
+  }
+}
+
+/** Installs the release that the state still has for the node. @param release the one that it was upgraded to. */
+export function talosRollback(
+  options: ChangeOptions,
+  running: RunningNode,
+  release: ReleaseTarget,
+  withoutApi = false,
+): UpgradeRollback {
+  const { config, inputs, joined = inputs.release } = running;
+  const { name } = inputs.node;
+  const [etcd, newer] = [joined, release].map(({ talos }) => etcdOf(config, name, talos));
+  const previous = {
+    image: installerImage(config, joined.schematic, joined.talos, running.planned),
+    release: joined,
+    ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
+  };
+  return new UpgradeRollback({ ...inputs, release }, stepOptions(options, name), previous, withoutApi);
+}

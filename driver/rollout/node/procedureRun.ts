@@ -1,0 +1,62 @@
+import type { InPlaceOptions } from '@prox-ops/operations/lifecycle/nodeSteps';
+import type { Run } from '@prox-ops/operations/procedure/changeNodes';
+import type { Outcome, RunNode } from '../../run/events';
+import { CommandError, ExitCode } from '../../run/exit';
+import { isLeaseHeldByAnotherRun } from '../common/lease';
+import { PhaseTracker } from './phaseTracker';
+import type { ChangeOptions } from '../common/update';
+import { clusterPorts } from '../../engine/ports';
+
+/** The position of a batch's first node in the run, and the number of all nodes. */
+export type Place = [index: number, of: number];
+
+/** Connects the procedure to the run's log and Ctrl-C. @param success the outcome of a node that was changed. */
+export function procedureRun(
+  options: ChangeOptions,
+  nodes: Pick<RunNode, 'name' | 'from' | 'to'>[],
+  success: Outcome,
+  [first, of]: Place = [0, nodes.length],
+): Required<Run> {
+  const { log, signal } = options;
+  const since = new Map<string, number>();
+  return {
+    signal,
+    report: (message, node) => log.progress(message, node),
+    started: (node) => {
+      const { from, to = '' } = nodes.find(({ name }) => name === node) ?? {};
+      log.emit({ type: 'node.started', node, index: first + since.size, of, from, to });
+      since.set(node, Date.now());
+    },
+    ended: (node, ending, message) => {
+      const ms = Date.now() - (since.get(node) ?? Date.now());
+      log.emit({
+        type: 'node.finished',
+        node,
+        outcome: ending === 'changed' ? success : ending,
+        ms: Math.max(0, ms),
+        message,
+      });
+    },
+    isLocked: async (error) =>
+      (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(options)),
+  };
+}
+
+type StepRun = Pick<ChangeOptions, 'runId' | 'log' | 'batch' | 'watch'> & { stack: object; signal?: AbortSignal };
+
+/** For lifecycle steps that the driver runs itself. */
+export function stepOptions(
+  { stack, runId, signal, batch, log, watch }: StepRun,
+  node: string,
+  tracker = new PhaseTracker(node, log),
+): InPlaceOptions {
+  // Steps print their node in front of each line, `[k8s-work-1] drain: cordoned`. The event has it in a field.
+  const report = (line: string): void => log.progress(line.replace(/^\[[^\]]+\] /, ''), node);
+  const { clock, deps } = clusterPorts(stack);
+  return {
+    deps,
+    watch,
+    ctx: { runId, clock, report, ...(signal && { signal }), ...(batch && { batch }) },
+    onPhase: (phase, state) => tracker.note({ phase, state }),
+  };
+}

@@ -1,0 +1,70 @@
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import { runningRelease } from '@prox-ops/operations/node/runningRelease';
+import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import type { StepInputs } from '@prox-ops/operations/step/step';
+import type { Stack } from '@pulumi/pulumi/automation';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { planCluster, targetOf, type NodePlan } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { clusterAccess, settingsOfSteps } from '../../engine/access';
+import { HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state';
+import { CommandError, ExitCode, failAs } from '../../run/exit';
+import { stackConfig } from '../../stack/stackFile';
+import { clusterPorts } from '../../engine/ports';
+
+interface KnownNode {
+  config: StackConfig;
+  planned: NodePlan;
+  inputs: StepInputs;
+  /** The release with which it last passed the health checks. */
+  joined: ReleaseTarget | undefined;
+}
+
+/** A node that will be changed in place, with the release that it runs now. */
+export interface RunningNode extends KnownNode {
+  inputs: LifecycleInputs;
+}
+
+/** @throws CommandError for an unknown node, or when the machine does not report its release. */
+export async function runningNode(stack: Stack, name: string): Promise<RunningNode> {
+  const { inputs, ...known } = await nodeInputs(stack, name);
+  const { planned, joined } = known;
+  const own = {
+    [planned.release.talos]: planned.installer,
+    ...(joined && isOwnInstaller(joined.schematic) && { [joined.talos]: joined.schematic }),
+  };
+  const release = await runningRelease(inputs.access, inputs.node, clusterPorts(stack), own).catch(
+    failAs(
+      [PreconditionFailed, TalosError],
+      ExitCode.blocked,
+      (why) => `${name} cannot be changed in place. ${ended(why)}`,
+    ),
+  );
+  return { ...known, inputs: { ...inputs, release, vm: '' } };
+}
+
+/** Like `nodeInputs`, for a node that the stack file may no longer have. */
+export async function inputsFromState(stack: Stack, state: StackState, node: NodeTarget): Promise<StepInputs> {
+  const config = await stackConfig(stack);
+  const access = { ...(await clusterAccess(stack, config)), controlPlanes: state.controlPlanes() };
+  return { node, access, settings: settingsOfSteps(stack, config) };
+}
+
+/** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
+export async function nodeInputs(stack: Stack, name: string, read?: StackState): Promise<KnownNode> {
+  const [config, state] = await Promise.all([stackConfig(stack), read ?? readState(stack)]);
+  const { nodes } = planCluster(config);
+  const planned = nodes.find((node) => node.name === name);
+  if (!planned)
+    throw new CommandError(
+      `Expected a node of the stack (${nodes.map((node) => node.name).join(', ')}), found ${name}.`,
+    );
+  const access = await clusterAccess(stack, config);
+  const node = { ...targetOf(planned), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
+  const settings = settingsOfSteps(stack, config);
+  const joined = state.ofNode(name).find(({ type }) => type === HEALTH_GATE_TYPE)?.inputs
+    .release as KnownNode['joined'];
+  return { config, planned, joined, inputs: { node, access, settings } };
+}

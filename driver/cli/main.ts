@@ -6,12 +6,14 @@ import { buildProgram } from './program';
 import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
 import { acceptSpellings } from './typedOptions';
+import { exactVersion } from './version';
 
 async function main(): Promise<void> {
   ignoreClosedOutput();
   const problem = formatProblem(process.env);
   if (problem !== undefined) throw new CommandError(problem);
-  const program = buildProgram(version);
+  const asksVersion = process.argv.some((argument) => argument === '--version' || argument === '-V');
+  const program = buildProgram(asksVersion ? exactVersion(version) : version);
   const [name = '', ...rest] = process.argv.slice(2);
   acceptSpellings(program);
   const known = program.commands.some((command) => command.name() === name || command.aliases().includes(name));

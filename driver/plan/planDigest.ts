@@ -2,14 +2,14 @@ import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { Change } from '../engine/changes';
 import { OWN_PACK } from '../engine/policyPacks';
 import { VM_TYPE } from '../engine/state';
 import { patchFilesOf, stackFileOf } from '../stack/stackFile';
 
 /** Program files that affect the desired state, relative to the checkout: the compiled ones, which run. */
-const PROGRAM = ['build', 'policies', 'operations/dist', 'package-lock.json'];
+const PROGRAM = ['build', 'policies', dirname(require.resolve('@prox-ops/operations')), 'package-lock.json'];
 
 /**
  * A digest of the program and the stack's files. While it is the same as when the plan was made, a node's update will
@@ -19,7 +19,7 @@ const PROGRAM = ['build', 'policies', 'operations/dist', 'package-lock.json'];
 export function planDigest(stack: Stack): string {
   const hash = createHash('sha256');
   const checkout = dirname(OWN_PACK);
-  for (const path of PROGRAM) addTree(hash, join(checkout, path));
+  for (const path of PROGRAM) addTree(hash, resolve(checkout, path));
   const directory = stack.workspace.workDir;
   const usersProgram = readdirSync(directory).filter((name) => /\.[cm]?[jt]s$|^package-lock\.json$/.test(name));
   for (const name of usersProgram.sort()) addTree(hash, join(directory, name));

@@ -11,14 +11,17 @@ import { REPOSITORY } from './stack-files';
 export const STATE = ['PULUMI_STACK', 'PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE'];
 export const PROXMOX = ['PROXMOX_VE_ENDPOINT', 'PROXMOX_VE_API_TOKEN', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
 
-/** Installs the packed checkout in an empty folder. PROX_OPS_TEST_PACKAGE names another source, like a Git URL. */
-export async function installPackage(folder: string): Promise<void> {
-  // Not in the lab's environment: with Pulumi on PATH, install scripts of the providers download their plugins.
-  const npm = async (...args: string[]) => (await promisify(execFile)('npm', args, { cwd: folder })).stdout.trim();
-  const pack = async () => `../${await npm('pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
-  const source = process.env.PROX_OPS_TEST_PACKAGE ?? (await pack());
-  await npm('init', '--yes');
-  await npm('install', source, '--engine-strict', '--prefer-offline', '--no-audit');
+/** Not in the lab's environment: with Pulumi on PATH, install scripts of the providers download their plugins. */
+export async function npmIn(cwd: string, ...args: string[]): Promise<string> {
+  const env = { ...process.env, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
+  return (await promisify(execFile)('npm', args, { cwd, env })).stdout.trim();
+}
+
+/** Installs prox-ops in an empty folder; by default, the packed checkout. */
+export async function installPackage(folder: string, source?: string): Promise<void> {
+  source ??= `../${await npmIn(folder, 'pack', REPOSITORY, '--silent', '--pack-destination', '..')}`;
+  await npmIn(folder, 'init', '--yes');
+  await npmIn(folder, 'install', source, '--engine-strict');
 }
 
 /** Edits the stack file as the tutorial does, and shortens the watch times. */

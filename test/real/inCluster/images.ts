@@ -63,7 +63,7 @@ export async function userProject({ target: { directory } }: RealLab): Promise<s
   const cwd = join(directory.path, 'repository');
   mkdirSync(cwd);
   writeFileSync(join(cwd, 'package.json'), '{}');
-  const packed = await command('npm', ['pack', '--silent', '--ignore-scripts', REPOSITORY], { cwd });
+  const packed = await command('npm', ['pack', '--silent', REPOSITORY], { cwd });
   // Without its address, npm does not find a package in the cache.
   const cached = ['--cache=.npm', '--omit-lockfile-registry-resolved=false'];
   await command(

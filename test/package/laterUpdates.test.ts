@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import operations from '../../operations/package.json';
+import root from '../../package.json';
+import talos from '../../sdks/talos/package.json';
+import { temporaryFolder } from '../tools/fakes';
+import { npmIn } from '../support/installedPackage';
+import { GitSource } from './gitSource';
+
+/** Writes a package with the manifests of prox-ops, but nothing to download or compile. Each part exports the mark. */
+function writeModel(folder: string, version: string, mark: string): void {
+  const dependencies = Object.fromEntries(Object.entries(root.dependencies).filter(([, to]) => to.startsWith('file:')));
+  const code = `module.exports = '${mark}';`;
+  const files = {
+    'package.json': JSON.stringify({
+      ...root,
+      version,
+      dependencies,
+      devDependencies: {},
+      scripts: { prepare: 'true' },
+    }),
+    'operations/package.json': JSON.stringify({ ...operations, version }),
+    'sdks/talos/package.json': JSON.stringify(talos),
+    [root.exports['.'].node]: code,
+    [`operations/${operations.main}`]: code,
+    [`sdks/talos/${talos.main}`]: code,
+  };
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+}
+
+describe('an update from this commit to later ones', () => {
+  const folder = temporaryFolder();
+  const at = (name: string): string => join(folder.path, name);
+
+  function assertLoads(mark: string): void {
+    const script = `['prox-ops', '${operations.name}', '${talos.name}'].map((name) => require(name)).join()`;
+    const loaded = execFileSync(process.execPath, ['-p', script], { cwd: at('project'), encoding: 'utf8' });
+    assert.equal(loaded.trim(), [mark, mark, mark].join());
+  }
+
+  async function assertUpdates(publish: () => string | Promise<string>): Promise<void> {
+    mkdirSync(at('project'));
+    writeFileSync(at('project/package.json'), '{}');
+    for (const [mark, version] of Object.entries({ now: root.version, commit: root.version, release: '99.0.0' })) {
+      writeModel(at('model'), version, mark);
+      await npmIn(at('project'), 'install', await publish());
+      assertLoads(mark);
+    }
+    await npmIn(at('project'), 'ci', '--ignore-scripts');
+    assertLoads('release');
+  }
+
+  it('takes one npm install from Git', async () => {
+    const source = new GitSource(at('source.git'));
+    await assertUpdates(() => {
+      source.publishFolder(at('model'));
+      return `git+${source.url}`;
+    });
+  });
+
+  it('takes one npm install of a tarball', () =>
+    assertUpdates(async () => {
+      await npmIn(at('model'), 'install');
+      return at(await npmIn(at('model'), 'pack', '--silent', '--pack-destination', '..'));
+    }));
+});

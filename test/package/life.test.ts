@@ -12,10 +12,15 @@ import {
 import { dirname, join } from 'node:path';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
+import { version } from '../../package.json';
+import { RELEASES } from '../compat/releases';
 import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, PROXMOX, STATE } from '../support/installedPackage';
+import { addDataDisk, installPackage, npmIn, PROXMOX, STATE } from '../support/installedPackage';
+import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
+import { REPOSITORY } from '../support/stack-files';
+import { GitSource } from './gitSource';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
@@ -25,6 +30,7 @@ const PROJECT = ['.gitignore', 'Pulumi.home.yaml', 'Pulumi.yaml', 'index.ts', 'p
 describe('the life of a cluster with the installed package', () => {
   let engine: EngineLab;
   let folder: string;
+  let source: GitSource;
   let unset = [...STATE, ...PROXMOX];
 
   function attempt(...command: string[]): Promise<Finished> {
@@ -57,26 +63,41 @@ describe('the life of a cluster with the installed package', () => {
     for (const [file] of text.matchAll(/[\w./-]+\.(md|schema\.json)/g)) assert.ok(existsSync(join(folder, file)), file);
   }
 
-  before(async () => {
-    const hosts = productionInventory(testNetwork(BASE)).hosts.slice(0, 1);
-    // Without these nodes, the lab adds no workloads.
-    const nodes = ['a node that is never built'];
-    engine = await EngineLab.start({ base: BASE, nodes, withoutStackFile: true, inventory: { hosts } });
-    enter('home');
-  });
-
-  after(() => engine?.close());
-
-  it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
-    await installPackage(folder);
+  async function assertInstalled(): Promise<void> {
     const paths = Object.keys(JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages);
     assert.deepEqual(
       paths.filter((path) => /@pulumi\/(pulumi|aws)$/.test(path)),
       ['node_modules/@pulumi/pulumi'],
     );
     assert.equal(await run('node', '-p', 'Object.keys(require("prox-ops")).join()'), 'Cluster');
-    // As the provider code in a state does.
-    await run('node', '-e', 'require("@prox-ops/operations")');
+    // As the provider code in a state does, and a user's program may.
+    await run('node', '-e', 'require("@prox-ops/operations"), require("@pulumiverse/talos")');
+    assert.equal((await proxOps('--version')).replace(/-dev\+[\da-f]{8}$/, '+'), version.replace(/-dev$/, '+'));
+  }
+
+  async function init(): Promise<void> {
+    const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
+    const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
+    writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
+    const site = ['--proxmox', endpoint, '--fingerprint', fingerprint256, '--token-file', 'token'];
+    const cluster = ['--control-planes', '1', '--workers', '1', '--talos', OLD];
+    await proxOps('init', ...site, ...cluster, '--image-factory', engine.lab.world.network.imageFactoryUrl);
+  }
+
+  before(async () => {
+    const hosts = productionInventory(testNetwork(BASE)).hosts.slice(0, 1);
+    // Without these nodes, the lab adds no workloads.
+    const nodes = ['a node that is never built'];
+    engine = await EngineLab.start({ base: BASE, nodes, withoutStackFile: true, inventory: { hosts } });
+    source = new GitSource(join(dirname(engine.project), 'prox-ops.git'));
+    enter('packed');
+  });
+
+  after(() => engine?.close());
+
+  it('installs one Pulumi SDK and no AWS provider, on this version of Node', async () => {
+    await installPackage(folder);
+    await assertInstalled();
   });
 
   it('has every package that its commands and components import', async () => {
@@ -88,17 +109,20 @@ describe('the life of a cluster with the installed package', () => {
   });
 
   it('makes a project with init, and keeps the credentials out of Git', async () => {
-    const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
-    const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
-    writeFileSync(join(folder, 'token'), token, { mode: 0o600 });
-    const site = ['--proxmox', endpoint, '--fingerprint', fingerprint256, '--token-file', 'token'];
-    const cluster = ['--control-planes', '1', '--workers', '1', '--talos', OLD];
-    await proxOps('init', ...site, ...cluster, '--image-factory', engine.lab.world.network.imageFactoryUrl);
+    await init();
     await assertProject();
   });
 
-  it("builds the cluster with the user's own resource", async () => {
+  it('installs the last release from Git in another folder', async () => {
+    enter('home');
+    source.publishCommit(Object.values(RELEASES).at(-1)!.commit);
+    await installPackage(folder, `git+${source.url}`);
+  });
+
+  it("builds the cluster with that release, and with the user's own resource", async () => {
+    await init();
     useExample('objects.ts');
+    appendFileSync(join(folder, 'index.ts'), "import '@prox-ops/operations';\nimport '@pulumiverse/talos';\n");
     addDataDisk(folder);
     await proxOps('up');
     await proxOps('kubeconfig', 'kubeconfig');
@@ -109,6 +133,22 @@ describe('the life of a cluster with the installed package', () => {
     await kubectl('apply', '-f', 'node_modules/prox-ops/docs/examples/notes.yaml');
     await kubectl('rollout', 'status', 'deployment/notes', '--timeout', '120s');
     assert.equal(await get('pvc/notes', '.status.phase'), 'Bound');
+  });
+
+  it('updates prox-ops as the manual says, and restarts no machine', async () => {
+    const boots = async () => [machines(), await get('nodes', '..bootID')];
+    const before = await boots();
+    source.publishFolder(REPOSITORY);
+    const block = /```sh\n([^`]+)/.exec(readPage('updating.md'))![1]!;
+    for (const line of block
+      .replaceAll(/ +#.*|"/g, '')
+      .trim()
+      .split('\n')) {
+      const [program = '', ...args] = line.split(' ').map((word) => word.replace('$REPOSITORY', source.url));
+      await (program === 'npm' ? npmIn(folder, ...args) : run(program, ...args));
+    }
+    await assertInstalled();
+    assert.deepEqual(await boots(), before);
   });
 
   it('plans a new release', async () => {
@@ -149,8 +189,9 @@ describe('the life of a cluster with the installed package', () => {
     await proxOps('talosconfig', 'talosconfig');
     const [first, before] = [folder, machines()];
     enter('adopted');
-    for (const name of ['node_modules', 'package.json', 'package-lock.json', 'talosconfig'])
-      renameSync(join(first, name), join(folder, name));
+    renameSync(join(first, 'talosconfig'), join(folder, 'talosconfig'));
+    for (const name of ['node_modules', 'package.json', 'package-lock.json'])
+      renameSync(join(folder, '../packed', name), join(folder, name));
     unset = STATE;
     await proxOps('adopt', '--talosconfig', 'talosconfig', '--image-factory', engine.lab.world.network.imageFactoryUrl);
     await assertProject();

@@ -1,6 +1,7 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/admission';
 import { dataDiskFindings, unreadable } from '@prox-ops/operations/preflight/dataDisks';
 import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
+import { haManagerFindings } from '@prox-ops/operations/preflight/haManager';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/hostCeph';
 import type { NodeStorage } from '@prox-ops/operations/preflight/nodeStorage';
 import type { PreflightRequest } from '@prox-ops/operations/preflight/request';
@@ -195,10 +196,12 @@ async function ofDeletedVms(
         ['replace', 'remove'].includes(action) && !metal && !stays && !out.includes(name),
     )
     .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
-  if (deleted.length === 0) return [];
+  const stopped = [...deleted, ...changes.filter(({ restartsVm }) => restartsVm)];
+  if (stopped.length === 0) return [];
   const proxmox = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
   const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
   return [
+    ...(await haManagerFindings(proxmox, stopped)),
     ...((await cephBeforeDelete(proxmox, deleted, settings).catch(unreadable)) ?? []),
     ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
   ];

@@ -9,6 +9,7 @@ import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { alwaysEvacuates, keepsDataDisk, prepareAbsence } from '../storageSteps/keptStorage.js';
 import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
+import { haManagerFindings } from '../preflight/haManager.js';
 import { refuseWeakCeph } from '../preflight/hostCeph.js';
 import { refuseAbsentDevices } from '../preflight/hostDevices.js';
 import { waitForVmLock } from '../vm/vmLock.js';
@@ -46,6 +47,8 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     await refuseAbsentDevices(step);
   }
   if (hasVm) await refuseWeakCeph(step);
+  if (hasVm && (!ctx.keepsVm || ctx.host !== undefined))
+    refuseBlockers(await haManagerFindings(session.proxmox, [step.node]));
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
   if (hasVm && lease.wasInService) await refuseLostDevices(step, nodes);
   const health = await checkCluster(step, lease, nodes, failedFlux);

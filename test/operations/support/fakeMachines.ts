@@ -335,6 +335,8 @@ export class FakeMemberships implements VmMemberships {
     return Promise.resolve(this.managed.has(vmId));
   }
 
+  async deadManager(): Promise<undefined> {}
+
   async isKeptRunning(): Promise<boolean> {
     return Promise.resolve(false);
   }

@@ -269,6 +269,7 @@ function proxmoxOf(world: World, process: Process): Proxmox {
       readAll: (ids) => Promise.resolve(new Map(ids.map((id) => [id, {}]))),
       end: () => Promise.resolve(),
       isManaged: (vmId) => Promise.resolve(machines.vms.get(vmId)?.ha !== undefined),
+      deadManager: () => Promise.resolve(undefined),
       isKeptRunning: (vmId) => Promise.resolve(machines.vms.get(vmId)?.ha === 'started'),
       backupJobs: () => Promise.resolve([]),
       restore: () => Promise.resolve([]),

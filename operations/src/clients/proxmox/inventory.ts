@@ -1,6 +1,10 @@
 import { readGuests, type ProxmoxRow, type ResourceRow } from './guests.js';
 import { readIdRules, type IdRules } from './ids.js';
 import { type MappingKind, read, type Reader, readMappings, readStorages } from './reads.js';
+import { ProxmoxError } from './request.js';
+
+/** The status with which Proxmox says that it cannot reach another of its hosts. */
+const NO_ROUTE = 595;
 
 /** What a Proxmox cluster has. Sizes are in bytes, and undefined if the host does not answer. */
 export interface Inventory {
@@ -85,11 +89,20 @@ export async function readSite(api: Reader): Promise<ProxmoxSite> {
   const byKind = { pci: mappings, usb: usbMappings, dir: directoryMappings };
   const kindsOn = (host: string): MappingKind[] =>
     (['pci', 'usb', 'dir'] as const).filter((kind) => [...(byKind[kind]?.values() ?? [])].flat().includes(host));
-  const hosts = rows.filter(({ type }) => type === 'node');
+  const hosts = await Promise.all(
+    rows.filter(({ type }) => type === 'node').map((row) => readHost(api, row, kindsOn(row.node))),
+  );
+  const isDown = ({ type, node, status }: ResourceRow): boolean =>
+    type === 'node' && status === 'online' && hosts.some(({ name, online }) => name === node && !online);
   return {
     quorate: status.every(({ type, quorate }) => type !== 'cluster' || quorate === 1),
-    hosts: await Promise.all(hosts.map((row) => readHost(api, row, kindsOn(row.node)))),
-    guests: (await readGuests(api, rows)).map(guestOf),
+    hosts,
+    guests: (
+      await readGuests(
+        api,
+        rows.map((row) => (isDown(row) ? { ...row, status: 'offline' } : row)),
+      )
+    ).map(guestOf),
     storages: rows.filter(({ type }) => type === 'storage').map(storageOf),
     mappings,
     usbMappings,
@@ -102,12 +115,13 @@ export async function readSite(api: Reader): Promise<ProxmoxSite> {
 /** Needs fewer privileges than `readSite`. Names and states of guests may be 10 s old. @throws ProxmoxError. */
 export async function readInventory(api: Reader): Promise<Inventory> {
   const rows = await read<ResourceRow[]>(api, '/nodes');
-  const online = rows.filter(({ status }) => status === 'online');
+  const hosts = await Promise.all(rows.map((row) => readHost(api, row, [])));
+  const online = hosts.filter((host) => host.online);
   return {
     mappings: await readMappedHosts(api, 'pci'),
     guests: (await read<ProxmoxRow[]>(api, '/cluster/resources?type=vm')).map(guestOf),
-    hosts: await Promise.all(rows.map((row) => readHost(api, row, []))),
-    storages: (await Promise.all(online.map(({ node }) => readEnabledStorages(api, node)))).flat(),
+    hosts,
+    storages: (await Promise.all(online.map(({ name }) => readEnabledStorages(api, name)))).flat(),
   };
 }
 
@@ -141,8 +155,13 @@ async function readHost(
   { node, status, maxcpu, maxmem, mem }: ResourceRow,
   mapped: MappingKind[],
 ): Promise<SiteHost> {
-  const online = status === 'online';
-  const bridges = online ? await read<Bridge[]>(api, `/nodes/${node}/network?type=any_bridge`) : undefined;
+  // For some seconds, Proxmox lists a host that has died as online.
+  const unlessDead = (error: unknown): undefined => {
+    if (!(error instanceof ProxmoxError && error.status === NO_ROUTE)) throw error;
+  };
+  const path = `/nodes/${node}/network?type=any_bridge`;
+  const bridges = status === 'online' ? await read<Bridge[]>(api, path).catch(unlessDead) : undefined;
+  const online = bridges !== undefined;
   return {
     name: node,
     online,

@@ -79,20 +79,23 @@ export class ProxmoxMemberships {
 
   /** Whether the HA manager still controls the VM. It stops some seconds after its resource was removed. */
   async isManaged(vmId: number): Promise<boolean> {
-    return (await this.haStatus(vmId)) !== undefined;
+    return (await this.haStatus()).some(({ sid }) => sid === `vm:${vmId}`);
   }
 
   /** Whether the HA manager would start the VM if it stopped. It takes an order to stop only some seconds after the request. */
   async isKeptRunning(vmId: number): Promise<boolean> {
-    return (await this.haStatus(vmId))?.request_state === 'started';
+    return (await this.haStatus()).find(({ sid }) => sid === `vm:${vmId}`)?.request_state === 'started';
   }
 
-  private async haStatus(vmId: number): Promise<{ request_state?: string } | undefined> {
-    const entries = await this.api.call<{ sid?: string; request_state?: string }[]>(
-      'GET',
-      '/cluster/ha/status/current',
-    );
-    return entries.find(({ sid }) => sid === `vm:${vmId}`);
+  /** An HA manager that Proxmox takes for dead, by its own clock, with its resources, like `vm:100`. */
+  async deadManager(): Promise<{ host: string; resources: string[] } | undefined> {
+    const entries = await this.haStatus();
+    const dead = entries.find(({ type, status }) => type === 'master' && status?.includes('old timestamp'));
+    return dead && { host: dead.node ?? '', resources: entries.flatMap(({ sid = [] }) => sid) };
+  }
+
+  private haStatus(): Promise<Partial<Record<'type' | 'node' | 'status' | 'sid' | 'request_state', string>>[]> {
+    return this.api.call('GET', '/cluster/ha/status/current');
   }
 
   /** Ids of the backup jobs that include it. */

@@ -56,7 +56,10 @@ function explanation(reason: string, { message, errors }: Partial<Body<unknown>>
   return [typeof message === 'string' ? message : reason, ...parameters].join(' ').replaceAll(/\s+/g, ' ').trim();
 }
 
-/** A read is repeated, because Proxmox closes connections that were idle. */
+/**
+ * A read is repeated if its connection was closed, as Proxmox does with idle ones. After a timeout it is not: Proxmox still
+ * works on it, and three hanging requests occupy all workers of a host.
+ */
 async function answerTo(access: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
   let trouble = '';
   for (let attempt = 0; attempt < (method === 'GET' ? READ_TRIES : 1); attempt++) {
@@ -64,6 +67,7 @@ async function answerTo(access: Access, method: string, path: string, timeout: n
       return await send(access, method, path, timeout);
     } catch (error) {
       trouble = messageOf(error);
+      if (!/^(ECONNRESET|ECONNREFUSED|EPIPE)$/.test((error as NodeJS.ErrnoException).code ?? '')) break;
     }
   }
   throw new ProxmoxError(`Proxmox did not answer ${method} ${path}: ${trouble}`);

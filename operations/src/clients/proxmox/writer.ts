@@ -22,15 +22,15 @@ export class ProxmoxWriter {
   /** Starts a task and waits until it ends. @throws Error with the exit status if it fails, or if it does not end. */
   async task(host: string, method: string, path: string): Promise<void> {
     const upid = await this.call<string>(method, path);
+    const at = `/nodes/${host}/tasks/${encodeURIComponent(upid)}`;
     const end = this.clock.elapsed() + TASK_MINUTES * 60_000;
     for (;;) {
-      const task = await this.call<{ status: string; exitstatus?: string }>(
-        'GET',
-        `/nodes/${host}/tasks/${encodeURIComponent(upid)}/status`,
-      );
+      const task = await this.call<{ status: string; exitstatus?: string }>('GET', `${at}/status`);
       if (task.status !== 'running') {
         if (task.exitstatus === 'OK' || task.exitstatus?.startsWith('WARNINGS')) return;
-        throw new Error(`Proxmox ${method} ${path}: the task failed with ${task.exitstatus ?? 'no exit status'}`);
+        throw new Error(
+          `Proxmox ${method} ${path}: the task failed with ${task.exitstatus ?? 'no exit status'}${await this.endOfLog(at)}`,
+        );
       }
       if (this.clock.elapsed() > end)
         throw new Error(
@@ -40,6 +40,13 @@ export class ProxmoxWriter {
       // Proxmox has no event for the end of a task.
       await this.clock.delay(500);
     }
+  }
+
+  /** The exit status of a VM's start says only that QEMU has exited. The reason is in the lines before it. */
+  private async endOfLog(task: string): Promise<string> {
+    const rows = await this.call<{ t: string }[]>('GET', `${task}/log?limit=5000`).catch(() => []);
+    const lines = rows.map(({ t }) => t).filter((line) => line !== '' && !line.startsWith('TASK '));
+    return lines.length === 0 ? '' : `. Its log ends with: ${lines.slice(-3).join('; ')}`;
   }
 
   /**

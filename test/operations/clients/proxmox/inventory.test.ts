@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readDetails } from '../../../../operations/src/clients/proxmox/details';
 import { readInventory, readSite } from '../../../../operations/src/clients/proxmox/inventory';
+import { ProxmoxError } from '../../../../operations/src/clients/proxmox/request';
 
 const GIB = 2 ** 30;
 const HOSTS = [
@@ -76,5 +77,18 @@ describe('the inventory of Proxmox', () => {
     const api = proxmox(CONFIGS);
     await readDetails(api, site);
     assert.deepEqual(api.asked, Object.keys(CONFIGS));
+  });
+});
+
+describe('a host that has just died', () => {
+  it('counts as offline, although Proxmox still lists it as online', async () => {
+    const api = proxmox({ ...OF_PLAN, ...OF_ADOPT });
+    const get = <T>(path: string): Promise<T> =>
+      path.startsWith('/nodes/thor/') ? Promise.reject(new ProxmoxError('No route to host', 595)) : api.get(path);
+    for (const read of [readSite, readInventory])
+      assert.deepEqual(
+        (await read({ get })).hosts.map(({ online }) => online),
+        [false, false],
+      );
   });
 });

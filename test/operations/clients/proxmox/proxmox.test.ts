@@ -3,6 +3,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { ProxmoxClient } from '../../../../operations/src/clients/proxmox/client';
 import { ProxmoxWriter } from '../../../../operations/src/clients/proxmox/writer';
+import { requestProxmox } from '../../../../operations/src/clients/proxmox/request';
+import { haManagerFindings } from '../../../../operations/src/preflight/haManager';
 import { VirtualClock } from '../../support/virtualClock';
 import { realClock } from '../../../../operations/src/runtime/clock';
 
@@ -173,6 +175,37 @@ describe('Proxmox client', () => {
       clock.run(writer.task('pve1', 'DELETE', '/vm')),
       /still runs after 60 minutes.*task log 'UPID:1'/,
     );
+  });
+
+  it('shows the end of the log of a task that has failed', async () => {
+    answers({
+      '/api2/json/start': 'UPID',
+      '/api2/json/nodes/pve1/tasks/UPID/status': { status: 'stopped', exitstatus: 'QEMU exited with code 1' },
+      '/api2/json/nodes/pve1/tasks/UPID/log?limit=5000': [{ t: 'kvm: no such CPU' }, { t: 'TASK ERROR: QEMU exited' }],
+    });
+    await assert.rejects(client.writer.task('pve1', 'POST', '/start'), /code 1\b.*kvm: no such CPU$/);
+  });
+
+  it('blocks only the VMs of an HA manager that is dead', async () => {
+    const blocked = async (status: string) => {
+      answers({ '/api2/json/cluster/ha/status/current': [{ type: 'master', node: 'pve2', status }, { sid: 'vm:1' }] });
+      const found = await haManagerFindings(
+        client,
+        [1, 2].map((vmId) => ({ name: `w${vmId}`, vmId })),
+      );
+      return found.map(({ code, node }) => [code, node]);
+    };
+    assert.deepEqual(await blocked('pve2 (old timestamp - dead?, Mon Dec 28 06:01:12 2026)'), [
+      ['ha-manager-dead', 'w1'],
+    ]);
+    assert.deepEqual(await blocked('pve2 (active, Mon Dec 28 06:01:12 2026)'), []);
+  });
+
+  it('does not repeat a read that has timed out', async () => {
+    let requests = 0;
+    handle = () => void requests++;
+    await assert.rejects(requestProxmox({ endpoint, token: TOKEN }, 'GET', '/content', 300), /no answer within/);
+    assert.ok(requests <= 1, `${requests} requests`);
   });
 
   it('retries a dropped connection', async () => {

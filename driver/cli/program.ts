@@ -240,7 +240,7 @@ function power(program: Command): void {
       .option('--reason <text>', 'reason for this run, which the event log records')
       .option('--talosconfig <file>', 'talosconfig (default: that of the state, TALOSCONFIG, or ~/.talos/config)');
   confirmable(withoutState(program.command('shutdown')))
-    .description('shut down the workers and then the control planes without a drain, as in a power cut')
+    .description('shut down the workers and then the control planes without a drain, such as during a power cut')
     .addOption(
       new Option('--deadline <time>', 'time after which Proxmox cuts the power of nodes that still run')
         .argParser(seconds)

@@ -44,6 +44,7 @@ const PHASES = {
   upgrade: [...REBOOTED, 'pull', 'roll back'],
   kubernetes: ['preflight', 'change', 'join', 'health'],
   apply: ['preflight', 'change', 'configure', 'configure', 'health', 'roll back'],
+  drain: [...REBOOTED, 'configure', 'configure', 'roll back'],
   staged: [...REBOOTED, 'configure', 'change', 'roll back'],
   restart: [...REBOOTED, 'change', 'roll back'],
 };

@@ -207,7 +207,7 @@ function talosOf(world: World, process: Process): Talos {
     upgrade: (address, image) =>
       on(address, 'upgrade', (vm) => world.truth.reboot(process, vm, image.split(':').at(-1)), write),
     kubeconfig: () => Promise.resolve(''),
-    specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []),
+    ...{ specs: (address: string, kind: string) => on(address, `get ${kind}`, () => []) },
     volumes: (address) => on(address, 'get volumes', volumesOf),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),

@@ -4,6 +4,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { RunBackups } from '../../features/backup/automatic';
 import { proxmoxToken } from '../../engine/access';
@@ -11,7 +12,7 @@ import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks';
 import { update } from '../../engine/engine';
 import { doing } from '../../run/activity';
-import { Blocked, type ExitCode } from '../../run/exit';
+import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
 import { isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { contextOf, type ChangeOptions } from '../../rollout/common/update';
@@ -39,21 +40,11 @@ export type UpCommandOptions = RunOptions & PolicyOptions & { yes?: boolean };
 
 /** `prox-ops up`: builds the cluster, or applies changes that drain no node. At a terminal, it offers `roll` for all others. */
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
-  try {
-    return await up(options);
-  } catch (error) {
-    const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
-    if (!(error instanceof NeedsRollout && canAsk)) throw error;
-    say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
-    Object.assign(process.env, runEnvironment({ ...runContext(), command: { ...runContext().command, name: 'roll' } }));
-    return (await import('./roll.js')).rollCommand(options);
-  }
-}
-
-async function up(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openToChange(project, true);
-  return inSession({ project, stack, command: 'up', options }, async (session) => {
+  const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
+  let offersRoll = false;
+  const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {
     const policyPacks = packsFor(options, session.log);
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
     const isNew = !(await readState(stack)).isBootstrapped();
@@ -65,7 +56,10 @@ async function up(options: UpCommandOptions): Promise<ExitCode> {
     await reconcileFirst(stack, session, options.yes);
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };
-    const { plan, changes } = await planUp(run, config);
+    const planned = await planUp(run, config).catch(onError(canAsk ? [NeedsRollout] : [], () => undefined));
+    offersRoll = !planned;
+    if (!planned) return ExitCode.blocked;
+    const { plan, changes } = planned;
     await refuseUsedAddresses(plan, config);
     await enforceChangePolicies(run, plan);
     await applyWithoutDrain(run, config, { plan, changes });
@@ -90,6 +84,10 @@ async function up(options: UpCommandOptions): Promise<ExitCode> {
     const situation = await readSituation(stack).catch(() => undefined);
     return { done: upText(config.cluster.name, { isNew, hasChanged }, situation) };
   });
+  if (!offersRoll) return exitCode;
+  say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
+  Object.assign(process.env, runEnvironment({ command: { ...runContext().command, name: 'roll' } }));
+  return (await import('./roll.js')).rollCommand(options);
 }
 
 const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };

@@ -43,7 +43,7 @@ describe('a sample of each row of the table of settings', () => {
   }
 
   before(async () => {
-    const nodes = [CONTROL_PLANE, WORKER, 'k8s-work-2', 'k8s-work-3'];
+    const nodes = [CONTROL_PLANE, 'k8s-ctrl-2', 'k8s-ctrl-3', WORKER, 'k8s-work-2', 'k8s-work-3'];
     engine = await EngineLab.start({ base: 122, nodes, rollout: { healthPasses: 1 }, linstor: { placeCount: 2 } });
     editStack(engine, (document) => document.setIn(['config', 'prox-ops:releases', 'a', 'talos'], 'v1.13.0'));
     write([]);

@@ -5,7 +5,7 @@ import semver from 'semver';
 import { describesSecureBoot, readDescription } from '../plan';
 import type { VmMethod } from './vmProperties';
 
-/** The gentlest method for each kind of difference. Settings and the properties of a VM have tables of their own. */
+/** The gentlest method for each kind of difference. Settings and the properties of a VM have separate tables. */
 const GENTLEST = {
   /** The digest in the VM's description. The settings behind it are differences, too. */
   'boot patch': 'none',

@@ -62,7 +62,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   return pending.sort(replacementOrder);
 }
 
-/** The engine does not know that a setting needs a new disk. If it would configure the old machine, it is told to replace it. */
+/** The engine does not know that a setting needs a new disk. If it would configure the old machine, the replacement is forced. */
 function withNewDisk(name: string, resources: Change[]): PlannedNode | undefined {
   const vm = resources.find(({ type }) => type === VM_TYPE);
   if (!vm || !resources.some(({ type, ops }) => type === CONFIGURATION_TYPE && ops.includes('update')))

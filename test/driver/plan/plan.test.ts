@@ -92,7 +92,7 @@ describe('driver/plan', () => {
     const [node] = planOf(vm('replace', 'w1', 'worker', 8004)).nodes;
     assert.equal(node?.from, 'v1.11.3');
     assert.equal(node?.to, 'v1.12.4');
-    assert.deepEqual(whyOf(node!), ['Talos v1.11.3 -> v1.12.4']);
+    assert.deepEqual(whyOf(node), ['Talos v1.11.3 -> v1.12.4']);
   });
 
   it('does not count on a data disk that only the next VM gets', () => {

@@ -7,7 +7,7 @@ import { debianFiles } from '../real/parts/packages.js';
 export const KERNEL = '6.18.15+deb13-cloud-amd64';
 
 const OF_HOST = ['qemu-system-x86', 'genisoimage'];
-const OF_GUEST = ['busybox-static', 'udev', 'kmod', 'xfsprogs'];
+const OF_GUEST = ['busybox-static', 'udev', 'kmod', 'xfsprogs', 'cryptsetup-bin'];
 const OF_IMAGER = [
   ...['grub-pc-bin', 'grub-efi-amd64-bin', 'grub2-common', 'systemd-boot-efi'],
   ...['dosfstools', 'mtools', 'squashfs-tools', 'cpio', 'zstd'],

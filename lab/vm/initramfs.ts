@@ -22,6 +22,7 @@ export interface Sources {
 const MODULES = [
   ...['loop', 'squashfs', 'overlay', 'configfs', 'xfs', 'vfat', 'nls_cp437', 'nls_ascii', 'nls_utf8', 'isofs'],
   ...['button', 'sd_mod', 'sr_mod', 'ahci', 'virtio_scsi', 'virtio_net', 'nf_conntrack', 'nf_tables', 'br_netfilter'],
+  ...['aesni_intel', 'dm_crypt'],
 ];
 const UDEV_RULES = ['60-persistent-storage', '75-net-description', '80-net-setup-link'];
 const APPLETS = ['sh', 'mount', 'mkdir', 'cat', 'sync', 'stat', 'ls'];
@@ -33,9 +34,8 @@ export function vmScript(name: string): string {
 /** The file `initramfs`: Talos' init and root file system. It is not compressed, which saves an emulated CPU time. */
 export function initramfsPart(sources: Sources): Part {
   const { debian, boot } = sources;
-  const recipe = [__filename, join(labRoot(), 'vm/debian.ts'), vmScript('init'), vmScript('udevadm')].map((file) =>
-    readFileSync(file, 'utf8'),
-  );
+  const scripts = ['init', 'udevadm', 'cryptsetup'].map(vmScript);
+  const recipe = [__filename, join(labRoot(), 'vm/debian.ts'), ...scripts].map((file) => readFileSync(file, 'utf8'));
   return {
     name: 'vm-initramfs',
     inputs: [debian, boot, JSON.stringify(talosLayout(sources.parts, sources.version)), sources.parts.runc, ...recipe],
@@ -76,6 +76,7 @@ async function layOutRoot(root: string, { parts, version, debian }: Sources): Pr
   const tools = {
     ...debianTools(debian, ['mkfs.xfs', 'xfs_growfs', 'xfs_repair']),
     'usr/libexec/udevadm': join(debian, 'usr/bin/udevadm'),
+    'usr/libexec/cryptsetup': join(debian, 'usr/bin/cryptsetup'),
     'usr/lib/udev/scsi_id': join(debian, 'usr/lib/udev/scsi_id'),
     'usr/bin/runc': join(parts.runc, 'runc'),
   };
@@ -94,6 +95,7 @@ async function layOutRoot(root: string, { parts, version, debian }: Sources): Pr
     programs: {
       ...(await withLibraries(debian, tools)),
       'usr/bin/udevadm': vmScript('udevadm'),
+      'usr/bin/cryptsetup': vmScript('cryptsetup'),
       'usr/bin/busybox': join(debian, 'usr/bin/busybox'),
     },
     links: {

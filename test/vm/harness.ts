@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { patchLayers } from '../../config/machines/machinePatches';
 import { installerImage, type NodePlan, planCluster, targetOf } from '../../config/plan';
@@ -33,6 +33,7 @@ export class VmNode {
     readonly config: StackConfig,
     readonly plan: NodePlan,
     readonly talos: TalosCli,
+    private readonly secrets: string,
     private readonly parts: VmParts,
     private readonly folder: string,
   ) {}
@@ -46,11 +47,9 @@ export class VmNode {
     mkdirSync(join(folder, 'files'), { recursive: true, mode: 0o700 });
     const [plan, secrets] = [planCluster(config).first, await newSecrets()];
     const talosconfig = await new TalosCli('').clientOf(secrets);
-    const node = new VmNode(config, plan, new TalosCli(talosconfig), parts, folder);
+    const node = new VmNode(config, plan, new TalosCli(talosconfig), secrets, parts, folder);
     node.closers.add(() => rmSync(node.file('.'), { recursive: true }));
     node.closers.add(() => node.running?.cutPower());
-    const patches = patchLayers(config, plan, installerImage(config, SCHEMATICS.disk, plan.release.talos));
-    writeFileSync(node.file('machine.yaml'), await renderMachine(config, plan, secrets, patches, { validate: true }));
     writeFileSync(node.file('talosconfig'), talosconfig);
     await openSite(parts, node.file('.'), node.closers);
     return node;
@@ -59,6 +58,18 @@ export class VmNode {
   get qemu(): Qemu {
     assert.ok(this.running, 'the VM was never started');
     return this.running;
+  }
+
+  /** What all its VMs have printed. */
+  get console(): string {
+    return readFileSync(join(this.folder, 'console.log'), 'utf8');
+  }
+
+  /** Its machine configuration with this stack file. */
+  render(config = this.config): Promise<string> {
+    const plan = planCluster(config).first;
+    const patches = patchLayers(config, plan, installerImage(config, SCHEMATICS.disk, plan.release.talos));
+    return renderMachine(config, plan, this.secrets, patches, { validate: true });
   }
 
   /** Cuts the power of the old VM, and starts one with a new system disk. Returns in maintenance mode. */
@@ -86,7 +97,8 @@ export class VmNode {
   }
 
   /** Does what the Talos provider does for a new cluster. */
-  async configure(): Promise<void> {
+  async configure(config = this.config): Promise<void> {
+    writeFileSync(this.file('machine.yaml'), await this.render(config));
     const { address } = this.plan;
     const talosctl = (...args: string[]) =>
       command(process.env['PROX_OPS_TALOSCTL']!, [...args, '--nodes', address], { killAfterMs: 3 * MINUTE });

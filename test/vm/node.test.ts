@@ -2,6 +2,9 @@ import assert from 'node:assert/strict';
 import { installerImage } from '../../config/plan';
 import { RELEASE, SCHEMATICS } from '../../lab/vm/parts';
 import { waitForData } from '../../operations/src/storageSteps/dataDisks';
+import { changesOn } from '../../operations/src/methods/settings/permanent';
+import { METHODS } from '../../operations/src/methods/settings/table';
+import { bootProblems } from '../../operations/src/node/nextBoot';
 import { rebootMachine, upgradeMachine } from '../../operations/src/node/reboots';
 import { requireLease } from '../../operations/src/lease/rolloutLease';
 import type { Step } from '../../operations/src/step/step';
@@ -9,6 +12,7 @@ import { schematicOf } from '../../operations/src/node/runningRelease';
 import { powerOff } from '../../operations/src/vm/machinePower';
 import { missingVolumes, readKeptPlaces } from '../../operations/src/storage/dataDisk';
 import { keptPlacesOf } from '../../operations/src/storageSteps/keptStorage';
+import { encryptedVolume } from '../support/encryption';
 import { GIB, soon, STAGE, VmNode } from './harness';
 import { ADDRESS, DATA, vmStack } from './stack';
 
@@ -158,6 +162,94 @@ describe('a real Talos VM', function () {
       await hasItsData(step);
       assert.equal(await schematic(), SCHEMATICS.installer);
     });
+  });
+
+  describe('when its owner turns on disk encryption', () => {
+    const stack = vmStack(encryptedVolume('STATE'), encryptedVolume('EPHEMERAL'));
+    let plain: string;
+    let encrypted: string;
+    let replacement: Step;
+
+    before(async () => {
+      [plain, encrypted] = [await node.render(), await node.render(stack)];
+      await node.shell(`echo ${PHOTO} >${DATA}/photo; sync`);
+    });
+
+    async function problems(configuration?: string): Promise<string[]> {
+      const found = await bootProblems(node.talos, ADDRESS, configuration);
+      return found.map(({ volume, cause }) => `${volume} ${cause}`).sort();
+    }
+
+    async function methods(before: string, after: string): Promise<string[]> {
+      const changes = await changesOn({ talos: node.talos, address: ADDRESS, controlPlanes: [ADDRESS] }, before, after);
+      return [...new Set(changes.map(({ effect }) => METHODS[effect]))];
+    }
+
+    /** Talos opens STATE with what this key of META says. */
+    async function metaHasKeys(): Promise<boolean> {
+      return JSON.stringify(await node.talos.specs(ADDRESS, 'metakeys')).includes('luks2');
+    }
+
+    async function isEncrypted(): Promise<void> {
+      const found = (await node.talos.specs(ADDRESS, 'discoveredvolumes')).filter(({ name }) => name === 'luks');
+      assert.deepEqual(found.map((one) => one['partition_label']).sort(), ['EPHEMERAL', 'STATE']);
+      assert.deepEqual(await problems(), []);
+    }
+
+    it('would be replaced by prox-ops', async () => {
+      assert.deepEqual(await methods(plain, encrypted), ['replace']);
+    });
+
+    it('keeps running with that configuration, but is known not to boot, and is not rebooted', async () => {
+      assert.deepEqual(await problems(), []);
+      for (const mode of ['staged', 'no-reboot'] as const) {
+        await node.talos.applyConfiguration(ADDRESS, encrypted, mode);
+        await soon(async () => assert.equal(await metaHasKeys(), mode === 'no-reboot'));
+        assert.deepEqual(await problems(), ['EPHEMERAL not-encrypted', 'STATE not-encrypted']);
+      }
+      await node.runs();
+      await assert.rejects(rebootMachine(await node.step('refused'), 'default'), /will not boot again/);
+    });
+
+    it('boots if the change is undone before that', async () => {
+      assert.deepEqual(await methods(encrypted, plain), ['apply']);
+      await node.talos.applyConfiguration(ADDRESS, plain, 'no-reboot');
+      await soon(async () => assert.equal(await metaHasKeys(), false));
+      const step = await leaving('undone');
+      await rebootMachine(step, 'default');
+      await hasItsData(step);
+    });
+
+    it('does not boot otherwise, even with the old configuration staged', async () => {
+      replacement = await leaving('encrypt');
+      await node.talos.applyConfiguration(ADDRESS, encrypted, 'no-reboot');
+      await soon(async () => assert.ok(await metaHasKeys()));
+      await node.talos.applyConfiguration(ADDRESS, plain, 'staged');
+      assert.deepEqual(await problems(), ['STATE not-encrypted']);
+      const printed = node.console.length;
+      await node.talos.reboot(ADDRESS, 'default');
+      await soon(() => assert.ok(/STATE.*block dev type mismatch: xfs != luks/.test(node.console.slice(printed))));
+      await assert.rejects(node.talos.version(ADDRESS), { trouble: 'unreachable' });
+      await assert.rejects(node.talos.maintenanceStatus(ADDRESS), { trouble: 'unreachable' });
+    });
+
+    it('is encrypted with a new system disk, and has its data', async () => {
+      await node.newVm();
+      await node.configure(stack);
+      await hasItsData(replacement);
+      await soon(isEncrypted);
+      assert.deepEqual(await problems(plain), ['EPHEMERAL encrypted', 'STATE encrypted']);
+      await node.shell('echo kept >/var/kept');
+    });
+
+    for (const mode of ['default', 'powercycle'] as const)
+      it(`then boots with the mode ${mode}`, async () => {
+        const step = await leaving(`encrypted-${mode}`);
+        await rebootMachine(step, mode);
+        await hasItsData(step);
+        await isEncrypted();
+        assert.equal(await node.shell('cat /var/kept'), 'kept');
+      });
   });
 
   describe('asked to shut down', () => {

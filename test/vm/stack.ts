@@ -30,7 +30,7 @@ const PATCHES = [
  * A cluster of one control plane: a worker has no API before a control plane signs its certificate. Its first data disk
  * has a user volume, and its second one has swap. The VM gets every NIC that the node has here.
  */
-export function vmStack(): StackConfig {
+export function vmStack(...patches: object[]): StackConfig {
   return validate({
     cluster: {
       name: 'vm',
@@ -54,7 +54,7 @@ export function vmStack(): StackConfig {
       extensions: { standard: [], gpu: [] },
       kernelArgs: { standard: ['-net.ifnames'] },
       registryMirrors: Object.fromEntries(MIRRORS.map((name) => [name, [`http://${GATEWAY}:${PORTS.registry}`]])),
-      patches: { cluster: PATCHES },
+      patches: { cluster: [...PATCHES, ...patches] },
     },
     networks: { iot: { vlan: 62, subnet: '198.51.100.0/24' } },
     releases: { active: 'a', a: RELEASE },

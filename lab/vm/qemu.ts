@@ -42,7 +42,7 @@ const EMULATION = [
   '-icount',
   'shift=0',
   '-cpu',
-  'qemu64,+aes,+popcnt,+pni,+sse4.1,+sse4.2,+ssse3,+rdrand',
+  'qemu64,+aes,+pclmulqdq,+popcnt,+pni,+sse4.1,+sse4.2,+ssse3,+rdrand',
 ];
 
 /** A VM with the devices that Proxmox gives it: q35, SeaBIOS, virtio-scsi-single and virtio NICs. */

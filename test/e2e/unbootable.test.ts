@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { encryptedVolume, luks } from '../support/encryption';
 import { editStack, generations } from '../support/engine-cluster';
-import { EarlierCluster, WORKERS } from './earlierCluster';
-import { RELEASES } from './releases';
+import { EarlierCluster, WORKERS } from '../compat/earlierCluster';
+import { RELEASES } from '../compat/releases';
 
 const CONTROL = 'lab-ctrl-1';
 const [UNDONE, OLDER_FORM, ...UNUSED] = WORKERS;

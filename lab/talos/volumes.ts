@@ -48,7 +48,7 @@ export class Volumes {
     }
   }
 
-  /** Talos' errors in the next two boots with this configuration. The first one copies its keys of STATE to META. */
+  /** What does not fit the disks in the next two boots with this configuration. The first one copies its keys of STATE to META. */
   errorsWith({ volumes }: MachineConfiguration): string[] {
     const tried = volumes.filter((volume) => volume.id !== 'STATE' || this.reachesMeta(volume));
     const errors = [this.stateOfMeta(), ...tried].flatMap((volume) => {
@@ -64,8 +64,11 @@ export class Volumes {
     return keys.length > 0 || atLeast(this.boot.system.version, 1, 11);
   }
 
+  /** Talos tries STATE without keys before it has read META. So a plain one opens, and stays plain. */
   private stateOfMeta(): ConfiguredVolume {
-    return { id: 'STATE', filesystem: 'xfs', keys: this.system.stateKeys ?? [] };
+    const found = this.system.partitions?.['STATE'];
+    const isPlain = found !== undefined && Object.keys(found.slots).length === 0;
+    return { id: 'STATE', filesystem: 'xfs', keys: isPlain ? [] : (this.system.stateKeys ?? []) };
   }
 
   private open(volume: ConfiguredVolume): void {

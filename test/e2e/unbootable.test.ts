@@ -53,15 +53,15 @@ describe('a cluster in which release 0.4.0 has turned on encryption for every no
       says(
         exitCode,
         [command],
-        ...[CONTROL, UNDONE, OLDER_FORM].map((node) => new RegExp(`${node} will not boot again`)),
+        ...[CONTROL, UNDONE].map((node) => new RegExp(`${node} will not boot again`)),
         /Keep lab-work-1 running\. Undo that change/,
-        /Only a new system disk saves lab-work-2/,
+        /lab-work-2 may not boot again/,
       ));
 
   it('stops no machine that would not come back', async () => {
     const before = stops();
     await says(2, ['shutdown', '--yes'], /lab-ctrl-1 will not boot again/);
-    await says(2, ['reboot', OLDER_FORM, '--yes'], /lab-work-2 will not boot again/);
+    await says(2, ['reboot', OLDER_FORM, '--yes'], /lab-work-2 may not boot again/);
     await says(2, ['roll', '--replace', UNDONE, ...FAST], /lab-work-1 will lack a volume/);
     assert.equal(stops(), before);
   });

@@ -185,7 +185,7 @@ describe('a real Talos VM', function () {
       return [...new Set(changes.map(({ effect }) => METHODS[effect]))];
     }
 
-    /** Talos opens STATE with what this key of META says. */
+    /** Talos opens an encrypted STATE with what this key of META says. */
     async function metaHasKeys(): Promise<boolean> {
       return JSON.stringify(await node.talos.specs(ADDRESS, 'metakeys')).includes('luks2');
     }
@@ -220,17 +220,16 @@ describe('a real Talos VM', function () {
       await hasItsData(step);
     });
 
-    it('does not boot otherwise, even with the old configuration staged', async () => {
+    it('does not finish its boot otherwise', async () => {
       replacement = await leaving('encrypt');
       await node.talos.applyConfiguration(ADDRESS, encrypted, 'no-reboot');
       await soon(async () => assert.ok(await metaHasKeys()));
-      await node.talos.applyConfiguration(ADDRESS, plain, 'staged');
-      assert.deepEqual(await problems(), ['STATE not-encrypted']);
       const printed = node.console.length;
       await node.talos.reboot(ADDRESS, 'default');
-      await soon(() => assert.ok(/STATE.*block dev type mismatch: xfs != luks/.test(node.console.slice(printed))));
-      await assert.rejects(node.talos.version(ADDRESS), { trouble: 'unreachable' });
-      await assert.rejects(node.talos.maintenanceStatus(ADDRESS), { trouble: 'unreachable' });
+      await soon(() => assert.ok(/EPHEMERAL.*block dev type mismatch: xfs != luks/.test(node.console.slice(printed))));
+      await soon(async () => assert.equal((await node.talos.machineStatus(ADDRESS)).stage, 'booting'));
+      // Talos opens a plain STATE before it reads META.
+      assert.match(node.console.slice(printed), /"volume": "STATE", "phase": "\w+ -> ready"/);
     });
 
     it('is encrypted with a new system disk, and has its data', async () => {

@@ -22,7 +22,11 @@ export function nextBootFindings(
   const met = problems.filter(({ onDataDisk }) => onDataDisk || bootsWith !== 'data disks');
   if (met.length === 0) return [];
   const found = met.map(({ message }) => message).join('; ');
-  const outcome = met.some(({ fatal }) => fatal) ? 'will not boot again' : 'will lack a volume after its next boot';
+  // A plain STATE opens only as long as Talos gets to it before it reads META.
+  const isCertain = met.some(({ fatal, volume, cause }) => fatal && (volume !== 'STATE' || cause !== 'not-encrypted'));
+  const outcome = met.some(({ fatal }) => fatal)
+    ? `${isCertain ? 'will' : 'may'} not boot again`
+    : 'will lack a volume after its next boot';
   const blocks = bootsWith !== 'none' && !isAccepted(subject, settings);
   const lines = [...cures(node, met), ...(blocks ? [`To continue anyway: ${howToAccept([subject])}`] : [])];
   return [

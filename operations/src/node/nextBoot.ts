@@ -50,7 +50,9 @@ export async function problemsOfVolumes(
   const next = volumeSettings(configuration ?? (await talos.machineConfiguration(address, 'stored')));
   const metaStays = configuration === undefined || !isDeepStrictEqual(olderState(active), olderState(next));
   const problems = volumes.flatMap((volume): BootProblem | [] => {
-    const inMeta = volume.id === 'STATE' && metaStays ? problemOf(volume, active, active) : undefined;
+    // Talos opens a plain STATE before it reads META.
+    const inMeta =
+      volume.id === 'STATE' && volume.encryption && metaStays ? problemOf(volume, active, active) : undefined;
     if (inMeta) return { ...inMeta, needsNewDisk: olderState(active) !== undefined };
     const problem = problemOf(volume, next, active);
     return problem && outsideSystemDisk(all).includes(volume) ? { ...problem, onDataDisk: true } : (problem ?? []);

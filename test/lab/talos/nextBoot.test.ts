@@ -60,18 +60,16 @@ describe('talos: what fails only at the next boot', () => {
     return (await talos.volumes(site.address(last))).find((volume) => volume.id === id)?.error;
   }
 
-  it('boots once with a staged encryption of STATE, and then never again, whatever is staged', async () => {
+  it('boots with a plain STATE whatever META says, as a real machine does', async () => {
     await newMachine();
     await apply('--mode=staged', [], { systemDiskEncryption: { state: luks() } });
     assert.equal(await predicted(), 'STATE');
     await cutPower();
     await runs();
     await apply('--mode=staged', []);
-    assert.deepEqual([errors(), await predicted()], ['STATE: block dev type mismatch: xfs != luks', 'STATE']);
-    const changes = site.eventsOf('machine.changed').length;
+    assert.deepEqual([errors(), await predicted()], ['', '']);
     await cutPower();
-    await site.until('it has read its disk', () => site.eventsOf('machine.changed').length > changes);
-    await assert.rejects(talos.version(site.address(last)), { trouble: 'unreachable' });
+    await runs();
   });
 
   it('encrypts a new disk, and boots after its encryption was removed and added again', async () => {

@@ -45,15 +45,17 @@ describe('the next boot of a machine', () => {
     assert.equal(await causes(volume('STATE', 'nodeID'), older('state'), { next: system('STATE', NODE_ID) }), '');
   });
 
-  it('uses the stored configuration, but opens STATE as the active one says', async () => {
+  it('uses the stored configuration, but opens an encrypted STATE as the active one says', async () => {
     assert.equal(await causes(volume('EPHEMERAL'), {}, { stored: older('ephemeral') }), 'not-encrypted');
     assert.equal(await causes(volume('EPHEMERAL'), system('EPHEMERAL', NODE_ID), { stored: {} }), '');
-    assert.equal(await causes(volume('STATE'), system('STATE', NODE_ID), { stored: {} }), 'not-encrypted');
+    assert.equal(await causes(volume('STATE'), system('STATE', NODE_ID), { stored: {} }), '');
+    assert.equal(await causes(volume('STATE', 'nodeID'), {}, { stored: system('STATE', NODE_ID) }), 'encrypted');
   });
 
   it('is saved by removing the setting, unless that takes a boot', async () => {
     assert.equal(await causes(volume('STATE'), system('STATE', NODE_ID), { next: {} }), '');
-    assert.equal(await causes(volume('STATE'), older('state'), { next: {} }), 'not-encrypted, for good');
+    assert.equal(await causes(volume('STATE'), older('state'), { next: {} }), '');
+    assert.equal(await causes(volume('STATE', 'static'), older('state')), 'no-key, for good');
     assert.equal(await causes(volume('STATE', 'nodeID'), {}, { next: system('STATE', NODE_ID) }), '');
     assert.equal(await causes(volume('STATE', 'nodeID'), {}, { next: older('state') }), 'encrypted');
   });

@@ -80,12 +80,12 @@ describe('what a cluster or a disk keeps from its first day', () => {
 
     it('may return to what the volume really is', async () => {
       assert.equal(await effectOn({ own: encrypted }, {}, encrypted, PLAIN), 'at once');
+      assert.equal(await effectOn({ own: OLDER_FORM }, {}, OLDER_FORM, PLAIN), 'at once');
       const encryption = { keys: ['nodeID'], lockedToState: false };
       assert.equal(await effectOn({ own: encrypted }, { encryption }, encrypted, PLAIN), 'new disk');
     });
 
-    it('needs a new disk if the way back cannot boot, or the machine is silent', async () => {
-      assert.equal(await effectOn({ own: OLDER_FORM }, {}, OLDER_FORM, PLAIN), 'new disk');
+    it('needs a new disk if the volume does not fit, or the machine is silent', async () => {
       assert.equal(await effectOn({ own: encrypted }, {}, PLAIN, encrypted), 'new disk');
       assert.equal(await effectOn({}, {}, encrypted, PLAIN), 'new disk');
     });

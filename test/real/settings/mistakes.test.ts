@@ -106,6 +106,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
     const patches = [{ machine: { features: { hostDNS: { enabled: true, forwardKubeDNSToHost: false } } } }];
     const boots = async (): Promise<unknown[]> =>
       (await lab.get<V1NodeList>('nodes')).items.map(({ status }) => status?.nodeInfo?.bootID);
+    await lab.succeeds('monitor', '--wait');
     const before = await boots();
     assert.match(await lookUp('before', { dnsPolicy: 'Default' }), /on 169\.254\.116\.108:53: no such host/);
     lab.set('talos.patches.worker', patches);

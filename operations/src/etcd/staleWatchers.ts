@@ -11,6 +11,8 @@ import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 const WATCHERS = ['kube-proxy', 'flannel', 'cilium', 'calico-node', 'kube-router', 'kube-dns'];
 /** Milliseconds until a new kubelet has reported its pods. Until then, they have their old status. */
 const REPORTS_WITHIN = 10_000;
+/** Seconds: the usual grace period of a pod. */
+const ENDS_WITHIN = 30;
 
 /**
  * Talos restores etcd without raising its revision. So watches on other nodes resume without a new list: they keep what was
@@ -26,12 +28,27 @@ export async function restartWatchers(step: Step): Promise<void> {
   if (others.length === 0) return;
   // The pods first: new ones of CoreDNS spread over the nodes, so no single kubelet takes them all out of service.
   for (const app of WATCHERS) await replacePods(step, app, await serving(step, app));
+  if (others.length > 1) await spreadDns(step);
   for (const other of others) await restartKubelet(step, other);
   await recordProgress(step, { savedBoot: '' });
   step.report(
     'other controllers on workers may remember what was written after the etcd snapshot. Restart them with kubectl ' +
       'rollout restart',
   );
+}
+
+/** The scheduler also keeps new pods away from the terminating ones that they replace, so all may have landed on one node. */
+async function spreadDns(step: Step): Promise<void> {
+  const pods = await serving(step, 'kube-dns');
+  if (pods.length < 2 || new Set(pods.map(({ spec }) => spec?.nodeName)).size > 1) return;
+  const look = async (): Promise<Look<void>> => {
+    const all = (await step.session.kubernetes.list<Pod>('/api/v1/pods', selectorOf('kube-dns'))) ?? [];
+    return all.some(({ metadata }) => metadata.deletionTimestamp)
+      ? { waiting: 'old pods of kube-dns are terminating' }
+      : { done: undefined };
+  };
+  await waitFor(step, { timeout: ENDS_WITHIN, look, onTimeout: () => undefined });
+  await replacePods(step, 'kube-dns', pods, 1);
 }
 
 /** Before 1.35, a kubelet that starts reports pods with probes as not Ready. Their replicas must keep serving meanwhile. */
@@ -68,7 +85,7 @@ async function probedPods({ session }: Step, node: string): Promise<Pod[]> {
 }
 
 /** Evicts the next pod only when as many serve as before. */
-async function replacePods(step: Step, app: string, pods: Pod[]): Promise<void> {
+async function replacePods(step: Step, app: string, pods: Pod[], count = pods.length): Promise<void> {
   const left = (why: string): void =>
     step.report(`${app} was not restarted on all nodes (${why}). Next: kubectl delete pod -A -l k8s-app=${app}`);
   if (app === 'kube-dns' && pods.length === 1) return left('it has only one pod');
@@ -77,7 +94,7 @@ async function replacePods(step: Step, app: string, pods: Pod[]): Promise<void> 
       ? { done: true }
       : { waiting: `the pods of ${app} are not Ready yet` };
   const watch = [watching(step, '/api/v1/pods', selectorOf(app))];
-  for (const pod of pods) {
+  for (const pod of pods.slice(0, count)) {
     try {
       await evict(step, pod);
     } catch (error) {

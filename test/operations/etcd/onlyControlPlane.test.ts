@@ -93,6 +93,19 @@ describe('replacing the only control plane', () => {
       assert.match(world.log, /other controllers on workers may remember/);
     });
 
+    it('moves one CoreDNS pod again if all new ones have landed on one node', async () => {
+      const places = ['w1', 'w1', 'w2'];
+      world.kubernetes.onEvict = ({ metadata: { name, labels }, spec }) => {
+        assert.deepEqual(world.talos.writes, []);
+        world.pod(`${name}-new`, name.startsWith('kube-dns') ? places.shift()! : spec.nodeName, {
+          metadata: { labels },
+        });
+      };
+      world.machine('c1').bootId = 'next VM';
+      await rejoin();
+      assert.deepEqual(places, []);
+    });
+
     it('restarts the next kubelet only when the pods of the previous one are Ready again', async () => {
       const setReady = (status: string) =>
         world.pod('probed', 'w1', {

@@ -94,6 +94,14 @@ describe('the table of settings', () => {
     assert.deepEqual(await rollOut(site), ['w1']);
   });
 
+  it('takes a mistake back from a node whose drain was interrupted', async () => {
+    const kill: Event = { step: 'drain w1', request: 1, fault: { kind: 'kill', who: 'both' } };
+    const site = await Scenario.start({ nodes: ['w1'], method: 'drain', keepsDisks: true }, mistake('memory'), kill);
+    await site.expect('killed', site.change());
+    await rollOut(site, 3);
+    assert.deepEqual(site.world.settings.changed(), []);
+  });
+
   it('changes no node if one would get other subnets', async () => {
     const site = await Scenario.start({ nodes, method: 'apply' });
     site.file.edit('{ apiServer:', '{ network: { podSubnets: [10.99.0.0/16] }, apiServer:');

@@ -174,9 +174,12 @@ async function preflight(planning: Planning): Ending {
   const waiting = plan.nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(unattended ? failedReleases : [], waiting, context.config) ?? found;
   planning.estimates = estimates;
-  const remaining = previewed.remaining.filter(
-    ({ node }) => !plan.nodes.some(({ name, forced }) => name === node && forced),
+  // A node that was interrupted in the drain for its settings must still get them with checks and a way back.
+  const later = plan.nodes.filter(
+    ({ name, action, forced }) =>
+      forced !== undefined || (inProgress.includes(name) && ['drain', 'reboot'].includes(action)),
   );
+  const remaining = previewed.remaining.filter(({ node }) => !later.some(({ name }) => name === node));
   planning.urgent = plan.refused?.length ? [] : urgentConfigurations({ remaining }, context, options);
   if (blocked === undefined) return undefined;
   return finishOnly(planning, await configureBlocked(options, planning.urgent, blocked));

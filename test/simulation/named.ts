@@ -323,6 +323,14 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
       at('roll', 1, { kind: 'bad machine', how: 'memory' }),
     ],
   },
+  'a node that Kubernetes does not list does not pass the checks of a change without a drain': {
+    nodes: ['w3'],
+    method: 'apply',
+    events: [
+      at('health w3', 1, { kind: 'by hand', what: 'delete node', node: 'w3' }),
+      at('roll', 1, { kind: 'bad machine', how: 'memory' }),
+    ],
+  },
   'a second run does not record settings that the first one is trying': {
     nodes: ['c2'],
     method: 'apply',

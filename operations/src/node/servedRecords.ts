@@ -24,10 +24,8 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
   if (!node || progress.served || cordonedByUs(node)) return true;
   // Only the first member of a batch waits: after its drain, pods are on their way.
   if (record.inProgress.length === 1 && (await waitedForEarlier(step, node))) return false;
-  const { kubernetes } = step.session;
-  const pods = (await kubernetes.list<Pod>('/api/v1/pods')) ?? [];
-  const served = await readServed(step, node, pods);
-  await recordProgress(step, { served: { ...served, machine: await describeUsable(kubernetes, node, pods) } });
+  const pods = (await step.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+  await recordProgress(step, { served: await readServed(step, node, pods) });
   return true;
 }
 
@@ -45,6 +43,7 @@ export async function readServed({ session, ctx }: Step, node: Node, pods: Pod[]
     ...servedBy(node, { pods, csiNodes }, ctx.clock.now()),
     ...(Object.keys(claimable).length > 0 && { claimable }),
     ...(attachments.length > 0 && { attachments }),
+    machine: await describeUsable(kubernetes, node, pods),
   };
 }
 

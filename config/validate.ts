@@ -10,6 +10,7 @@ import { decryptedValues } from './reading/sops';
 import { isMapping, mapping, valueAt } from './reading/values';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
+import { newFormProblems } from './releases/olderForm';
 import { secretShape } from './values/secretShapes';
 import { metalNodeShape, nodeShape } from './shapes/nodes';
 import { dnsLabel } from './shapes/scalars';
@@ -53,23 +54,23 @@ export function inspect(typed: Raw, directory?: string, options: Options = {}): 
   const patches = expandPatches(raw, directory, runsSops);
   const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));
   const secrets = plainSecrets(raw, []).filter(({ at }) => !at.includes('patches') || !wasEncrypted(at));
-  const found = inspectClean(raw, secrets);
+  const found = inspectClean(raw, [...secrets, ...newFormProblems(raw, decrypted)]);
   const problems = found.problems.filter((problem) => !isCopy(problem, found.problems)).map(patches.asWritten);
   return { ...patches, ...found, problems: [...patches.problems, ...problems] };
 }
 
-function inspectClean(raw: Raw, secrets: Problem[]): Inspected {
+function inspectClean(raw: Raw, known: Problem[]): Inspected {
   const count = Object.keys(mapping(raw.nodes)).length;
   if (count > MOST_NODES) return { problems: [new Problem(['nodes'], `at most ${MOST_NODES} nodes`, String(count))] };
   const parsed = shapeOf(raw).safeParse(raw);
   if (parsed.success) {
     const broken = RULES.flatMap((rule) => rule.check(parsed.data));
-    return { config: parsed.data, problems: [...secrets, ...broken] };
+    return { config: parsed.data, problems: [...known, ...broken] };
   }
   const shape = parsed.error.issues.flatMap((issue) => problemsOf(issue, raw));
   // A mistyped key is the only cause of whatever is said about the absence of the right one.
   const absent = parsed.error.issues.flatMap(meantKeys).filter((at) => valueAt(raw, at) === undefined);
-  const problems = [...shape, ...secrets, ...problemsOfValidParts(raw)];
+  const problems = [...shape, ...known, ...problemsOfValidParts(raw)];
   return { problems: problems.filter(({ at }) => !absent.some((meant) => isDeepStrictEqual(meant, at))) };
 }
 

@@ -1,30 +1,12 @@
 import semver from 'semver';
 import { hasHostnameDocument } from '../releases/contract';
-import { newKinds } from '../releases/newForm';
-import { patchPaths } from '../reading/expand';
 import { Problem } from '../problem';
-import { mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
 import { nodesOf, rule, type Rule } from './rule';
 
 /** Talos and Kubernetes releases. */
 export const RELEASE_RULES: Rule[] = [
-  rule(['talos', 'nodes'], (config) =>
-    [...patchPaths(config)].flatMap(([patch, at]) =>
-      newKinds([mapping(patch)]).map((kind) => {
-        const found = `${kind}, which is new in 1.14 and not supported yet. Write it as the manual of Talos 1.13 does`;
-        return new Problem(
-          at,
-          'a patch in the form of Talos 1.13, which 1.14 reads too',
-          found,
-          `prox-ops cannot apply ${kind} yet, which is new in Talos 1.14. ` +
-            'Write the setting as the manual of Talos 1.13 does: 1.14 reads that form, too.',
-        );
-      }),
-    ),
-  ),
-
   rule(['releases'], ({ releases }) => {
     const { active } = releases;
     if (releases[active]) return [];

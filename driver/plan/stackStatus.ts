@@ -46,10 +46,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus> {
     installedSchematics(access, addresses),
   ]);
   const installed = { ...reported, ...recordedInstallers(resources, nodes) };
-  // A machine that is off does not show its schematic, and would count as outdated.
-  const drained = state.lease?.host === undefined ? [] : state.lease.inProgress.map(({ node }) => node);
-  const known = Object.fromEntries(Object.entries(installed).filter(([name]) => !drained.includes(name)));
-  const stale = stalenessOf(nodes, state, known, wantedSchematics(resources));
+  const stale = stalenessOf(nodes, state, installed, wantedSchematics(resources));
   const proxmox = new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken);
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
   return { nodes, state, installed, stale, kept, stopped: await stoppedVms(nodes, state, proxmox), linstorTrouble };

@@ -51,15 +51,12 @@ function differingImage(
   found: Schematics[string] | undefined,
   schematic: string | undefined,
 ): string[] {
-  const id = found && 'id' in found ? found.id : undefined;
-  if (found && (node.installer !== undefined || isOwnInstaller(id)))
+  // A machine that does not answer is not known to differ.
+  if (!found || 'trouble' in found) return [];
+  const { id } = found;
+  if (node.installer !== undefined || isOwnInstaller(id))
     return differing('image', id, node.installer ?? 'that of the factory');
   // An adopted machine keeps its image, although the next one may need other kernel arguments.
-  return node.found ? [] : differingSchematic(found, schematic);
-}
-
-function differingSchematic(found: Schematics[string] | undefined, wanted: string | undefined): string[] {
-  if (found === undefined || wanted === undefined) return [];
-  if ('trouble' in found) return [`its image could not be read (${found.trouble})`];
-  return found.id === wanted ? [] : [`schematic ${found.id.slice(0, 12)}, wanted ${wanted.slice(0, 12)}`];
+  if (node.found || schematic === undefined || id === schematic) return [];
+  return [`schematic ${id.slice(0, 12)}, wanted ${schematic.slice(0, 12)}`];
 }

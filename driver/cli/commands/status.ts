@@ -11,7 +11,6 @@ import { ExitCode } from '../../run/exit';
 import type { ReadableStack } from '../../engine/directRead';
 import { readableStack } from '../../engine/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
-import type { Staleness } from '../../plan/staleness';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
@@ -78,15 +77,19 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   const next = isIdle && Object.keys(stale).length > 0 ? [`To update them: ${proxOps('roll')}`] : [];
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
-  return [table, ...stopped, ...staleLines(stale), ...next, ...kept, rollout, ...storageLines(status)].join('\n');
+  return [table, ...stopped, ...staleLines(status), ...next, ...kept, rollout, ...storageLines(status)].join('\n');
 }
 
 /** Lists outdated nodes, then what differs, grouped by difference. */
-function staleLines(stale: Staleness): string[] {
+function staleLines({ stale, installed, state }: StackStatus): string[] {
   const names = Object.keys(stale);
-  if (names.length === 0) return ['All nodes are up to date.'];
+  const isOut = (name: string): boolean => state.lease?.inProgress.some(({ node }) => node === name) === true;
+  const silent = Object.entries(installed).flatMap(([name, image]) => ('trouble' in image && !isOut(name) ? name : []));
+  const unknown = `The image of ${named(silent)} could not be read from Talos. To see why: ${proxOps('verify')}`;
+  if (names.length === 0) return [silent.length > 0 ? unknown : 'All nodes are up to date.'];
   const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));
-  return ['These nodes differ from the stack file:', ...[...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`)];
+  const lines = [...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`);
+  return [...(silent.length > 0 ? [unknown] : []), 'These nodes differ from the stack file:', ...lines];
 }
 
 function storageLines({ state: { faulty }, linstorTrouble }: StackStatus): string[] {

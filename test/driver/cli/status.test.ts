@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { statusText } from '../../../driver/cli/commands/status';
 import type { Situation } from '../../../driver/cli/situation/read';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
+import { stalenessOf } from '../../../driver/plan/staleness';
 
 describe('what status says below its table', () => {
   const OUTDATED = { stale: { w1: ['Talos v1.12.4, wanted v1.13.0'] } };
@@ -18,6 +19,16 @@ describe('what status says below its table', () => {
       'These nodes differ from the stack file:',
       '  w1: Talos v1.12.4, wanted v1.13.0',
       'To update them: npx prox-ops roll',
+      'No rollout is in progress.',
+    ]);
+  });
+
+  it('does not advise roll for a node that does not answer', () => {
+    const installed = { w1: { trouble: 'connection refused' } };
+    const nodes = [{ name: 'w1', variant: 'standard', release: {} }] as StackStatus['nodes'];
+    const stale = stalenessOf(nodes, { nodes: [] }, installed, { standard: 'abc' });
+    assert.deepEqual(lines({ installed, stale }), [
+      'The image of w1 could not be read from Talos. To see why: npx prox-ops verify',
       'No rollout is in progress.',
     ]);
   });

@@ -30,7 +30,8 @@ export function leftDiskFindings(
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
     const next = actions.includes('replace') && planned.find((node) => node.name === name);
     if (!next || next.host === host) return [];
-    const local = next.dataDisks.find(({ storage }) => !storages.some((one) => one.name === storage && one.shared));
+    // Proxmox does not list a disabled storage. That has its own blocker.
+    const local = next.dataDisks.find(({ storage }) => storages.some((one) => one.name === storage && !one.shared));
     if (!local) return [];
     return left(
       `${name} gets an empty data disk on ${next.host}, because the hosts do not share the storage ${local.storage}. ` +

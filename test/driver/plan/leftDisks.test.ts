@@ -9,10 +9,14 @@ describe('the data disk of a node that leaves its host', () => {
   /** The stack file has w1 on odin, with its data disk on the storage `local`. */
   const { config } = new StackFile({ nodes: [] }).read();
 
-  function messages(action: PlannedNode['action'], host: string, { shared = false, keepsDataDisk = true } = {}) {
+  function messages(
+    action: PlannedNode['action'],
+    host: string,
+    { shared = false, keepsDataDisk = true, name = 'local' } = {},
+  ) {
     const resources = [{ urn: '', type: IDENTITY_TYPE, inputs: { node: { name: 'w1', host, keepsDataDisk } } }];
     const state = new StackState({ version: 3, deployment: { resources } });
-    const storages = [{ name: 'local', shared }] as ProxmoxSite['storages'];
+    const storages = [{ name, shared }] as ProxmoxSite['storages'];
     return leftDiskFindings([{ name: 'w1', action }], { config, state }, storages).map(({ message }) => message);
   }
 
@@ -26,6 +30,10 @@ describe('the data disk of a node that leaves its host', () => {
     assert.deepEqual(messages('replace', 'thor'), [
       'w1 gets an empty data disk on odin, because the hosts do not share the storage local. Its current one stays on thor.',
     ]);
+  });
+
+  it('is not said to be on local storage if Proxmox does not list the storage', () => {
+    assert.deepEqual(messages('replace', 'thor', { name: 'another' }), []);
   });
 
   it('is not mentioned if it follows the node, or if the VM owns it', () => {

@@ -25,6 +25,7 @@ export async function gather(proxmox: ProxmoxClient): Promise<Evidence> {
     jobs(found, proxmox, '/cluster/replication', (job: { guest?: number }) => [job.guest]),
     jobs(found, proxmox, '/cluster/backup', (job: { vmid?: string }) => (job.vmid ?? '').split(',').map(Number)),
   ]);
+  await gatherStorages(found, proxmox, hosts);
   return found;
 }
 
@@ -51,7 +52,6 @@ async function gatherHost(found: Evidence, proxmox: ProxmoxClient, { node, statu
     );
     await gatherGuests(found, proxmox, node, kind, rows);
   }
-  await gatherVolumes(found, proxmox, node);
 }
 
 async function jobs<T>(
@@ -122,21 +122,30 @@ function guestOf(vmId: number, host: string, name: string, template: boolean, co
 
 const CONTENTS = ['images', 'snippets', 'import', 'iso'] as const;
 
-/** Reads the volumes on all storages of one host. */
-async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: string): Promise<void> {
-  const rows = await ask(found, host, () => readStorages(proxmox, host));
-  for (const row of rows ?? []) {
-    // The content of a disabled storage cannot be read or deleted.
-    if (row.enabled === 0) continue;
-    const holds = (row.content ?? '').split(',');
-    const where = `storage ${row.storage} on ${host}`;
-    for (const content of CONTENTS.filter((name) => holds.includes(name)))
-      for (const listed of (await ask(found, where, () => readVolumes(proxmox, host, row.storage, content))) ?? []) {
-        const volume = volumeOf(listed, host, row);
-        if (content === 'images') noteImage(found, volume, listed);
-        else found.files.push({ ...volume, content });
-      }
+/** One request at a time, and none to a storage that has failed: each one that hangs occupies a worker of Proxmox. */
+async function gatherStorages(found: Evidence, proxmox: ProxmoxClient, hosts: ResourceRow[]): Promise<void> {
+  const failed = new Set<string>();
+  for (const { node: host } of hosts.filter(({ status }) => status === 'online'))
+    for (const row of (await ask(found, host, () => readStorages(proxmox, host))) ?? []) {
+      // The content of a disabled storage cannot be read or deleted.
+      if (row.enabled === 0 || failed.has(row.storage)) continue;
+      if (!(await gatherVolumes(found, proxmox, host, row)) && row.shared === 1) failed.add(row.storage);
+    }
+}
+
+/** @returns whether the storage has answered. */
+async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: string, row: StorageRow): Promise<boolean> {
+  const { storage, content: holds = '' } = row;
+  for (const content of CONTENTS.filter((name) => holds.split(',').includes(name))) {
+    const all = await ask(found, `storage ${storage} on ${host}`, () => readVolumes(proxmox, host, storage, content));
+    if (!all) return false;
+    for (const listed of all) {
+      const volume = volumeOf(listed, host, row);
+      if (content === 'images') noteImage(found, volume, listed);
+      else found.files.push({ ...volume, content });
+    }
   }
+  return true;
 }
 
 function noteImage(found: Evidence, volume: Volume, { volid, vmid, parent }: VolumeRow): void {

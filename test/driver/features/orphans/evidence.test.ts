@@ -51,6 +51,18 @@ function proxmox(answers: Record<string, unknown>): ProxmoxClient {
 }
 
 describe('orphans: the evidence from Proxmox', () => {
+  it('asks only once for a shared storage that does not answer', async () => {
+    const storages = [{ storage: 'nfs', shared: 1, content: 'images,iso' }];
+    const { unknown } = await gather(
+      proxmox({
+        '/cluster/resources': ['thor', 'odin'].map((node) => ({ type: 'node', node, status: 'online' })),
+        '/nodes/thor/storage': storages,
+        '/nodes/odin/storage': storages,
+      }),
+    );
+    assert.equal(unknown.filter((line) => line.includes('/nfs/content')).length, 1);
+  });
+
   it('includes guests, the volumes in their configurations and snapshots, storages and jobs', async () => {
     const found = await gather(proxmox(ONE_HOST));
     assert.deepEqual(found.unknown, []);

@@ -6,11 +6,27 @@ import { StackNote } from '../engine/stackNote';
 import { ALL_PHASES, type Phase } from '../run/phases';
 import { reportOf } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
-import type { Recorded } from '../run/events';
+import type { NodeChange } from '../../config/planner/change';
+import type { Outcome, Recorded } from '../run/events';
 import { bytesText, duration } from '../run/format';
 
+/** The outcome of each action that succeeds. */
+export const SUCCESS: Record<NodeChange['action'], Outcome> = {
+  replace: 'replaced',
+  upgrade: 'upgraded',
+  kubernetes: 'updated',
+  apply: 'configured',
+  drain: 'configured',
+  reboot: 'rebooted',
+  restart: 'restarted',
+  'roll back': 'rolled back',
+  finish: 'finished',
+  add: 'added',
+  remove: 'removed',
+};
+
 const MEASURED = ['replaced', 'upgraded', 'updated', 'configured', 'rebooted', 'restarted'] as const;
-export type MeasuredOutcome = (typeof MEASURED)[number];
+type MeasuredOutcome = (typeof MEASURED)[number];
 
 /** The measured phases of a node's replacement or in-place update in an earlier run. */
 export interface MeasuredReplacement {
@@ -120,9 +136,10 @@ export function expectedDuration(
   role: string,
   replicas: Replicas | undefined,
   history: MeasuredReplacement[],
-  kind: MeasuredOutcome = 'replaced',
+  outcome: Outcome = 'replaced',
   watch = 0,
 ): ExpectedDuration {
+  const kind = MEASURED.find((one) => one === outcome) ?? 'replaced';
   const moving =
     replicas && replicas.bytes > 0
       ? `${counted(replicas.count, 'replica')}, ${bytesText(replicas.bytes)} to move`

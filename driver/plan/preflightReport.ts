@@ -15,11 +15,11 @@ import type { PlannedBatch } from './batches';
 import { etcdPathFindings } from './etcdPath';
 import { failureFindings } from './failures';
 import { firewallNeeds } from './firewall';
-import { expectedDuration, type ExpectedDuration, type MeasuredOutcome } from './history';
+import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { leftDiskFindings } from './leftDisks';
 import { machineReport, type ComparedPlan, type MachineDifference } from './machines/report';
 import { nextBoots } from './nextBoots';
-import type { PlannedNode, RollPlan } from './plan';
+import type { RollPlan } from './plan';
 import { preflightRequest } from './preflightRequest';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { offlineTargets } from './replication';
@@ -55,15 +55,6 @@ export interface ParallelPlan {
   parallel: number;
   batches: PlannedBatch[];
 }
-
-const MEASURED_AS: Partial<Record<PlannedNode['action'], MeasuredOutcome>> = {
-  upgrade: 'upgraded',
-  kubernetes: 'updated',
-  apply: 'configured',
-  drain: 'configured',
-  reboot: 'rebooted',
-  restart: 'restarted',
-};
 
 export async function preflightReport(
   stack: Stack,
@@ -103,7 +94,7 @@ export async function preflightReport(
   ];
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {
-    return [name, expectedDuration(role, replicas[name], history, MEASURED_AS[action], watch)] as const;
+    return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
   });
   return {
     blockers: all.filter(({ severity }) => severity === 'blocker'),

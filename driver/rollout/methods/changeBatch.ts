@@ -1,7 +1,7 @@
+import { SUCCESS } from '../../plan/history';
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { PlannedNode } from '../../plan/plan';
 import { changesSettings } from '../../../config/planner/change';
-import type { Outcome } from '../../run/events';
 import { withDiskCopies } from './diskCopies';
 import { kubernetesUpdate, talosUpgrade } from './inPlace';
 import { Replacement } from './replace';
@@ -10,20 +10,6 @@ import { procedureRun, type Place } from '../node/procedureRun';
 import { repeatAllSteps } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
 import type { ChangeOptions } from '../common/update';
-
-const SUCCESS: Record<PlannedNode['action'], Outcome> = {
-  replace: 'replaced',
-  upgrade: 'upgraded',
-  kubernetes: 'updated',
-  apply: 'configured',
-  drain: 'configured',
-  reboot: 'rebooted',
-  restart: 'restarted',
-  'roll back': 'rolled back',
-  finish: 'finished',
-  add: 'added',
-  remove: 'removed',
-};
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
 export function changeBatch(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit = 1): Promise<Ending> {

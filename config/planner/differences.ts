@@ -23,10 +23,17 @@ const GENTLEST = {
   requested: 'replace',
 } as const;
 
+/** A number of a VM that changes. Memory and disks are in GiB. */
+export interface Size {
+  of: 'memory' | 'cores' | 'sockets' | 'system disk';
+  from: number;
+  to: number;
+}
+
 /** One thing in which a node differs from the stack file. */
 export type Difference =
   | { kind: 'talos' | 'kubernetes'; from: string; to: string }
-  | { kind: 'vm'; path: string; method: VmMethod }
+  | { kind: 'vm'; path: string; method: VmMethod; sizes?: Size[] }
   | ({ kind: 'setting' } & SettingChange)
   | { kind: Exclude<keyof typeof GENTLEST, 'talos' | 'kubernetes'> };
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unplugsNic } from '@prox-ops/operations/vmOptions/vmArguments';
 import { readDescription } from '../../config/plan';
-import type { Difference } from '../../config/planner/differences';
-import { propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
+import type { Difference, Size } from '../../config/planner/differences';
+import { isAmong, propertyOf, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
 import type { Change } from '../engine/changes';
 
@@ -33,8 +33,22 @@ export function propertyDifferences(vm: Change): Difference[] {
   const valueOf = (inputs: unknown, key: string): unknown => valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]);
   const differs = (key: string): boolean => !isDeepStrictEqual(valueOf(before, key), valueOf(after, key));
   return [...new Set(['clone', 'nodeName', 'vmId', ...paths])]
-    .map((path) => ({ kind: 'vm' as const, path, method: methodOf(path) }))
+    .map((path) => ({ kind: 'vm' as const, path, method: methodOf(path), ...sizesAt(path, vm) }))
     .filter(({ path, method }) => path !== 'description' && (method !== 'none' || differs(propertyOf(path))));
+}
+
+const SIZES: [Size['of'], path: string, read: (inputs: unknown) => number][] = [
+  ['memory', 'memory.dedicated', (inputs) => Number(valueAt(inputs, ['memory', 'dedicated'])) / 1024],
+  ['cores', 'cpu.cores', (inputs) => Number(valueAt(inputs, ['cpu', 'cores']))],
+  ['sockets', 'cpu.sockets', (inputs) => Number(valueAt(inputs, ['cpu', 'sockets']))],
+  ['system disk', 'disks[0].size', (inputs) => Number(listAt(inputs, 'disks')[0]?.['size'])],
+];
+
+function sizesAt(path: string, { before, after }: Change): { sizes?: Size[] } {
+  const sizes = SIZES.filter(([, at]) => isAmong(at, [path]))
+    .map(([of, , read]) => ({ of, from: read(before), to: read(after) }))
+    .filter(({ from, to }) => Math.abs(to - from) > 0);
+  return sizes.length > 0 ? { sizes } : {};
 }
 
 /** In GiB. 0 if it is not known. */

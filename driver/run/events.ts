@@ -1,4 +1,5 @@
 import { EFFECTS, TOPICS } from '@prox-ops/operations/runtime/finding';
+import { DETAILS } from '@prox-ops/operations/runtime/progress';
 import { z } from 'zod';
 import { ALL_PHASES } from './phases';
 
@@ -69,6 +70,7 @@ const finding = z.object({
   remedy: z.string().describe('how to fix it'),
   advice: z.string().exactOptional().describe('what a person reads instead of remedy; empty: nothing to do'),
   effect: z.enum(EFFECTS).exactOptional().describe('the cost that it reports'),
+  workload: z.string().exactOptional().describe('the application that is down'),
 });
 
 const actor = z.object({
@@ -152,6 +154,7 @@ export const runEvent = z.discriminatedUnion('type', [
     of: z.number(),
     from: z.string().optional(),
     to: z.string(),
+    changes: z.array(z.string()).optional().describe('what changes on the node, in words'),
   }),
   z.object({ type: z.literal('phase.started'), node, phase }),
   z.object({ type: z.literal('phase.finished'), node, phase, ms }),
@@ -159,7 +162,12 @@ export const runEvent = z.discriminatedUnion('type', [
     .object({ type: z.literal('data.copied'), node, bytes: z.number().nonnegative() })
     .describe('all copies on the data disk of the new machine are complete; only what had changed was copied'),
   z.object({ type: z.literal('rollback.started'), node, from: z.string(), to: z.string(), why: z.string() }),
-  z.object({ type: z.literal('progress'), node: node.optional(), message: z.string() }),
+  z.object({
+    type: z.literal('progress'),
+    node: node.optional(),
+    message: z.string(),
+    detail: z.enum(DETAILS).optional().describe('the step log leaves it out, or shows it only if the wait lasts'),
+  }),
   z.object({ type: z.literal('node.finished'), node, outcome, ms, message }),
   z
     .object({ type: z.literal('notice'), subject: z.string(), message: z.string() })

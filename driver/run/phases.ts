@@ -55,3 +55,9 @@ export function phaseOf(event: EngineEvent): PhaseEvent | undefined {
 export function followsDeletion(phase: Phase): boolean {
   return ALL_PHASES.indexOf(phase) > ALL_PHASES.indexOf('delete VM');
 }
+
+/** In a change in place, a worker passes two phases that the event log names after etcd. */
+export function shownPhase(phase: Phase, role: string): Phase {
+  if (role !== 'worker') return phase;
+  return phase === 'etcd quorum' ? 'last check' : phase === 'etcd join' ? 'join' : phase;
+}

@@ -26,6 +26,8 @@ export interface NodeReport {
   from?: string | undefined;
   to: string;
   kubernetes?: RunNode['kubernetes'];
+  /** What the run was to change, in words. Event logs before 0.5.0 lack it. */
+  changes?: string[];
   outcome: Outcome | 'not started' | 'under way';
   startedAt?: string;
   ms: number;
@@ -168,6 +170,8 @@ class ReportBuilder {
         // A rollback starts the node again with the releases swapped. The report keeps those of the replacement.
         if (node.to === '')
           Object.assign(node, { to: event.to, ...(event.from !== undefined && { from: event.from }) });
+        if (event.changes && node.rollbacks.length === 0)
+          node.changes = [...new Set([...(node.changes ?? []), ...event.changes])];
         break;
       }
       case 'phase.started':

@@ -2,12 +2,11 @@ import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import { currentActivity } from '../run/activity';
-import { printable } from '../run/format';
 import type { RunLog } from '../run/runLog';
 import { showActivityInPicture } from './activity';
 import { PACE, Picture } from './picture';
 import { onlyOnce, warningLines } from './findings';
-import { eventText } from './text';
+import { StepLog } from './stepLog';
 import { say } from '../../tools/print';
 
 /** Erases the current line and moves the cursor up. */
@@ -131,12 +130,9 @@ export function jsonView(log: RunLog, out: NodeJS.WritableStream): View {
   return LINES;
 }
 
-/** Prints the time and text of each event, for logs and pipes. */
+/** Prints the step log, for files and pipes. */
 export function plainView(log: RunLog, out: NodeJS.WritableStream): View {
-  const isNew = onlyOnce();
-  log.listen((event) => {
-    const lines = eventText(event, isNew)?.split('\n') ?? [];
-    for (const line of lines) say(`${event.at.slice(11, 19)} ${printable(line)}`, out);
-  });
+  const steps = new StepLog(out);
+  log.listen((event) => steps.add(event));
   return LINES;
 }

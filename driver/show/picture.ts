@@ -4,6 +4,7 @@ import type { Recorded } from '../run/events';
 import { fluxTable } from './flux';
 import { duration, fromTo, printable } from '../run/format';
 import { expectedMs, fold, isGood, remainingMs, type Row } from './rows';
+import { ALL_PHASES, shownPhase } from '../run/phases';
 import { endText } from './text';
 import { wrapped } from '../../tools/print';
 import { preflightLine } from './findings';
@@ -18,7 +19,7 @@ const NODE_LINES = 3;
 /** A replacement that takes this many times longer than expected is highlighted. */
 const LATE = 1.5;
 /** Step names in messages, removed because the phase already shows them. */
-const STEP = /^(turn|drain|evacuation|etcd|gate): /;
+const STEP = new RegExp(`^(${ALL_PHASES.join('|')}|etcd): `);
 
 export interface Screen {
   columns: number;
@@ -193,7 +194,8 @@ function rowLines(row: Row, rows: Row[], width: number, columns: number, now: nu
   }
   if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];
   const first = `${pc.cyan('▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
-  const phase = row.phase === undefined ? '' : `${row.phase} ${duration(now - (row.phaseAt ?? now))}`;
+  const phase =
+    row.phase === undefined ? '' : `${shownPhase(row.phase, row.role)} ${duration(now - (row.phaseAt ?? now))}`;
   return [first, cut(`    ${[phase, row.detail].filter(Boolean).join(': ')}`, columns)];
 }
 

@@ -1,12 +1,12 @@
 import { keepsVm, type NodeChange } from '../../config/planner/change';
-import { methodOf, type Difference } from '../../config/planner/differences';
+import { methodOf, type Difference, type Size } from '../../config/planner/differences';
 import { reasonOf } from '../../config/planner/reasons';
 import { propertyOf } from '../../config/planner/vmProperties';
 
 const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
 
 /** Why a node changes, as `plan --json` and the event log have it. */
-export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | [] = reasonOf): string[] {
+export function whyOf(node: NodeChange, wordsFor: (one: Difference) => string | string[] = reasonOf): string[] {
   const { action, differences, choice = [], part } = node;
   if (action === 'add' || action === 'remove')
     return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
@@ -37,13 +37,32 @@ const FOR_PEOPLE: Record<string, string> = {
   'boot patch': 'a patch that needs a reboot',
 };
 
-/** The same for people. Each release, schematic and host has its own template, so that is no further reason. */
+/** The same for people. */
 export function reasonsText(node: NodeChange): string {
+  return whyOf(node, wordsAbout(node.differences)).join('; ');
+}
+
+/** All that changes on a node, without the reasons for its method. */
+export function changesOf({ action, differences }: NodeChange): string[] {
+  const wordsFor = wordsAbout(differences);
+  const real = differences.filter(({ kind }) => !['begun', 'boot patch'].includes(kind));
+  const all = real.flatMap((one) => (one.kind === 'setting' ? `${one.name} changed` : wordsFor(one)));
+  return action === 'add' || action === 'remove' ? [] : [...new Set(all)];
+}
+
+/** Each release, schematic and host has its own template, so that is no further reason. */
+function wordsAbout(differences: Difference[]): (one: Difference) => string | string[] {
   const keyOf = (one: Difference): string => (one.kind === 'vm' ? propertyOf(one.path) : one.kind);
-  const implied = node.differences.some(
+  const implied = differences.some(
     (one) => methodOf(one) === 'upgrade' || ['kubernetes', 'nodeName'].includes(keyOf(one)),
   );
-  return whyOf(node, (one) =>
-    implied && keyOf(one) === 'clone' ? [] : (FOR_PEOPLE[keyOf(one)] ?? reasonOf(one)),
-  ).join('; ');
+  return (one) => {
+    if (one.kind === 'vm' && one.sizes) return one.sizes.map(sizeText);
+    return implied && keyOf(one) === 'clone' ? [] : (FOR_PEOPLE[keyOf(one)] ?? reasonOf(one));
+  };
+}
+
+function sizeText({ of, from, to }: Size): string {
+  const unit = of === 'cores' || of === 'sockets' ? '' : ' GiB';
+  return `${of} ${Number(from.toFixed(2))} to ${Number(to.toFixed(2))}${unit}`;
 }

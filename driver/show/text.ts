@@ -3,6 +3,14 @@ import type { Recorded } from '../run/events';
 import { byCause, findingLines, preflightLine, type ShownFinding } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
+import { ExitCode } from '../run/exit';
+import type { Phase } from '../run/phases';
+
+/** What Pulumi has done in the phases that print nothing themselves. */
+export const PHASE_RESULTS: Partial<Record<Phase, string>> = {
+  'delete VM': 'its VM was deleted',
+  'create VM': 'its new VM was started',
+};
 
 /**
  * Formats an event without its time; undefined for events that only the live view shows.
@@ -35,11 +43,11 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'flux':
       return fluxLine(event.objects);
     case 'node.started':
-      return `${event.node} (${event.index + 1} of ${event.of}): Talos ${fromTo(event.from, event.to)}`;
+      return `${event.node} (${event.index + 1} of ${event.of}): ${event.changes?.join('; ') || `Talos ${fromTo(event.from, event.to)}`}`;
     case 'phase.started':
       return undefined;
     case 'phase.finished':
-      return `${event.node}: ${event.phase} done in ${duration(event.ms)}`;
+      return `${event.node}: ${PHASE_RESULTS[event.phase] ?? `the step '${event.phase}' ended`} after ${duration(event.ms)}`;
     case 'rollback.started':
       // The reason was shown when the node failed.
       return `${event.node}: rolling back to Talos ${event.to}`;
@@ -55,13 +63,20 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
 }
 
 function nodeEndText({ outcome, ms }: Extract<Recorded, { type: 'node.finished' }>): string {
+  if (outcome === 'refused' || outcome === 'locked') return 'its change was refused';
   return outcome === 'unfinished' ? `the change has failed after ${duration(ms)}` : `${outcome} in ${duration(ms)}`;
 }
 
 /** How a run ended. The reason of a failure is in the error that follows on the terminal. */
-export function endText({ outcome, ms, message }: Extract<Recorded, { type: 'run.finished' }>): string {
-  const time = outcome === 'nothing to do' ? `(checked in ${duration(ms)})` : `in ${duration(ms)}`;
-  return `${outcome} ${time}${because(outcome === 'failed' ? undefined : message)}`;
+export function endText(end: Extract<Recorded, { type: 'run.finished' }>): string {
+  return `${outcomeText(end)}${because(end.outcome === 'failed' ? undefined : end.message)}`;
+}
+
+export function outcomeText({ outcome, ms, exitCode }: { outcome: string; ms: number; exitCode?: number }): string {
+  if (outcome === 'nothing to do') return `${outcome} (checked in ${duration(ms)})`;
+  if (outcome === 'failed' && (exitCode === ExitCode.blocked || exitCode === ExitCode.held)) return 'refused';
+  if (outcome === 'done') return `done in ${duration(ms)}`;
+  return ms < 1000 ? outcome : `${outcome} after ${duration(ms)}`;
 }
 
 /** Shown with every run that may replace several workers at once. */

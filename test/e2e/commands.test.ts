@@ -89,7 +89,7 @@ describe('the commands that read the planner', () => {
     const up = `${process.execPath} ${join(REPOSITORY, 'driver/bin/prox-ops.js')} up`;
     const { code, output } = await atTerminal(up, place, [[/Restart k8s-work-1\?\s+Type 'yes': $/, 'yes']]);
     assert.equal(code, 0, output);
-    assert.doesNotMatch(output, /failed in/);
+    assert.doesNotMatch(output, /failed after|refused/);
     assert.deepEqual(generations(engine), before);
   });
 

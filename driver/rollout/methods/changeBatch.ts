@@ -1,7 +1,8 @@
-import { SUCCESS } from '../../plan/history';
 import { changeNodes, type Ending, type Method } from '@prox-ops/operations/procedure/changeNodes';
 import type { PlannedNode } from '../../plan/plan';
 import { changesSettings } from '../../../config/planner/change';
+import { SUCCESS } from '../../plan/history';
+import { changesOf } from '../../show/reasons';
 import { withDiskCopies } from './diskCopies';
 import { kubernetesUpdate, talosUpgrade } from './inPlace';
 import { Replacement } from './replace';
@@ -19,7 +20,8 @@ export function changeBatch(given: ChangeOptions, nodes: PlannedNode[], place: P
 async function runProcedure(given: ChangeOptions, nodes: PlannedNode[], place: Place, limit: number): Promise<Ending> {
   const [first] = nodes as [PlannedNode];
   const options = { ...given, watch: Math.max(...nodes.map(({ watch = 0 }) => watch)) };
-  const run = procedureRun(options, nodes, SUCCESS[first.action], place);
+  const described = nodes.map((node) => ({ ...node, changes: changesOf(node) }));
+  const run = procedureRun(options, described, SUCCESS[first.action], place);
   if (nodes.length === 1) return changeNodes(await methodOf(options, first), run);
   const batch = nodes.map(({ name }) => name);
   options.log.emit({ type: 'batch.started', nodes: batch, limit });

@@ -74,10 +74,10 @@ export async function repeatAllSteps(run: ChangeOptions, { name, action }: Plann
   const isRemoved = action === 'remove';
   if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
 
-  const report = (message: string) => log.progress(message, name);
+  const report = log.reportOf(name);
   const { clock, deps } = clusterPorts(stack);
   await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
-    ctx: { runId, clock, signal, report, successor: isRemoved ? null : (identity ?? null) },
+    ctx: { runId, clock, signal, report, reportDetail: report, successor: isRemoved ? null : (identity ?? null) },
     deps,
   }).catch((error: unknown) => {
     throw error instanceof StepError ? new CommandError(error.message, ExitCode.outOfService) : error;

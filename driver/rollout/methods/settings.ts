@@ -12,7 +12,6 @@ import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { ofKind } from '../../../config/planner/differences';
 import { propertyOf } from '../../../config/planner/vmProperties';
-import { whyOf } from '../../show/reasons';
 import { valueAt } from '../../../config/reading/values';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { plain } from '../../engine/deployment';
@@ -56,7 +55,6 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
     timeout: config.rollout.applyTimeout,
   };
   const steps = stepOptions(options, name);
-  log.progress(whyOf(node).join('; '), name);
   // That a machine has a setting does not show that it has booted with it, unless Talos accepts it only at a boot.
   const isDue = method !== 'apply' && !settings.some(({ staged }) => staged);
   const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);

@@ -1,3 +1,4 @@
+import { DETAILS, MARKS } from '@prox-ops/operations/runtime/progress';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { clean } from '../../engine/engine';
 import { phaseOf, type Phase, type PhaseEvent } from '../../run/phases';
@@ -64,8 +65,10 @@ export class PhaseTracker {
     const diagnostic = event.diagnosticEvent;
     if (diagnostic?.severity !== 'info') return;
     for (const line of diagnostic.message.split('\n')) {
-      const match = /^\[([^\]]+)\] (.+)$/.exec(clean(line));
-      if (match?.[2] !== undefined) this.log.progress(match[2], match[1]);
+      const detail = DETAILS.find((one) => clean(line).startsWith(MARKS[one]));
+      const text = clean(line).slice(detail ? MARKS[detail].length : 0);
+      const node = /^\[([^\]]+)\] ./.exec(text)?.[1];
+      if (node !== undefined) this.log.reportOf(node)(text, detail);
     }
   }
 }

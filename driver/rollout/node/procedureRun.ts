@@ -13,7 +13,7 @@ export type Place = [index: number, of: number];
 /** Connects the procedure to the run's log and Ctrl-C. @param success the outcome of a node that was changed. */
 export function procedureRun(
   options: ChangeOptions,
-  nodes: Pick<RunNode, 'name' | 'from' | 'to'>[],
+  nodes: (Pick<RunNode, 'name' | 'from' | 'to'> & { changes?: string[] })[],
   success: Outcome,
   [first, of]: Place = [0, nodes.length],
 ): Required<Run> {
@@ -23,8 +23,8 @@ export function procedureRun(
     signal,
     report: (message, node) => log.progress(message, node),
     started: (node) => {
-      const { from, to = '' } = nodes.find(({ name }) => name === node) ?? {};
-      log.emit({ type: 'node.started', node, index: first + since.size, of, from, to });
+      const { from, to = '', changes } = nodes.find(({ name }) => name === node) ?? {};
+      log.emit({ type: 'node.started', node, index: first + since.size, of, from, to, changes });
       since.set(node, Date.now());
     },
     ended: (node, ending, message) => {
@@ -50,13 +50,12 @@ export function stepOptions(
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
-  // Steps print their node in front of each line, `[k8s-work-1] drain: cordoned`. The event has it in a field.
-  const report = (line: string): void => log.progress(line.replace(/^\[[^\]]+\] /, ''), node);
+  const report = log.reportOf(node);
   const { clock, deps } = clusterPorts(stack);
   return {
     deps,
     watch,
-    ctx: { runId, clock, report, ...(signal && { signal }), ...(batch && { batch }) },
+    ctx: { runId, clock, report, reportDetail: report, ...(signal && { signal }), ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

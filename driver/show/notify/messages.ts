@@ -1,6 +1,7 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import { isGood, type Outcome, type Recorded, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
+import { outcomeText } from '../text';
 import { duration, fromTo, groupedBy } from '../../run/format';
 import { reportOf, type NodeReport } from '../../run/runReport';
 import { parallelText } from '../text';
@@ -114,7 +115,7 @@ function headline({ outcome, ms, exitCode }: Finished, nodes: NodeReport[]): str
   const [release, ...others] = new Set(changed.map(newVersions));
   return outcome === 'done' && release && others.length === 0
     ? `${counted(changed.length, 'node now runs', 'nodes now run')} ${release}, done in ${duration(ms)}`
-    : `${outcome} in ${duration(ms)}, exit code ${exitCode}`;
+    : `${outcomeText({ outcome, ms, exitCode })}, exit code ${exitCode}`;
 }
 
 /** Empty if the node has kept its versions, or is new or removed. */

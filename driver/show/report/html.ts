@@ -1,11 +1,11 @@
 import { isGood, type Recorded } from '../../run/events';
-import { ALL_PHASES } from '../../run/phases';
 import { duration, fromTo, printable } from '../../run/format';
-import { eventText } from '../text';
+import { eventText, outcomeText } from '../text';
 import { STYLE } from './htmlStyle';
 import type { NodeReport, RunReport } from '../../run/runReport';
-import { actorText, commandLine } from './table';
-import { type Bar, type Row, runTimeline, type Tick, nodeTimelines } from './timeline';
+import { outagesOf } from './outages';
+import { actorText, COLUMNS, commandLine, phaseCell } from './table';
+import { type Bar, type Row, runTimeline, spansOf, type Tick, nodeTimelines } from './timeline';
 
 /** A run as a single HTML file without scripts, fonts or links. */
 export function htmlReport(report: RunReport, events: readonly Recorded[]): string {
@@ -22,7 +22,7 @@ export function htmlReport(report: RunReport, events: readonly Recorded[]): stri
 <body>
 <main>
 ${summary(report)}
-${report.nodes.length === 0 ? '' : [legend(report.nodes), timelines(report), nodes(report.nodes)].join('\n')}
+${report.nodes.length === 0 ? '' : [changes(report, events), timelines(report, events), times(report, events)].join('\n')}
 ${notes(report)}
 ${trail(events)}
 </main>
@@ -50,30 +50,61 @@ function summary(report: RunReport): string {
   ];
   const rows = facts.filter(([, value]) => value !== undefined && value !== '');
   return `<header>
-<h1>${escaped(report.stack)} <span class="outcome ${good ? 'good' : 'bad'}">${escaped(report.outcome)} in ${duration(report.ms)}</span></h1>
+<h1>${escaped(report.stack)} <span class="outcome ${good ? 'good' : 'bad'}">${escaped(outcomeText(report))}</span></h1>
 ${report.message === undefined ? '' : `<pre class="message">${escaped(report.message)}</pre>`}
 <dl>${rows.map(([name, value]) => `<div><dt>${name}</dt><dd>${escaped(value ?? '')}</dd></div>`).join('')}</dl>
 </header>`;
 }
 
-function legend(all: NodeReport[]): string {
-  const ran = ALL_PHASES.filter((phase) => all.some(({ spans }) => spans.some((span) => span.phase === phase)));
-  const items = ran.map((phase) => `<li><i class="${phaseClass(phase)}"></i>${phase}</li>`).join('');
-  return `<ul class="legend" aria-label="Phases">${items}<li><i class="failed"></i>failed</li></ul>`;
+function changes({ nodes }: RunReport, events: readonly Recorded[]): string {
+  const rows = nodes.map((node) => {
+    const down = outagesOf(node, events).map(({ what, ms, isOver }) =>
+      isOver ? `${what}, about ${duration(ms)}` : `${what}, still after ${duration(ms)}`,
+    );
+    const outcome = `<td class="${outcomeClass(node)}">${node.outcome}</td>`;
+    return `<th>${escaped(node.name)}</th>${lines([node.role])}${lines(node.changes ?? versions(node))}${outcome}${lines(down)}`;
+  });
+  const head = ['Node', 'Role', 'Change', 'Outcome', 'Down'].map((title) => `<th>${title}</th>`);
+  const note =
+    'Down: what only this node can serve, while it was out of service. Pods that have moved are not measured.';
+  return `<section><h2>Nodes</h2>${table(head, rows)}<p class="dim">${note}</p></section>`;
 }
 
-function timelines(report: RunReport): string {
-  const run = runTimeline(report);
-  const byNode = nodeTimelines(report);
-  return `${chart('The run', run.rows, run.ticks)}\n${chart('Nodes side by side', byNode.rows, byNode.ticks)}`;
+/** All that the log has of a node that was not begun, or of a run before 0.5.0. */
+function versions({ from, to, kubernetes }: NodeReport): string[] {
+  const talos = from === to ? [] : [`Talos ${fromTo(from, to)}`];
+  return kubernetes ? [...talos, `Kubernetes ${fromTo(kubernetes.from, kubernetes.to)}`] : talos;
+}
+
+function lines(texts: string[]): string {
+  return `<td class="lines">${escaped(texts.join('\n'))}</td>`;
+}
+
+function table(head: string[], rows: string[]): string {
+  const body = rows.map((row) => `<tr>${row}</tr>`).join('\n');
+  return `<div class="scroll"><table><thead><tr>${head.join('')}</tr></thead><tbody>\n${body}\n</tbody></table></div>`;
+}
+
+function legend(bars: Bar[]): string {
+  const item = (style: string, text: string): string => `<li><i class="${style}"></i>${text}</li>`;
+  const items = [...new Set(bars.map(({ phase }) => item(phaseClass(phase), phase)))];
+  if (bars.some(({ state }) => state !== 'finished')) items.push(item('failed', 'failed'));
+  return `<ul class="legend" aria-label="Phases">${items.join('')}</ul>`;
+}
+
+function timelines(report: RunReport, events: readonly Recorded[]): string {
+  const run = runTimeline(report, events);
+  const { rows, ticks } = nodeTimelines(report, events);
+  const compared = rows.length > 1 ? chart('Nodes side by side', rows, ticks) : '';
+  return [chart('The run', run.rows, run.ticks), legend(run.rows.flatMap(({ bars }) => bars)), compared].join('\n');
 }
 
 function chart(title: string, rows: Row[], ticks: Tick[]): string {
   const marks = ticks.map(({ left, ms }) => `<span style="left:${percent(left)}">${axisTime(ms)}</span>`).join('');
   const body = rows
     .map(
-      ({ node, bars }) =>
-        `<div class="name">${escaped(node.name)}</div><div class="lane">${bars.map(barHtml).join('')}</div>`,
+      ({ name, bars }) =>
+        `<div class="name">${escaped(name)}</div><div class="lane">${bars.map(barHtml).join('')}</div>`,
     )
     .join('\n');
   return `<section><h2>${title}</h2>
@@ -88,16 +119,15 @@ function barHtml({ left, width, phase, state, ms }: Bar): string {
   return `<i class="${classes}" style="left:${percent(left)};width:${percent(width)}" title="${tip}" aria-label="${tip}"></i>`;
 }
 
-function nodes(all: readonly NodeReport[]): string {
-  const used = ALL_PHASES.filter((phase) => all.some(({ phases }) => phases[phase] !== undefined));
-  const head = ['Node', 'Role', 'Release', 'Outcome', 'Total', ...used].map((name) => `<th>${name}</th>`).join('');
-  const rows = all.map((node) => {
-    const times = used.map((phase) => `<td class="time">${timeText(node.phases[phase])}</td>`).join('');
-    return `<tr><th>${escaped(node.name)}</th><td>${escaped(node.role)}</td><td>${escaped(fromTo(node.from, node.to))}</td><td class="${outcomeClass(node)}">${node.outcome}</td><td class="time">${timeText(node.ms)}</td>${times}</tr>`;
+function times(report: RunReport, events: readonly Recorded[]): string {
+  const used = COLUMNS.filter(({ phases }) => report.nodes.some((node) => phaseCell(node, phases) !== ''));
+  const head = ['Total', ...used.map(({ title }) => title), 'Pulumi'].map((title) => `<th class="time">${title}</th>`);
+  const rows = report.nodes.map((node) => {
+    const inPulumi = spansOf(node, report, events).reduce((sum, one) => sum + (one.phase === 'Pulumi' ? one.ms : 0), 0);
+    const cells = [timeText(node.ms), ...used.map(({ phases }) => phaseCell(node, phases)), timeText(inPulumi)];
+    return `<th>${escaped(node.name)}</th>${cells.map((time) => `<td class="time">${time}</td>`).join('')}`;
   });
-  return `<section><h2>Nodes</h2><div class="scroll"><table><thead><tr>${head}</tr></thead><tbody>
-${rows.join('\n')}
-</tbody></table></div></section>`;
+  return `<section><h2>Times</h2>${table(['<th>Node</th>', ...head], rows)}</section>`;
 }
 
 function notes(report: RunReport): string {
@@ -158,6 +188,6 @@ function percent(value: number): string {
 const ENTITIES: Record<string, string> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
 
 function escaped(text: string): string {
-  const lines = text.split('\n').map(printable).join('\n');
-  return lines.replaceAll(/[&<>"']/g, (character) => ENTITIES[character] ?? '');
+  const plain = text.split('\n').map(printable).join('\n');
+  return plain.replaceAll(/[&<>"']/g, (character) => ENTITIES[character] ?? '');
 }

@@ -14,9 +14,12 @@ const COLOURS = {
   uncordon: '#84cc16',
   health: '#16a34a',
   pull: '#eab308',
-  'etcd-quorum': '#db2777',
-  change: '#1e3a8a',
-  'roll-back': '#991b1b',
+  'etcd-quorum': '#f9a8d4',
+  change: '#0f766e',
+  'roll-back': '#ef4444',
+  plan: '#d6c7a1',
+  pulumi: '#c4b5fd',
+  'other-nodes': '#8884',
 };
 
 const phases = Object.entries(COLOURS)
@@ -35,12 +38,12 @@ h2{font-size:1.05rem;margin:2rem 0 .6rem}
 .good{color:var(--good)}
 .bad{color:var(--bad)}
 .dim{color:var(--dim)}
-dl{display:grid;grid-template-columns:repeat(auto-fit,minmax(340px,1fr));gap:.35rem 1.5rem;margin:0}
+dl{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(340px,100%),1fr));gap:.35rem 1.5rem;margin:0}
 dl div{display:flex;gap:.6rem}
 dt{color:var(--dim);min-width:5.2rem}
 dd{margin:0;overflow-wrap:anywhere}
 .message{white-space:pre-wrap;overflow-wrap:anywhere;background:var(--panel);border-left:3px solid var(--dim);padding:.5rem .8rem;margin:.5rem 0;font-size:.85rem}
-.legend{display:flex;flex-wrap:wrap;gap:.3rem 1rem;list-style:none;padding:0;margin:1.5rem 0 0;font-size:.85rem}
+.legend{display:flex;flex-wrap:wrap;gap:.3rem 1rem;list-style:none;padding:0;margin:.5rem 0 0;font-size:.85rem}
 .legend i{display:inline-block;width:.85rem;height:.85rem;margin-right:.35rem;border-radius:2px;vertical-align:-1px}
 .chart{position:relative;display:grid;grid-template-columns:max-content 1fr;column-gap:.8rem;align-items:center;font-size:.85rem}
 .name{padding:.1rem 0;white-space:nowrap}
@@ -54,6 +57,8 @@ dd{margin:0;overflow-wrap:anywhere}
 table{border-collapse:collapse;font-size:.85rem;width:100%}
 th,td{text-align:left;padding:.3rem .55rem;border-bottom:1px solid var(--line);white-space:nowrap}
 thead th{color:var(--dim);font-weight:500}
+.lines{white-space:pre-line}
+p{font-size:.8rem;margin:.4rem .55rem}
 .time{text-align:right;font-variant-numeric:tabular-nums}
 .trail td{white-space:normal;overflow-wrap:anywhere;vertical-align:top}
 .trail td:nth-child(-n+2){white-space:nowrap}

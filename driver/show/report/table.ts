@@ -1,5 +1,5 @@
 import { wrapped } from '../../../tools/print';
-import type { Phase } from '../../run/phases';
+import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
 import { fluxTable } from '../flux';
 import { bytesText, duration, fromTo } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
@@ -7,7 +7,7 @@ import type { Recorded } from '../../run/events';
 import { textTable } from '../table';
 
 /** Related phases are added up. */
-const COLUMNS: { title: string; phases: Phase[] }[] = [
+export const COLUMNS: { title: string; phases: Phase[] }[] = [
   { title: 'preflight', phases: ['preflight'] },
   { title: 'drain', phases: ['drain'] },
   { title: 'evacuate', phases: ['evacuate'] },
@@ -35,8 +35,8 @@ export function nodeTable(nodes: readonly NodeReport[]): string {
   return [outcomes, ...times].join('\n');
 }
 
-function phaseCell(report: NodeReport, phases: Phase[]): string {
-  const ran = phases.filter((phase) => report.phases[phase] !== undefined);
+export function phaseCell(report: NodeReport, phases: Phase[]): string {
+  const ran = ALL_PHASES.filter((phase) => phase in report.phases && phases.includes(shownPhase(phase, report.role)));
   if (ran.length === 0) return '';
   return duration(ran.reduce((sum, phase) => sum + (report.phases[phase] ?? 0), 0));
 }

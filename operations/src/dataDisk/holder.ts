@@ -79,7 +79,7 @@ async function refuseOtherUser(api: Api, rows: ProxmoxRow[], order: DataDiskOrde
   const next = tagsIn(tags).includes(cluster)
     ? `give this cluster another cluster.name. Or delete VM ${vmid}, if it is an earlier VM of this node`
     : other.detach;
-  throw new Error(`${sharedDiskText(node, volume ?? '', other.row)} Nothing was changed.\nNext: ${next}`);
+  throw new Error(`${sharedDiskText(node, volume ?? '', other.row)} No disk was changed.\nNext: ${next}`);
 }
 
 export function sharedDiskText(node: string, volume: string, other: ProxmoxRow): string {
@@ -120,7 +120,7 @@ async function ownDisk(api: Api, rows: ProxmoxRow[], order: DataDiskOrder): Prom
     return undefined;
   throw new Error(
     `VM ${owner} (${holderName(order)}), which kept the data disk of ${order.node} (${volume}), no longer exists. ` +
-      `Nothing was changed.\nNext: ${restoreHolder(order, volume)}\nThen run the same command again.`,
+      `No disk was changed.\nNext: ${restoreHolder(order, volume)}\nThen run the same command again.`,
   );
 }
 
@@ -251,7 +251,7 @@ async function freeId(api: Api, order: DataDiskOrder): Promise<number> {
     if (id === holderId(vmId, order.slot))
       throw new Error(
         `The disk ${left.volid} may have the data of ${node}, but its VM ${id} (${holderName(order)}) no longer exists. ` +
-          `Nothing was changed.\nNext: ${restoreHolder(order, left.volid)}\n` +
+          `No disk was changed.\nNext: ${restoreHolder(order, left.volid)}\n` +
           'Or delete the disk, if you do not need its data. Then run the same command again.',
       );
   }
@@ -269,7 +269,7 @@ async function settle(api: Api, holder: ProxmoxRow, order: DataDiskOrder): Promi
   if (volume !== undefined) return volume;
   throw new Error(
     `The data disk of ${order.node} is missing: VM ${holder.vmid} (${holderName(order)}) on ${holder.node} should keep it, but ` +
-      `has no disk. Nothing was changed.\nNext: ${restoreHolder(order, undefined, holder)}\n` +
+      `has no disk. No disk was changed.\nNext: ${restoreHolder(order, undefined, holder)}\n` +
       'That finds the disk if it still exists. If it does not, delete that VM to start with an empty disk.',
   );
 }

@@ -41,7 +41,7 @@ export async function drainNode(step: Step): Promise<void> {
   await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);
   await waitForBootServices(step);
-  step.report('drained');
+  step.report('the node is drained');
 }
 
 async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void> {

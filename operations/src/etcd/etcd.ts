@@ -27,7 +27,7 @@ import { ended } from '../runtime/words.js';
  */
 export async function leaveEtcd(step: Step): Promise<void> {
   if (step.node.role !== 'controlplane')
-    return step.report('the node is not a control plane, so it has no etcd member');
+    return step.report('the node is not a control plane, so it has no etcd member', 'routine');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
   if (!member) {
@@ -53,7 +53,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
 /** Before a control plane reboots and keeps its member: takes a snapshot, checks the quorum, moves VIP and leadership. */
 export async function etcdCanSpare(step: Step): Promise<void> {
   if (step.node.role !== 'controlplane')
-    return step.report('the node is not a control plane, so it has no etcd member');
+    return step.report('the node is not a control plane, so it has no etcd member', 'routine');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
   assertMayReboot(before, member);

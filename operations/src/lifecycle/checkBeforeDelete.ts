@@ -66,6 +66,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
   step.report(
     vm ? 'the VM and the Kubernetes node are the planned ones, so the VM can be deleted' : 'its VM is already gone',
+    vm ? 'routine' : undefined,
   );
 }
 

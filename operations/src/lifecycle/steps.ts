@@ -443,5 +443,5 @@ function notBegun(): Promise<string> {
 }
 
 function nothingToUndo(): Promise<string> {
-  return Promise.resolve('nothing was changed');
+  return Promise.resolve('its machine is kept as it is now');
 }

@@ -4,7 +4,7 @@ import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { WaitTimeout, type Look } from '../runtime/waiting.js';
+import { silent, WaitTimeout, type Look } from '../runtime/waiting.js';
 import { Downloads } from '../node/downloads.js';
 import { waitForNetworkPlugins } from '../node/networkPlugins.js';
 import { isOwnInstaller } from '../node/ownInstaller.js';
@@ -110,20 +110,19 @@ class JoiningMachine {
   async look(): Promise<Look<Record<string, string>>> {
     try {
       const booting = await this.talos();
-      if (booting !== undefined) return { waiting: booting };
+      if (booting !== undefined) return typeof booting === 'string' ? { waiting: booting } : booting;
       await this.verifyTalos();
       return await this.kubernetes();
     } catch (error) {
       // Expected while the machine boots, and while a control plane joins and the API address moves.
-      if (error instanceof TalosError || error instanceof UnexpectedOutput || error instanceof KubernetesUnreachable) {
-        return { waiting: messageOf(error) };
-      }
+      if (error instanceof TalosError || error instanceof UnexpectedOutput) return silent('its Talos API', error);
+      if (error instanceof KubernetesUnreachable) return silent('the Kubernetes API', error);
       throw error;
     }
   }
 
   /** @returns why Talos is not ready yet; undefined when it runs. */
-  private async talos(): Promise<string | undefined> {
+  private async talos(): Promise<Look<never> | string | undefined> {
     const { talos } = this.step.session;
     try {
       const { stage, ready, unmet } = await talos.machineStatus(this.step.node.address);
@@ -131,25 +130,24 @@ class JoiningMachine {
       if (stage === 'maintenance') return this.inMaintenance();
       this.maintenanceSince = undefined;
       if (stage === 'running' && (ready || this.lacksOnlyNetwork(unmet))) return undefined;
-      return `Talos is ${stage}${unmet.length > 0 ? ` (${unmet.join('; ')})` : ''}`;
+      const waiting = stage === 'running' ? whyNotReady(unmet) : `Talos is ${stage}`;
+      return unmet.length > 0 ? { waiting, error: unmet.join('; ') } : waiting;
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
       this.reachable = false;
-      return error.trouble === 'foreign'
-        ? this.asksForConfiguration(error)
-        : `its Talos API does not answer (${error.message})`;
+      return error.trouble === 'foreign' ? this.asksForConfiguration(error) : silent('its Talos API', error);
     }
   }
 
   /** A machine in maintenance mode has a self-signed certificate and accepts clients without one. */
-  private async asksForConfiguration(error: TalosError): Promise<string> {
+  private async asksForConfiguration(error: TalosError): Promise<Look<never> | string> {
     try {
       const { stage } = await this.step.session.talos.maintenanceStatus(this.step.node.address);
       return stage === 'maintenance' ? this.inMaintenance() : `Talos is ${stage}`;
     } catch (trouble) {
       if (!(trouble instanceof TalosError)) throw trouble;
       this.maintenanceSince = undefined;
-      return `its Talos API does not answer (${error.message})`;
+      return silent('its Talos API', error);
     }
   }
 
@@ -178,7 +176,7 @@ class JoiningMachine {
         message: `The machine runs an image with the schematic ${schematic} instead of ${release.schematic}.`,
       });
     this.verified = true;
-    this.step.report(`Talos ${version} runs`);
+    this.step.report(`Talos ${version} runs`, 'routine');
   }
 
   private async kubernetes(): Promise<Look<Record<string, string>>> {
@@ -227,4 +225,18 @@ class JoiningMachine {
 function notReady(node: Node): string {
   const message = node.status?.conditions?.find(({ type }) => type === 'Ready')?.message;
   return message ? ` (${message})` : '';
+}
+
+/** By the conditions of Talos' machine status, in the order of a boot. */
+const UNMET = {
+  network: 'its network is not up yet',
+  time: 'its clock is not synchronised yet',
+  services: 'not all services of Talos are healthy yet',
+  staticPods: 'its static pods are not ready yet',
+  nodeReady: 'the node is not Ready yet',
+};
+
+function whyNotReady(unmet: string[]): string {
+  const first = Object.entries(UNMET).find(([name]) => unmet.some((one) => one.startsWith(`${name}:`)));
+  return first?.[1] ?? 'Talos is not ready yet';
 }

@@ -15,7 +15,7 @@ export async function cordon(step: Step, node: Node): Promise<void> {
   if (node.spec?.unschedulable === true && !cordonedByUs(node))
     return step.report('someone else has cordoned the node already');
   await mark(step, true, step.ctx.runId);
-  step.report('cordoned');
+  step.report('cordoned', 'routine');
 }
 
 /** Uncordons the node if prox-ops cordoned it. @returns the result, for the operator. */

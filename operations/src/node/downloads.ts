@@ -76,7 +76,7 @@ export class Downloads {
   async with<T>(found: Look<T>): Promise<Look<T>> {
     if ('done' in found) return found;
     const left = { ...found.left, ...(await this.left()) };
-    return { waiting: this.isGrowing ? `${found.waiting}; it is downloading images` : found.waiting, left };
+    return { ...found, waiting: this.isGrowing ? `${found.waiting}; it is downloading images` : found.waiting, left };
   }
 
   private async measure(): Promise<void> {

@@ -1,6 +1,5 @@
 import { TalosError, type RebootMode } from '../clients/talos.js';
-import { messageOf } from '../runtime/errors.js';
-import type { Look } from '../runtime/waiting.js';
+import { silent, type Look } from '../runtime/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { refuseFailingBoot } from './bootGuard.js';
@@ -19,7 +18,7 @@ export async function rebootMachine(step: Step, mode: RebootMode, write = fenced
   await write(step, () => talos.reboot(step.node.address, mode)).catch((error: unknown) => {
     // Only the answer may be lost. Then the machine reboots, and must not get pods before that.
     if (!(error instanceof TalosError && error.trouble === 'unreachable')) throw error;
-    step.report(`talosctl ended with: ${error.message}`);
+    step.report(`talosctl ended with: ${error.message}`, 'routine');
   });
   await awaitBoot(step, before);
 }
@@ -88,7 +87,7 @@ async function awaitBoot(step: Step, before: string): Promise<void> {
       return now === before ? { waiting: 'the machine has not rebooted yet' } : { done: undefined };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      return { waiting: `its Talos API does not answer (${messageOf(error)})` };
+      return silent('its Talos API', error);
     }
   };
   await expectWithin(step, {

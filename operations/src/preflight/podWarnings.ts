@@ -150,6 +150,7 @@ function pending(pods: Pod[], drain: Drain): Finding {
   const node = about(pods).node ?? 'its node';
   return warningAbout(pods, 'workload-down', {
     effect: 'downtime',
+    workload: nameOf(pods),
     message: `${nameOf(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
   });
 }

@@ -1,3 +1,4 @@
+import type { Report } from './progress.js';
 import type { OwnCheck } from './ownCheckDefinition.js';
 
 /**
@@ -178,6 +179,8 @@ export interface StepContext {
   clock: Clock;
   /** Reports one line of progress, without secrets. */
   report: (message: string) => void;
+  /** Gets the lines that people rarely need. Absent: `report` gets them. */
+  reportDetail?: Report;
   signal: AbortSignal;
   /** Workers that this run replaces as a batch: it drains them one after the other. Absent: one node at a time. */
   batch?: readonly string[];

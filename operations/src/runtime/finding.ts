@@ -37,6 +37,8 @@ export interface Finding extends Mismatch {
   advice?: string;
   /** It reports only this cost of a change. */
   effect?: (typeof EFFECTS)[number];
+  /** The application that is down, if `object` is only its pod. */
+  workload?: string;
 }
 
 /** One finding, several or none. */

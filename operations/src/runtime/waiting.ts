@@ -1,14 +1,20 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from './contract.js';
+import { messageOf } from './errors.js';
 
 /** The distance to the goal for each thing that is awaited, in any unit: bytes to copy, pods to evict. Less is nearer. */
 export type Left = Record<string, number>;
 
 /**
  * Result of one check: done, or why not yet, as a clause for the operator: `its kubelet has not reported yet`.
- * Without `left`, nothing was measured.
+ * Without `left`, nothing was measured. `error` is expected for a while, so only a timeout shows it.
  */
-export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined };
+export type Look<T> = { done: T } | { waiting: string; left?: Left | undefined; error?: string };
+
+/** An API does not answer, as is usual while a machine boots. */
+export function silent(api: 'its Talos API' | 'the Kubernetes API', error: unknown): Look<never> {
+  return { waiting: `${api} does not answer`, error: messageOf(error) };
+}
 
 /** Watches something: calls `onChange` on every change, and resolves when the stream ends. */
 export type Watcher = (onChange: () => void, signal: AbortSignal) => Promise<void>;
@@ -116,7 +122,8 @@ export async function until<T>(options: Waiting<T>): Promise<T> {
       if (found.waiting !== reported) options.onWaiting?.((reported = found.waiting));
       if (found.left) progress.note(found.left);
       const left = progress.since + timeout - lookedAt;
-      if (left <= 0) return (options.onTimeout ?? fail)(timedOut(found.waiting, timeout, progress));
+      const why = found.error === undefined ? found.waiting : `${found.waiting} (${found.error})`;
+      if (left <= 0) return (options.onTimeout ?? fail)(timedOut(why, timeout, progress));
       const pause = Math.min(gap, left);
       // An abort ends the pause. The next round throws its reason.
       if (!changes) await clock.delay(pause, signal).catch(() => undefined);

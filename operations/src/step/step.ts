@@ -8,6 +8,7 @@ import { type Environment, runContext } from '../runtime/runContext.js';
 import { realClock } from '../runtime/clock.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { holderName, type Processes, realProcesses } from '../runtime/processes.js';
+import { type Detail, MARKS, type Report } from '../runtime/progress.js';
 import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/stopNote.js';
 import { until, type Waiting, type WaitTimeout, type Watcher } from '../runtime/waiting.js';
@@ -45,7 +46,7 @@ export interface Step {
   ctx: StepContext;
   deps: StepDeps;
   /** A line of progress: names node and step, carries no secret. */
-  report: (message: string) => void;
+  report: Report;
   redact: (text: string) => string;
 }
 
@@ -100,14 +101,17 @@ export async function openStep(
   const inputs = withStepSettings(made, deps.env);
   const redact = redactor(inputs.access);
   const { node, settings } = inputs;
-  const report = (message: string): void => ctx.report(redact(`[${node.name}] ${name}: ${message}`));
+  const report: Report = (message, detail) => {
+    const line = redact(`[${node.name}] ${name}: ${message}`);
+    return detail && ctx.reportDetail ? ctx.reportDetail(line, detail) : ctx.report(line);
+  };
   const session = await deps.connect(inputs.access, ctx.clock);
   return { name, inputs, node, settings, session, ctx, deps, report, redact };
 }
 
 /** The engine shows what a dynamic provider prints while the step runs. */
-export function realReport(line: string): void {
-  process.stdout.write(`${line}\n`);
+export function realReport(line: string, detail?: Detail): void {
+  process.stdout.write(`${detail ? MARKS[detail] : ''}${line}\n`);
 }
 
 function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
@@ -116,6 +120,7 @@ function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
     holder: holderName(deps.processes.self()),
     clock: realClock,
     report: realReport,
+    ...(!given.report && { reportDetail: realReport }),
     // One for each step: its waits add listeners, which stay when the step is abandoned.
     signal: new AbortController().signal,
     ...given,
@@ -143,7 +148,7 @@ export async function waitFor<T>(step: Step, options: WaitOptions<T>): Promise<T
     ...options,
     look,
     timeout: options.timeout * 1000,
-    onWaiting: (text) => step.report(`waiting: ${text}`),
+    onWaiting: (text) => step.report(`waiting: ${text}`, 'wait'),
   });
 }
 

@@ -12,8 +12,8 @@ import {
 } from '../dataDisk/handOver.js';
 import { attachedVolume, provideDataDisk, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
 import { refuseOwnedDisk } from '../dataDisk/ownedDisk.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import type { Look, WaitTimeout } from '../runtime/waiting.js';
+import { PreconditionFailed } from '../runtime/errors.js';
+import { silent, type Look, type WaitTimeout } from '../runtime/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/finding.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
@@ -149,7 +149,7 @@ export async function waitForData(step: Step, boots: boolean): Promise<void> {
   const timeout = boots ? nodeReadyTimeout : Math.min(FOUND_WITHIN, nodeReadyTimeout);
   const onTimeout = (error: WaitTimeout) => failWithoutData(step, error);
   await waitFor(step, { timeout, look: () => lookForData(step, dataDisk), onTimeout });
-  step.report('its data disk has the same contents as before');
+  step.report('its data disk has the same contents as before', step.name === 'uncordon' ? 'routine' : undefined);
 }
 
 async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
@@ -169,7 +169,7 @@ async function lookForData(step: Step, before: SeenDisk): Promise<Look<void>> {
     const errors = missing.flatMap(({ error }) => (error === undefined ? [] : ` (${error})`)).join('');
     return { waiting: `Talos has not mounted ${named(missing.map(mountPointOf))}${errors}` };
   } catch (error) {
-    if (error instanceof TalosError) return { waiting: messageOf(error) };
+    if (error instanceof TalosError) return silent('its Talos API', error);
     throw error;
   }
 }

@@ -167,7 +167,10 @@ export async function waitUntilComplete(step: Step): Promise<number> {
     const systems = (await storageNow(step)).systems.filter(({ name }) => keeps.includes(name));
     return [progress.note(systems.flatMap((system) => system.rebuilds?.(step.node.name) ?? [])), systems];
   });
-  step.report(`all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`);
+  step.report(
+    `all copies on its data disk are complete: ${gib(progress.copied)} were copied to it`,
+    progress.copied > 0 ? undefined : 'routine',
+  );
   return progress.copied;
 }
 

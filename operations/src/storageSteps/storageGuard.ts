@@ -26,6 +26,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
     if (sorted.waiting.length > 0)
       step.report(
         `these volumes are not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`,
+        'routine',
       );
     return;
   }

@@ -33,7 +33,7 @@ export async function removeHalfMadeVm(
   if (name !== vm.name)
     throw new ForeignVmError(
       `VM ${vm.vmId} on ${row.node} is not the half-made ${vm.name}, but ${name ?? 'a VM without a name'}, which is not ours. ` +
-        `Nothing was changed.\nNext: set another id for ${vm.name} in the stack file, then run ${proxOps('roll')}`,
+        `That VM was not touched.\nNext: set another id for ${vm.name} in the stack file, then run ${proxOps('roll')}`,
     );
   await api.untilUnlocked(path);
   if ((await readStatus(api, row)) !== 'stopped') await api.task(row.node, 'POST', `${path}/status/stop`);

@@ -47,7 +47,7 @@ function liveView(): string {
   }
   const node = begin(FINISHED.length);
   const phase: Phase = 'evacuate';
-  const message = 'evacuation: 2 replicas to move: 65 % of 118 GiB done (pvc-immich, pvc-mail)';
+  const message = 'evacuate: 2 replicas to move: 65 % of 118 GiB done (pvc-immich, pvc-mail)';
   events.push([clock + 41 * SECOND, { type: 'phase.started', node, phase }]);
   events.push([clock + 95 * SECOND, { type: 'progress', node, message }]);
   const picture = new Picture();

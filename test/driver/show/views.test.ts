@@ -196,7 +196,7 @@ describe('driver/show', () => {
     for (const hidden of ['\u001B[2J', '\u001B[31m', '\u0007', '\r', '\u202E']) assert.ok(!text.includes(hidden));
   });
 
-  it('prints every event except the start of a phase when there is no terminal', () => {
+  it('has a text for every event except the start of a phase', () => {
     const silent = wholeRun(1).filter((event) => eventText(event) === undefined);
     assert.deepEqual([...new Set(silent.map((event) => event.type))], ['phase.started']);
     assert.equal(
@@ -211,8 +211,8 @@ describe('driver/show', () => {
       const events = record({ ...end, outcome });
       return [eventText(events[0]!), shown(events).at(-1)];
     };
-    assert.deepEqual(texts('failed'), ['failed in 1.0s', 'failed in 1.0s']);
-    assert.deepEqual(texts('stopped'), ['stopped in 1.0s: no such token', 'stopped in 1.0s: no such token']);
+    assert.deepEqual(texts('failed'), ['refused', 'refused']);
+    assert.deepEqual(texts('stopped'), ['stopped after 1.0s: no such token', 'stopped after 1.0s: no such token']);
   });
 
   it('formats durations', () => {

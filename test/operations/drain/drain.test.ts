@@ -274,7 +274,7 @@ describe('drain', () => {
     });
     world.set({ expendableVolumes: ['default/agent-cache'] });
     await drain();
-    assert.match(world.log, /drain: drained/);
+    assert.match(world.log, /drain: the node is drained/);
   });
 
   it('fails if a volume is never detached', async () => {

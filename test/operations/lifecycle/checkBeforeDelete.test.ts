@@ -193,9 +193,19 @@ describe('gate', () => {
       world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
       world.clock.after(30_000, () => world.ready('w1', true));
       await joinNode();
-      for (const line of ['connection refused', 'Talos is booting', 'the node is not Ready yet (kubelet is down)']) {
+      for (const line of [
+        'its Talos API does not answer',
+        'Talos is booting',
+        'the node is not Ready yet (kubelet is down)',
+      ]) {
         assert.ok(world.log.includes(line), line);
       }
+      assert.doesNotMatch(world.log, /connection refused/);
+    });
+
+    it('has the error of talosctl after a timeout, and does not deny that the VM was created', async () => {
+      machine().reachable = false;
+      await assert.rejects(joinNode(), /connection refused[^]*Its machine is kept/);
     });
 
     it('ignores a Node object that still describes the old machine', async () => {

@@ -8,6 +8,7 @@ import { testComeBack } from './comeBack';
 /** Neither a host nor the VIP has it. */
 const NO_HOST = '192.168.77.200';
 const MIRROR = `http://${GATEWAY}:${PORTS.registry}`;
+const RESOLV_CONF = '/var/lib/kubelet/direct-resolv.conf';
 
 /** Each mistake leaves the cluster and the stack file as it found them. */
 describe('mistakes in the settings of real Talos nodes', function () {
@@ -17,6 +18,8 @@ describe('mistakes in the settings of real Talos nodes', function () {
   before(async function () {
     this.timeout(45 * MINUTE);
     lab = await RealLab.start('test-mistakes', 1, 2);
+    const files = [{ op: 'create', path: RESOLV_CONF, permissions: 0o644, content: `nameserver ${GATEWAY}\n` }];
+    lab.set('talos.patches.cluster.1', { machine: { files } });
     await lab.proxOps('up');
     // Short limits make a mistake fail soon. The first boot of three nodes on shared cores needs the usual ones.
     lab.set('rollout', { applyTimeout: 30, healthTimeout: 180, nodeReadyTimeout: 120, maxRemediations: 0 });
@@ -102,21 +105,26 @@ describe('mistakes in the settings of real Talos nodes', function () {
     assert.match(await lab.proxOps('plan'), /Nothing to do/);
   });
 
+  // In a container, Talos refuses `forwardKubeDNSToHost: false`. This flag gives new pods the same name server.
   it('leaves pods with outside names when CoreDNS no longer forwards to the host', async () => {
-    const patches = [{ machine: { features: { hostDNS: { enabled: true, forwardKubeDNSToHost: false } } } }];
+    const dnsPods = async () =>
+      (await lab.get<V1PodList>('pods', '--namespace=kube-system', '--selector=k8s-app=kube-dns')).items;
     const boots = async (): Promise<unknown[]> =>
       (await lab.get<V1NodeList>('nodes')).items.map(({ status }) => status?.nodeInfo?.bootID);
     await lab.succeeds('monitor', '--wait');
     const before = await boots();
     assert.match(await lookUp('before', { dnsPolicy: 'Default' }), /on 169\.254\.116\.108:53: no such host/);
-    lab.set('talos.patches.worker', patches);
-    lab.set('nodes.lab-ctrl-1.patches', patches);
+    const old = (await dnsPods()).map(({ metadata }) => metadata?.uid);
+    lab.set('talos.kubelet.extraArgs.resolv-conf', RESOLV_CONF);
     assert.doesNotMatch(await lab.proxOps('roll', '--yes'), /may not notice/);
     assert.deepEqual(await boots(), before);
     assert.match(await lookUp('after', { dnsPolicy: 'Default' }), new RegExp(`on ${GATEWAY}:53: no such host`));
     assert.match(await lookUp('service', {}), /no such host/);
-    const { items } = await lab.get<V1PodList>('pods', '--namespace=kube-system', '--selector=k8s-app=kube-dns');
-    assert.equal(items.length, 2);
+    const items = await dnsPods();
+    assert.deepEqual(
+      items.map(({ metadata }) => old.includes(metadata?.uid)),
+      [false, false],
+    );
     for (const { metadata, status } of items)
       assert.match(
         await lookUp(metadata!.name!, { dnsPolicy: 'None', dnsConfig: { nameservers: [status!.podIP!] } }),

@@ -1,8 +1,8 @@
 import { awaitsNewerApi, componentOf } from '../../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
-import { messageOf, PreconditionFailed, onError } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import { PreconditionFailed, onError } from '../../runtime/errors.js';
+import { silent, type Look } from '../../runtime/waiting.js';
 import { expectWithin, watching, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
 import { recordProgress } from '../../lease/rolloutLease.js';
@@ -57,6 +57,6 @@ async function run(
     setting: 'rollout.nodeReadyTimeout',
     timeout: step.settings.nodeReadyTimeout,
     watch: [watching(step, path, query)],
-    look: () => look().catch(onError([KubernetesUnreachable], (error) => ({ waiting: messageOf(error) }))),
+    look: () => look().catch(onError([KubernetesUnreachable], (error) => silent('the Kubernetes API', error))),
   });
 }

@@ -7,7 +7,7 @@ import { expectWithin, type Step } from '../../step/step.js';
 import { powerOff, powerOn } from '../../vm/machinePower.js';
 import { refuseAbsentDevices } from '../../preflight/hostDevices.js';
 import { messageOf } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import { silent, type Look } from '../../runtime/waiting.js';
 import { waitForVmLock } from '../../vm/vmLock.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 
@@ -81,7 +81,7 @@ export function awaitConfiguration(step: Step, timeout: number): Promise<string>
       return { done: await step.session.talos.machineConfiguration(step.node.address) };
     } catch (error) {
       if (!(error instanceof TalosError)) throw error;
-      return { waiting: `its Talos API does not answer (${error.message})` };
+      return silent('its Talos API', error);
     }
   };
   return expectWithin(step, { failure: 'The machine did not come back', timeout, look });

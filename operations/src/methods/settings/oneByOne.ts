@@ -122,7 +122,7 @@ export class OneByOne {
     const method = new SettingsChange(inputs, options, { ...change, method: 'apply', timeout: times.applyTimeout });
     let failure = '';
     const ending = await changeNodes([method], {
-      report: step.report,
+      report: (line) => step.report(line),
       ended: (_node, _ending, message = '') => (failure = message),
     });
     if (ending !== 'changed') throw new Error([failure, ...afterwards(ending)].join('\n'));

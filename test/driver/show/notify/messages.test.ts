@@ -67,7 +67,7 @@ describe('the text of notifications', () => {
     );
     assert.deepEqual(sent.slice(-2), [
       'warning\nlab: w1 rolled back in 1m00s (1/2)\n',
-      'warning\nlab: stopped in 20m00s, exit code 3\nw1: rolled back, Talos v1.13.0 -> v1.12.4\nw2: not started\nnot Ready',
+      'warning\nlab: stopped after 20m00s, exit code 3\nw1: rolled back, Talos v1.13.0 -> v1.12.4\nw2: not started\nnot Ready',
     ]);
   });
 
@@ -98,7 +98,7 @@ describe('the text of notifications', () => {
     const [post = assert.fail()] = await posts('ntfy', [failure('✗'.repeat(2000))], url);
     const { message, ...rest } = post.body;
     assert.deepEqual([post.url, post.headers.authorization], ['http://127.0.0.1/ntfy/', `Basic ${btoa(':tk_a/b')}`]);
-    const title = 'lab: failed in 0.0s, exit code 1';
+    const title = 'lab: failed, exit code 1';
     assert.deepEqual(rest, { topic: 'my-topic', title, priority: 4, tags: ['rotating_light'] });
     assert.match(String(message), /^✗+…$/);
     assert.ok(Buffer.byteLength(String(message)) < 4096);

@@ -74,7 +74,7 @@ describe('driver/show/notify', () => {
         'lab: roll of 1 node started',
         'lab: rolling back k8s-ctrl-1, v1.12.4 -> v1.11.3',
         'lab: k8s-ctrl-1 rolled back in 1.0s (1/1)',
-        'lab: stopped in 2.0s, exit code 3',
+        'lab: stopped after 2.0s, exit code 3',
       ],
     );
     for (const body of bodies) assert.deepEqual(body.allowed_mentions, { parse: [] });

@@ -83,7 +83,7 @@ describe('driver/show/report', () => {
 
   it('keeps all bars within the axis, and those of a node do not overlap', () => {
     for (const events of [wholeRun(15), ROLLED_BACK, wholeRun(3).slice(0, 17)])
-      for (const { rows, ticks } of [runTimeline(reportOf(events)), nodeTimelines(reportOf(events))]) {
+      for (const { rows, ticks } of [runTimeline(reportOf(events), events), nodeTimelines(reportOf(events), events)]) {
         assert.ok(ticks.length >= 2 && ticks.length <= 11);
         for (const { bars } of rows)
           for (const [index, { left, width }] of bars.entries()) {
@@ -108,7 +108,7 @@ describe('driver/show/report', () => {
     const bars = page.filter(({ attrs }) =>
       attrs.some(({ name, value }) => name === 'title' && value.startsWith('join')),
     );
-    assert.equal(bars.length, 4);
+    assert.equal(bars.length, 2);
   });
 
   it('has metrics that a Prometheus parser accepts: gauges with a help text, in base units', () => {

@@ -22,11 +22,11 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['roll', 'change all outdated nodes'],
     ['roll --nodes k8s-work-1', 'change one node, if it is outdated'],
     ['roll --replace k8s-work-1', 'replace one node that is broken'],
-    ['roll --role worker --yes', 'change outdated workers without asking'],
+    ['roll --role worker', 'change only outdated workers'],
   ],
   upgrade: [
     ['upgrade k8s-work-1', 'upgrade one node'],
-    ['upgrade --all --yes', 'upgrade all outdated nodes without asking'],
+    ['upgrade --all', 'upgrade all outdated nodes'],
   ],
   reboot: [['reboot k8s-work-1', 'reboot one node']],
   pause: [
@@ -61,11 +61,11 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   ],
   kubeconfig: [
     ['kubeconfig --merge', 'use the cluster with kubectl'],
-    ['kubeconfig home.yaml', 'write a separate file'],
+    ['kubeconfig home.kubeconfig', 'write a separate file'],
   ],
   talosconfig: [
     ['talosconfig --merge', 'use the cluster with talosctl'],
-    ['talosconfig home.yaml', 'write a separate file'],
+    ['talosconfig home.talosconfig', 'write a separate file'],
   ],
   'secrets ages': [['secrets', 'show which secrets are due for renewal']],
   'secrets export': [['secrets export copy.age --recipient age1...', 'save an encrypted copy']],
@@ -85,7 +85,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['host drain pve2', 'drain its nodes and shut them down'],
   ],
   'host resume': [['host resume pve2', 'return its nodes to service']],
-  shutdown: [['shutdown --yes --deadline 2m', 'stop all nodes within two minutes']],
+  shutdown: [['shutdown --deadline 2m', 'stop all nodes within two minutes']],
   start: [['start', 'start all nodes']],
   snapshot: [['snapshot etcd.db', 'save a snapshot to a file']],
   destroy: [['destroy', 'delete the cluster after you have typed its name']],

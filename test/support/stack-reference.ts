@@ -1,4 +1,5 @@
 import { markdownTable } from './generated-part';
+import { anchorFor } from './manual';
 
 export interface Schema {
   type?: string | string[];
@@ -16,15 +17,24 @@ export interface Schema {
   oneOf?: Schema[];
 }
 
+const FOR_VMS = ['prox-ops:proxmox', 'prox-ops:roles'];
+const isRare = ([key = '']: string[]): boolean => /^`vm\b/.test(key);
+
 /** A section of Markdown for each `prox-ops:` key in the JSON Schema of the stack file. */
 export function stackReference(file: Schema): string {
   const { properties = {}, required = [] } = file.properties?.config ?? {};
   const sections = Object.entries(properties).map(([name, schema]) => {
-    const head = `## ${name}\n\n${required.includes(name) ? 'Required' : 'Optional'}. ${escaped(schema.description)}`;
-    const keys = schema.properties?.secure ? [] : rows(schema, '');
+    const optional = FOR_VMS.includes(name) ? 'Required if a node has a VM' : 'Optional';
+    const head = `## ${name}\n\n${required.includes(name) ? 'Required' : optional}. ${escaped(schema.description)}`;
+    const keys = schema.properties?.secure
+      ? []
+      : rows(schema, '').sort((left, right) => +isRare(left) - +isRare(right));
     return keys.length === 0 ? head : `${head}\n\n${markdownTable([['key', 'type', 'default', 'meaning'], ...keys])}`;
   });
-  return sections.join('\n\n');
+  const links = Object.entries(properties)
+    .filter(([, schema]) => !schema.properties?.secure)
+    .map(([name]) => `[${name.replace('prox-ops:', '')}](#${anchorFor(name)})`);
+  return [`Sections: ${links.join(', ')}. The secrets follow them.`, ...sections].join('\n\n');
 }
 
 function rows(schema: Schema, path: string): string[][] {

@@ -2,18 +2,22 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildProgram } from '../../../driver/cli/program';
-import { commandReference } from '../../support/command-reference';
+import { commandIndex, commandReference } from '../../support/command-reference';
 import { generatedPart, withGeneratedPart } from '../../support/generated-part';
 import { REPOSITORY } from '../../support/stack-files';
 
 const PAGE = join(REPOSITORY, 'docs/commands.md');
-const SCRIPT = 'docs:commands';
+const PARTS = [
+  ['begins with an index in the groups of --help', 'docs:commands # index', commandIndex],
+  ['lists every command and option with its help text', 'docs:commands', commandReference],
+] as const;
 
 describe('docs/commands.md', () => {
-  it('lists every command and option with its help text', () => {
-    const reference = commandReference(buildProgram('0.0.0'));
-    const page = readFileSync(PAGE, 'utf8');
-    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, withGeneratedPart(page, SCRIPT, reference));
-    else assert.equal(generatedPart(page, SCRIPT), reference, `out of date, run: npm run ${SCRIPT}`);
-  });
+  for (const [title, script, generate] of PARTS)
+    it(title, () => {
+      const reference = generate(buildProgram('0.0.0'));
+      const page = readFileSync(PAGE, 'utf8');
+      if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, withGeneratedPart(page, script, reference));
+      else assert.equal(generatedPart(page, script), reference, `out of date, run: npm run ${script}`);
+    });
 });

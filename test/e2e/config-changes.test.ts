@@ -16,13 +16,13 @@ import { assertInvariants } from '../support/invariants';
 const CONTROL_PLANES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3'];
 const GPU_WORKERS = ['k8s-work-4', 'k8s-work-14'];
 const WORKERS = [WORKER, ...GPU_WORKERS];
-const GROUPS = new Map([
+const GROUPS: [string, string[]][] = [
   ['every node', [...CONTROL_PLANES, ...WORKERS]],
   ['every control plane', CONTROL_PLANES],
   ['every worker', WORKERS],
-  ['every node with a GPU', GPU_WORKERS],
-  ['every node without a GPU', [...CONTROL_PLANES, WORKER]],
-]);
+  ['every node of that variant', GPU_WORKERS],
+  ['every node of that variant', [...CONTROL_PLANES, WORKER]],
+];
 const SCRIPT = 'docs:config-changes';
 const PAGE = join(REPOSITORY, 'docs/config-changes.md');
 const BASE = 117;

@@ -27,11 +27,11 @@ export function effectOnPage(page: string, { key, what }: ConfigChange): string 
 }
 
 /** One Markdown table per topic. @param groups names for sets of nodes, like `every worker` */
-export function changeTables(topics: [title: string, rows: Row[]][], groups: Map<string, string[]>): string {
+export function changeTables(topics: [title: string, rows: Row[]][], groups: [string, string[]][]): string {
   return topics.map(([title, rows]) => `### ${title}\n\n${table(rows, groups)}`).join('\n\n');
 }
 
-function table(rows: Row[], groups: Map<string, string[]>): string {
+function table(rows: Row[], groups: [string, string[]][]): string {
   const cells = rows.map(({ change, effects }) => [
     `\`${change.key}\``,
     change.what,
@@ -41,7 +41,7 @@ function table(rows: Row[], groups: Map<string, string[]>): string {
   return markdownTable([['key', 'change', 'effect', 'also affected'], ...cells]);
 }
 
-function verdict({ refused, methods, atOnce }: Effects, groups: Map<string, string[]>): string {
+function verdict({ refused, methods, atOnce }: Effects, groups: [string, string[]][]): string {
   if (refused !== undefined) return `**refused**: ${refused}`;
   const parts = Object.entries(methods).map(([action, nodes]) => `${VERBS[action] ?? action} ${named(nodes, groups)}`);
   return (
@@ -49,14 +49,14 @@ function verdict({ refused, methods, atOnce }: Effects, groups: Map<string, stri
   );
 }
 
-function details({ methods, atOnce, stored, shared }: Effects, groups: Map<string, string[]>): string[] {
+function details({ methods, atOnce, stored, shared }: Effects, groups: [string, string[]][]): string[] {
   const quiet = Object.keys(methods).length + atOnce.length === 0 && stored.length > 0;
   return [...(quiet ? [`the next replacement of ${named(stored, groups)}`] : []), ...shared];
 }
 
-function named(nodes: string[], groups: Map<string, string[]>): string {
+function named(nodes: string[], groups: [string, string[]][]): string {
   const same = (group: string[]) => group.length === nodes.length && group.every((node) => nodes.includes(node));
-  const found = [...groups].find(([, group]) => same(group));
+  const found = groups.find(([, group]) => same(group));
   if (found) return found[0];
   return nodes.length === 1 ? 'the node' : nodes.join(', ');
 }

@@ -26,6 +26,14 @@ describe('the commands in the manual', () => {
     assert.deepEqual(['host drain pve2 --dry-run', 'roll --nope', 'nope'].map(exists), [true, false, false]);
   });
 
+  it('ask before they change a node, and write to no file that a variable of the reader names', () => {
+    const harmful = /^ *npx prox-ops (?!init).* --yes\b|(>|\brm) .*\$\{?(KUBE|TALOS)CONFIG/gm;
+    assert.deepEqual(
+      pages().flatMap((page) => readPage(page).match(harmful) ?? []),
+      [],
+    );
+  });
+
   for (const page of pages())
     it(`exist with their options in ${page}`, () => {
       const lines = [...readPage(page).matchAll(COMMAND)].map(([, line = '']) => line);

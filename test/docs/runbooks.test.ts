@@ -10,6 +10,9 @@ describe('the pages with runbooks', () => {
   for (const page of pages)
     it(`have no sh block that the tests leave out: ${page}`, () => {
       const run = runbooks().filter((runbook) => RUNBOOKS[runbook][0] === page);
-      assert.equal(run.flatMap(blocksOf).length, readPage(page).match(/^ *```sh\b/gm)?.length);
+      assert.equal(
+        run.flatMap((runbook) => blocksOf(runbook, {})).length,
+        readPage(page).match(/^ *```sh\b/gm)?.length,
+      );
     });
 });

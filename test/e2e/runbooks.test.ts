@@ -27,8 +27,18 @@ const WITHOUT_MONITOR: Runbook[] = ['break-glass', 'rebuild'];
 /** The last part of the tutorial, and the bad days. */
 const WITH_TRANSCRIPT: Runbook[] = ['build', 'rollback', 'troubleshooting', 'break-glass', 'rebuild'];
 const DRIVER = `"${process.execPath}" "${join(REPOSITORY, 'driver/bin/prox-ops.js')}"`;
-/** Makes `npx prox-ops` run the driver of this repository, and shows each command before its output. */
-const PROLOGUE = `set -euo pipefail\nnpx() { shift; ${DRIVER} "$@"; }\nexec 2>&1\ntrap 'echo "$ $BASH_COMMAND"' DEBUG\n`;
+/** Makes `npx prox-ops` run the driver of this repository, confirms its question, and shows each command before its output. */
+const PROLOGUE = `set -euo pipefail
+npx() {
+  shift
+  case "$* " in
+    'roll '* | rollback* | upgrade* | reboot* | destroy* | rebuild* | 'orphans --delete'* | 'secrets rotate'*) set -- "$@" --yes
+  esac
+  ${DRIVER} "$@"
+}
+exec 2>&1
+trap 'echo "$ $BASH_COMMAND"' DEBUG
+`;
 
 describe('the commands of the runbooks, in the lab', () => {
   let engine: EngineLab;

@@ -1,4 +1,5 @@
 import { section, withoutCode } from './manual';
+import { PROBES } from './runbook-probes';
 
 /** The procedures of the manual whose `sh` blocks the tests run: the page, then the titles of its sections. */
 export const RUNBOOKS = {
@@ -20,7 +21,7 @@ export interface Block {
   text: string;
   /** The scene that the comment `<!-- lab: NAME -->` above it names; '' for a healthy lab. */
   scene: string;
-  /** Expected exit code: 0, or the one in `sh exit=2`. */
+  /** The expected exit code of its last command. */
   exit: number;
 }
 
@@ -28,17 +29,24 @@ export function runbooks(): Runbook[] {
   return Object.keys(RUNBOOKS) as Runbook[];
 }
 
-/** The `sh` blocks of a runbook, in order. */
-export function blocksOf(runbook: Runbook): Block[] {
-  const text = textOf(runbook);
-  const marks = text.matchAll(/^<!-- lab: (?<scene>.*?) -->$|^```sh(?: exit=(?<exit>\d+))?\n(?<block>[\s\S]*?)^```$/gm);
+/** The `sh` blocks of a runbook and its probes, in order. */
+export function blocksOf(runbook: Runbook, probes = PROBES[runbook] ?? {}): Block[] {
+  const marks = [...textOf(runbook).matchAll(/^<!-- lab: (.*?) -->$|^```sh\n([\s\S]*?)^```$/gm)];
+  const lost = Object.keys(probes).filter((at) => at !== 'end' && !marks.some(([, name]) => name === at));
+  if (lost.length > 0) throw new Error(`The runbook ${runbook} no longer has the scene '${lost.join()}'.`);
   let scene = '';
-  const blocks: Block[] = [];
-  for (const { groups } of marks) {
-    if (groups?.scene !== undefined) scene = groups.scene === 'healthy' ? '' : groups.scene;
-    else blocks.push({ text: groups?.block ?? '', scene, exit: Number(groups?.exit ?? 0) });
-  }
-  return blocks;
+  const probesAt = (at: string): Block[] =>
+    (probes[at] ?? []).map(([exit, ...all]) => ({
+      text: all.map((one) => `npx prox-ops ${one}\n`).join(''),
+      scene,
+      exit,
+    }));
+  const blocks = marks.flatMap(([, name, text = '']) => {
+    if (name === undefined) return { text, scene, exit: 0 };
+    scene = name === 'healthy' ? '' : name;
+    return probesAt(name);
+  });
+  return [...blocks, ...probesAt('end')];
 }
 
 /** Commands in text and tables, like `prox-ops roll --yes` between backticks. */

@@ -69,7 +69,7 @@ export async function readStaleFindings(stack: Stack): Promise<Finding[]> {
 export async function refuseStaleState(stack: Stack): Promise<void> {
   const blockers = (await readStaleFindings(stack)).filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
-  const lines = blockers.map(({ found }) => `  ${found}.\n`).join('');
+  const lines = blockers.map(({ message }) => `  ${message}\n`).join('');
   throw new Blocked(
     `The state of this folder is older than the cluster. Nothing was changed.\n${lines}Next: ${catchUp()}`,
   );

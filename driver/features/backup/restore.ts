@@ -80,8 +80,8 @@ export async function restore(project: Project, archive: Archive, report: Report
       return withoutCluster(current);
     }
     result.open = openPoints(survey);
-    for (const { found, remedy } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
-      report(`${found}. Next: ${remedy}`);
+    for (const { message, remedy } of await staleFindings(new StackState(current), planCluster(config).nodes, proxmox))
+      report(`${message} Next: ${remedy}`);
     // A write would drop them, and the next run needs them to find half-made VMs.
     return new StackState(state).pendingOperations().length > 0 ? undefined : current;
   });

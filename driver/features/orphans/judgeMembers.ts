@@ -143,7 +143,7 @@ function judgeOne(
     return {
       verdict: 'stale',
       evidence: `${missing}; the state still has it`,
-      remedy: `remove it with ${proxOps('up')}`,
+      remedy: `remove it with ${proxOps(`roll --nodes ${name}`)}`,
     };
   if (proxmox.unknown.length > 0) return { verdict: 'unknown', evidence: proxmox.unknown.join('; ') };
   const gone = `${missing}, no guest with this name${uuid === '' ? '' : ` or UUID ${uuid}`} on any host`;

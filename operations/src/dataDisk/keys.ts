@@ -17,7 +17,7 @@ export function unopenableVolumes(node: string, volumes: readonly TalosVolume[],
       const about = { node, object: `volume ${id.slice(2)}` };
       if (!trouble) return [];
       const { why, fix, afterwards } = trouble;
-      const advice = `${adviceOf({ remedy: fix })} Then run: ${proxOps('up')} && ${proxOps(`reboot ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`;
+      const advice = `${adviceOf({ remedy: fix })} Apply only that change, which reboots the node: ${proxOps(`roll --nodes ${node}`)}${afterwards ? `\n${afterwards}.` : ''}`;
       const message = `The next VM of ${node} could not open the encrypted ${about.object}, because ${why}.`;
       return [blocker('volume-key-lost', { ...about, message, advice })];
     });
@@ -31,7 +31,7 @@ function troubleWith(
     return {
       why: 'its key needs a secret on the system disk (lockToState)',
       fix: 'keep that key with lockToState: true, add a key without it in another slot',
-      afterwards: 'Then remove the first key, and run both again',
+      afterwards: 'Then remove the first key, and run it again',
     };
   const tied = hasNewUuid ? ['tpm', 'nodeID'] : ['tpm'];
   if (keys.every((kind) => tied.includes(kind)))

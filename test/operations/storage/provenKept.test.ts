@@ -88,7 +88,7 @@ describe('data counts as kept only if that is proven', () => {
 
     it('blocks while Talos has opened it with a key that is locked to the system disk', async () => {
       encrypted(['nodeID'], { lockedToState: true });
-      await isRefused(/lockToState.*add a key without it in another slot.*prox-ops reboot w1/s);
+      await isRefused(/lockToState.*add a key without it in another slot.*prox-ops roll --nodes w1/s);
     });
 
     it('blocks if its only key is in the TPM, or its other key was never written', async () => {

@@ -139,7 +139,9 @@ describe('the life of a cluster with the installed package', () => {
     const boots = async () => [machines(), await get('nodes', '..bootID')];
     const before = await boots();
     source.publishFolder(REPOSITORY);
-    const block = /```sh\n([^`]+)/.exec(readPage('updating.md'))![1]!;
+    const block = readPage('updating.md')
+      .match(/(?<=```sh\n)[^`]+/g)!
+      .join('');
     for (const line of block
       .replaceAll(/ +#.*|"/g, '')
       .trim()

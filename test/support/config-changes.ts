@@ -151,7 +151,7 @@ function machine(): ConfigChange[] {
       talos('patches', 'cluster'),
       patch({ sysctls: { 'vm.max_map_count': '262144' } }),
     ]),
-    change('talos.patches.gpu', 'the same for nodes with a GPU', [
+    change('talos.patches.gpu', 'the same for one variant', [
       talos('patches', 'gpu'),
       patch({ sysctls: { 'net.core.bpf_jit_harden': '1' } }),
     ]),

@@ -57,6 +57,7 @@ export class Scenes {
       NODE,
       CONTROL_PLANE: controlPlane,
       PREVIOUS: this.otherRelease(),
+      KUBERNETES: 'v1.34.1',
       VERSION: RELEASES[1],
       // Back to the release of the first build, which most nodes have never left.
       PATCH: RELEASES[0],

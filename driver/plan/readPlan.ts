@@ -33,8 +33,10 @@ export async function readPlan(
   const pending = await pendingNodes(stack, previewed, known);
   const { nodes, refused, impossible } = planChanges(pending, known.config, options);
   if (impossible.length > 0) throw new Blocked(`${impossible.join('\n')}\nNothing was changed.`);
-  const remaining = previewed.remaining.filter(({ node }) => !pending.some(({ name }) => name === node));
-  const plan = withEarlyDeletions({ ...previewed, nodes: pending, remaining }, known.state.resources() as StateEntry[]);
+  // A refused node gets no change, but the plan still shows how it differs.
+  const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
+  const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
+  const plan = withEarlyDeletions({ ...previewed, nodes: due, remaining }, known.state.resources() as StateEntry[]);
   return { ...plan, nodes, refused, pending };
 }
 

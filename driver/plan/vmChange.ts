@@ -32,7 +32,10 @@ export function propertyDifferences(vm: Change): Difference[] {
   // Of a clone, only the template counts, not whether it is linked.
   const valueOf = (inputs: unknown, key: string): unknown => valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]);
   const differs = (key: string): boolean => !isDeepStrictEqual(valueOf(before, key), valueOf(after, key));
-  return [...new Set(['clone', 'nodeName', 'vmId', ...paths])]
+  // The provider names `__meta` for a replacement that none of its properties asks for by itself.
+  const causes = paths.filter((path) => path !== '__meta');
+  const isExplained = causes.some((path) => path !== 'description' && methodOf(path) === 'replace');
+  return [...new Set(['clone', 'nodeName', 'vmId', ...(isExplained ? causes : paths)])]
     .map((path) => ({ kind: 'vm' as const, path, method: methodOf(path), ...sizesAt(path, vm) }))
     .filter(({ path, method }) => path !== 'description' && (method !== 'none' || differs(propertyOf(path))));
 }

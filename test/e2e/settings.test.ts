@@ -56,9 +56,10 @@ describe('a sample of each row of the table of settings', () => {
   it('is refused by every command if the cluster or a volume must keep its setting', async () => {
     const refused = needing('refuse').filter((id) => id !== 'role');
     write(refused);
-    for (const command of [['plan'], ['up'], ['roll', '--yes']]) {
+    for (const command of [['plan', '--json'], ['up'], ['roll', '--yes']]) {
       const output = await run(2, ...command);
       for (const id of refused) assert.ok(output.includes(TABLE[id].because), `${id}: ${output}`);
+      if (command[0] === 'plan') assert.match(output, /"setting": "cluster\.network\./);
     }
     write(['role']);
     assert.notEqual((await engine.proxOps('up')).code, 0);

@@ -131,6 +131,13 @@ describe('driver/plan', () => {
     assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['Kubernetes v1.34.1 -> v1.34.2', 'memory changed']);
   });
 
+  it("does not give the provider's own field as a reason for another VM id", () => {
+    const type = 'proxmoxve:index/vmLegacy:VmLegacy';
+    const event = step('replace', type, 'w1-vm', component('w1'), { vmId: 8040 }, { vmId: 8004 });
+    Object.assign(event.resourcePreEvent?.metadata ?? {}, { detailedDiff: { __meta: {}, vmId: {} } });
+    assert.deepEqual(whyOf(planOf(event).nodes[0]!), ['vmId changed']);
+  });
+
   it('targets every resource of a node, unchanged ones too', () => {
     const [node] = planOf(vm('replace', 'w1', 'worker', 8004), leaseStep('same', 'w1')).nodes;
     assert.equal(node?.urns.length, 2);

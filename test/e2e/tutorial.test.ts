@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withValue } from '../../driver/stack/yamlEdit';
 import { homeInventory } from '../../lab/inventory/home';
+import { encryptedVolume } from '../support/encryption';
 import { generations, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
 import { addDataDisk, installPackage, PROXMOX, STATE } from '../support/installedPackage';
@@ -20,7 +22,7 @@ const BUDGET = 'kubectl create poddisruptionbudget notes --selector app=notes --
 function steps(): string[] {
   const text = /^## 2\. [^]*?(?=^## \D)/m.exec(readPage('tutorial.md'))![0];
   const commands = [...text.matchAll(/^```sh\n([^`]+)/gm)].flatMap(([, block = '']) => block.trim().split('\n'));
-  return commands.filter((command) => !command.startsWith('kubectl exec'));
+  return commands.filter((command) => !command.includes(' exec '));
 }
 
 /** Each test continues the one before. */
@@ -30,7 +32,7 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   let transcript: Transcript;
 
   async function type(command: string, exit = 0, replies: Reply[] = []): Promise<void> {
-    const env: NodeJS.ProcessEnv = { ...engine.lab.processEnvironment(), KUBECONFIG: join(folder, '..', 'kubeconfig') };
+    const env: NodeJS.ProcessEnv = { ...engine.lab.processEnvironment(), KUBECONFIG: join(folder, 'home.kubeconfig') };
     for (const name of [...STATE, ...PROXMOX]) delete env[name];
     // npm would draw its own spinner.
     const finished = await atTerminal(command, { cwd: folder, env: { ...env, npm_config_progress: 'false' } }, replies);
@@ -46,6 +48,11 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     });
   }
 
+  function set(path: string, value: unknown): void {
+    const file = join(folder, 'Pulumi.home.yaml');
+    writeFileSync(file, withValue(readFileSync(file, 'utf8'), ['config', ...`prox-ops:${path}`.split('.')], value));
+  }
+
   async function init(command: string): Promise<void> {
     const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = engine.lab.processEnvironment();
     await type(`${command} --talos ${OLD} --image-factory ${engine.lab.world.network.imageFactoryUrl}`, 0, [
@@ -54,7 +61,7 @@ describe('what a new user reads at a terminal of 80 columns', () => {
       [/not shown\): $/, token],
       [/\]: $/, ''],
     ]);
-    addDataDisk(folder, { drainTimeout: 15, drainAttempts: 1, maxRemediations: 1 });
+    addDataDisk(folder, { drainTimeout: 15, drainAttempts: 1, maxRemediations: 1, applyTimeout: 20 });
   }
 
   before(async () => {
@@ -77,6 +84,15 @@ describe('what a new user reads at a terminal of 80 columns', () => {
       else await type(command, 0, command.includes('prox-ops backup') ? [passphrase, passphrase] : []);
     }
     assert.deepEqual(talosVersions(engine), { 'home-ctrl-1': OLD, [WORKER]: OLD });
+  });
+
+  reads('sees a wrong setting taken back, and gives the nodes more memory', 'settings', async () => {
+    set('talos.kubelet', { extraArgs: { 'max-pod': '250' } });
+    await type('npx prox-ops up', 3);
+    set('talos.kubelet', undefined);
+    set('roles.controlplane.memory', 6144);
+    set('roles.worker.memory', 20_480);
+    await type('npx prox-ops roll', 0, [YES]);
   });
 
   reads('sees what blocks a plan', 'blocked-plan', async () => {
@@ -105,5 +121,18 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     faults.clear();
     await type('npx prox-ops roll --yes');
     assert.notEqual(generations(engine)[WORKER], before[WORKER]);
+  });
+
+  reads('sees that a machine will not boot, that it is off, and that the state is damaged', 'bad-days', async () => {
+    const { address } = engine.lab.status().machines.find(({ node }) => node === WORKER)!;
+    writeFileSync(join(folder, 'encrypt.yaml'), JSON.stringify(encryptedVolume('EPHEMERAL')));
+    await type('npx prox-ops talosconfig home.talosconfig');
+    await type(`talosctl --talosconfig home.talosconfig -n ${address} patch machineconfig --patch @encrypt.yaml`);
+    await type('npx prox-ops health', 2);
+    engine.lab.parts.proxmox.byHand.stop(1002);
+    await type(`kubectl wait node/${WORKER} --for=condition=Ready=Unknown --timeout=3m`);
+    await type('npx prox-ops status');
+    writeFileSync(join(folder, '.prox-ops/stacks/home/state/.pulumi/stacks/prox-ops/home.json'), '{"version":');
+    await type('npx prox-ops up', 2);
   });
 });

@@ -17,7 +17,7 @@ describe('docs/report.svg', () => {
     const events = lines.map((line) => recordedEvent.parse(JSON.parse(line)));
     const [top] = /<main>[^]*?<\/ul>/.exec(htmlReport(reportOf(events), events))!;
     const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="900" height="640" viewBox="0 0 900 640">
-<foreignObject width="900" height="640"><body xmlns="http://www.w3.org/1999/xhtml" style="height:640px;background:Canvas">
+<foreignObject width="900" height="640"><body xmlns="http://www.w3.org/1999/xhtml" style="height:638px;border:1px solid #888;border-radius:8px;background:Canvas">
 <style>${STYLE}</style>
 ${top}</main></body></foreignObject></svg>
 `;

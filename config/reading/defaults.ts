@@ -31,7 +31,7 @@ export const DEFAULTS: Default[] = [
   {
     section: 'roles',
     key: 'worker',
-    text: 'not needed in a cluster without workers',
+    text: 'that of control planes, but required if a worker has a VM',
     of: ({ controlplane }, { nodes }) =>
       Object.values(mapping(nodes)).some((node) => valueAt(node, ['role']) === 'worker' && !mapping(node).metal)
         ? undefined

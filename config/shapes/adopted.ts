@@ -7,7 +7,7 @@ const keep = z
   .describe('Properties of the VM that stay unchanged, by their names in the Proxmox provider.');
 
 const image = text.describe(
-  'Release, schematic and host at its adoption. When the rest of this file differs, it is replaced and this entry has no effect.',
+  'Release, schematic and host at its adoption. When the rest of this file differs, it is upgraded or replaced.',
 );
 
 const node = z.strictObject({

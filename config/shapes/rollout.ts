@@ -8,7 +8,9 @@ export const linstor = z
     url: url('https', 'http')
       .optional()
       .describe('Controller API. Absent: found in the cluster by namespace and selector.'),
-    guardEnabled: flag.default(true).describe('Do not replace a node while LINSTOR has a faulty resource.'),
+    guardEnabled: flag
+      .default(true)
+      .describe('With false, a node is replaced without moving or checking its replicas, which can lose data.'),
     namespace: text.default('piraeus-datastore').describe('Namespace of the controller.'),
     controllerSelector: text
       .default('app.kubernetes.io/component=linstor-controller')
@@ -24,7 +26,9 @@ export const linstor = z
     alwaysEvacuate: flag
       .optional()
       .describe('Move the replicas away before each replacement, upgrade and reboot, also from a disk that is kept.'),
-    placeCount: whole(1).default(2).describe('Replicas per volume.'),
+    placeCount: whole(1)
+      .default(2)
+      .describe('Replicas per volume in your storage classes. The cluster must have enough nodes for them.'),
     evacuationTimeout: seconds.default(45 * 60).describe('Seconds without progress while the replicas of a node move.'),
     settleTimeout: seconds.default(30 * 60).describe('Seconds without progress while storage becomes complete again.'),
   })
@@ -135,7 +139,9 @@ export const rollout = z
     maxRemediations: whole(0)
       .default(2)
       .describe('How often a new machine is rebooted if its node does not become Ready.'),
-    rebootMode: oneOf('default', 'powercycle', 'force').default('powercycle').describe('Reboot mode of Talos.'),
+    rebootMode: oneOf('default', 'powercycle', 'force')
+      .default('powercycle')
+      .describe('How Talos reboots a node that does not join.'),
     rollback: oneOf('automatic', 'manual')
       .default('automatic')
       .describe('Whether a node that does not become healthy is rolled back to its previous release.'),

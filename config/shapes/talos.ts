@@ -35,15 +35,15 @@ export const talos = z
       ),
     extensions: z
       .object({
-        standard: extensions.describe('System extensions of nodes without a GPU.'),
-        gpu: extensions.default([]).describe('System extensions of nodes with a GPU.'),
+        standard: extensions.describe('System extensions of the variant standard.'),
+        gpu: extensions.default([]).describe('System extensions of the variant gpu.'),
       })
       .catchall(extensions)
       .describe('System extensions of each variant. Each further key is a variant, too. A change replaces the nodes.'),
     kernelArgs: z
       .object({
-        standard: texts.optional().describe('Kernel arguments of nodes without a GPU.'),
-        gpu: texts.optional().describe('Kernel arguments of nodes with a GPU.'),
+        standard: texts.optional().describe('Kernel arguments of the variant standard.'),
+        gpu: texts.optional().describe('Kernel arguments of the variant gpu.'),
       })
       .catchall(texts)
       .default({})
@@ -78,8 +78,8 @@ export const talos = z
         cluster: patches.describe('For every node.'),
         controlplane: patches.describe('For control planes.'),
         worker: patches.describe('For workers.'),
-        standard: patches.describe('For nodes without a GPU.'),
-        gpu: patches.describe('For nodes with a GPU.'),
+        standard: patches.describe('For the variant standard.'),
+        gpu: patches.describe('For the variant gpu.'),
       })
       .catchall(patches)
       .prefault({})

@@ -80,6 +80,7 @@ function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: 
   for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
   for (const name of plan.takenBack ?? [])
     lines.push(`${name} gets its previous settings back first, because their change was interrupted.`);
+  if (before && !after && plan.nodes.length === 0 && lines.length === 0) lines.push('No node changes.');
   if (before) lines.push(before);
   if (plan.nodes.length > 0) {
     lines.push(

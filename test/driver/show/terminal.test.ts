@@ -113,3 +113,15 @@ describe('the terminal', () => {
     assert.throws(() => seconds('soon'), /a duration like 10m/);
   });
 });
+
+describe('a plan that only prepares something', () => {
+  it('says that no node changes', () => {
+    const role = {
+      urn: 'urn:pulumi:home::prox-ops::kubernetes:rbac.authorization.k8s.io/v1:ClusterRole::role',
+      name: 'role',
+      type: 'kubernetes:rbac.authorization.k8s.io/v1:ClusterRole',
+      ops: ['update'],
+    };
+    assert.match(planText({ nodes: [], prepare: [role as never], remaining: [] }), /^No node changes\.\n.*ClusterRole/);
+  });
+});

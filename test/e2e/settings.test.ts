@@ -59,7 +59,7 @@ describe('a sample of each row of the table of settings', () => {
     for (const command of [['plan', '--json'], ['up'], ['roll', '--yes']]) {
       const output = await run(2, ...command);
       for (const id of refused) assert.ok(output.includes(TABLE[id].because), `${id}: ${output}`);
-      if (command[0] === 'plan') assert.match(output, /"setting": "cluster\.network\./);
+      if (command[0] === 'plan') assert.match(output, /"setting": "cluster\.apiServer\./);
     }
     write(['role']);
     assert.notEqual((await engine.proxOps('up')).code, 0);

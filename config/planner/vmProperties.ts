@@ -37,6 +37,11 @@ export function isAmong(path: string, properties: string[]): boolean {
   return properties.some((one) => forms.some((form) => form.startsWith(one) && !/\w/.test(form.charAt(one.length))));
 }
 
+/** The provider lists what the guest agent reports as changed, whenever a NIC or `started` changes. Nobody can set it. */
+export function isFromGuest(path: string): boolean {
+  return isAmong(path, ['ipv4Addresses', 'ipv6Addresses', 'networkInterfaceNames']);
+}
+
 export function vmMethodsOf(path: string): VmMethod[] {
   return (Object.keys(VM_PROPERTIES) as VmMethod[]).filter((method) => isAmong(path, VM_PROPERTIES[method]));
 }

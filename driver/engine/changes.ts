@@ -1,6 +1,7 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import type { EngineEvent, OpType, StepEventMetadata } from '@pulumi/pulumi/automation';
 import { releaseInDescription } from '../../config/plan';
+import { isFromGuest } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
 import { nodeOf, splitUrn } from '../run/urn';
 import { currentUrn } from '@prox-ops/operations/migrations/state';
@@ -101,8 +102,9 @@ export class ChangeSet {
     if (hasOtherOptions(step)) change.hasOtherOptions = true;
     const role = valueAt(change.before ?? change.after, ['node', 'role']);
     if (node !== undefined && typeof role === 'string') this.roles.set(node, role);
-    const paths = Object.keys(step.detailedDiff ?? {});
-    change.paths = [...new Set([...(change.paths ?? []), ...(paths.length > 0 ? paths : (step.diffs ?? []))])];
+    const detailed = Object.keys(step.detailedDiff ?? {});
+    const paths = (detailed.length > 0 ? detailed : (step.diffs ?? [])).filter((path) => !isFromGuest(path));
+    change.paths = [...new Set([...(change.paths ?? []), ...paths])];
     this.changes.set(urn, change);
   }
 }

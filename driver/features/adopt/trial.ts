@@ -1,6 +1,7 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import { named } from '@prox-ops/operations/runtime/words';
+import { isFromGuest, propertyOf } from '../../../config/planner/vmProperties';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
 import {
   editedOutputs,
@@ -118,7 +119,7 @@ function importOrder(planned: PlannedResource, secrets: string): ImportOrder {
 function keepWhatDiffers({ entries }: TrialOptions, plan: PlannedResource[]): void {
   for (const entry of entries) {
     const { differences = {} } = plan.find(({ type, name }) => type === VM_TYPE && name === entry.resource) ?? {};
-    const properties = Object.keys(differences).map((path) => path.replace(/[.[].*/, ''));
+    const properties = Object.keys(differences).flatMap((path) => (isFromGuest(path) ? [] : propertyOf(path)));
     entry.keep = [...new Set([...entry.keep, ...properties])].sort();
   }
 }

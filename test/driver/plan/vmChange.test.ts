@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { methodOf } from '../../../config/planner/differences';
-import type { Change } from '../../../driver/engine/changes';
+import { ChangeSet, type Change } from '../../../driver/engine/changes';
 import { propertyDifferences } from '../../../driver/plan/vmChange';
 
 describe('what it takes to change a VM', () => {
@@ -25,6 +26,18 @@ describe('what it takes to change a VM', () => {
     for (const path of ['memory.dedicated', 'cpu.cores', 'disks[1].cache', 'networkDevices[0].mtu', 'smbios.serial'])
       assert.deepEqual(needs(path), ['restart'], path);
     assert.deepEqual(needs('initialization', address({ address: '10.0.0.1/24', gateway: '10.0.0.2' })), ['restart']);
+  });
+
+  it('is still a restart if the provider also lists the addresses that the guest will report', () => {
+    const outputs = ['ipv4Addresses', 'ipv6Addresses', 'networkInterfaceNames'];
+    for (const path of ['memory.dedicated', 'networkDevices[0].mtu']) {
+      const detailedDiff = Object.fromEntries([path, ...outputs].map((key) => [key, {}]));
+      const urn = 'urn:pulumi:home::prox-ops::proxmoxve:index/vmLegacy:VmLegacy::work-1-vm';
+      const metadata = { urn, op: 'replace', old: { inputs: before }, new: { inputs: before }, detailedDiff };
+      const changes = new ChangeSet();
+      changes.add({ resourcePreEvent: { metadata } } as unknown as EngineEvent);
+      assert.deepEqual(changes.all().flatMap(propertyDifferences).map(methodOf), ['restart'], path);
+    }
   });
 
   it('is a new VM for another identity, for other disks, and for what is not known', () => {

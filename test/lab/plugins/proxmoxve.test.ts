@@ -259,7 +259,9 @@ describe('proxmoxve plugin', () => {
       const seen = await plugin.read(VM, vm, vm.inputs);
       assert.ok(seen);
       const diff = await plugin.diff(VM, seen, vm.inputs, SPEED);
-      assert.deepEqual(diff.detail, { started: 'UPDATE' === diff.detail['started'] ? 'UPDATE' : 'ADD' });
+      const { started, ...outputs } = diff.detail;
+      assert.match(String(started), /^(UPDATE|ADD)$/);
+      assert.deepEqual(outputs, { ipv4Addresses: 'ADD', ipv6Addresses: 'ADD', networkInterfaceNames: 'ADD' });
       await plugin.update(VM, seen, vm.inputs);
       assert.equal(lab.cluster.running(8113), true);
     });

@@ -42,6 +42,7 @@ export class VmResource implements Resource {
   diff(call: DiffCall): Difference {
     const { changes, planned } = this.plan(call);
     const replaces = replacingKeys(call, planned, changes);
+    for (const key of recomputed(changedKeys(changes))) changes.set(key, { kind: 'add', replace: false });
     return {
       changes,
       replaces,
@@ -171,9 +172,13 @@ function initError(what: string, id: string, planned: PropertyMap, error: unknow
 }
 
 function previewed(planned: PropertyMap, changed: ReadonlySet<string>): PropertyMap {
+  return { ...planned, ...Object.fromEntries(recomputed(changed).map((key) => [key, UNKNOWN])) };
+}
+
+/** Outputs that are unknown after these changes. The real provider lists them among the differences. */
+function recomputed(changed: ReadonlySet<string>): string[] {
   const addressesChange = changed.has('started') || changed.has('networkDevices');
-  if (!addressesChange) return planned;
-  return { ...planned, ipv4Addresses: UNKNOWN, ipv6Addresses: UNKNOWN, networkInterfaceNames: UNKNOWN };
+  return addressesChange ? ['ipv4Addresses', 'ipv6Addresses', 'networkInterfaceNames'] : [];
 }
 
 /** Import ids are NODE/VMID. */

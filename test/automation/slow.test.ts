@@ -36,7 +36,7 @@ describe('npm run test:slow', () => {
 
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
-    const all = [...suites, 'vm', 'mutations'];
+    const all = [...suites, 'vm', 'mutations', 'proxmox'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { validate } from '../../config/validate';
-import {
-  editStack,
-  generations,
-  nodesOf,
-  powerCut,
-  rollAt,
-  waitForOutput,
-  talosVersions,
-} from '../support/engine-cluster';
+import { generations, nodesOf, waitForOutput, talosVersions } from '../support/engine-cluster';
 import { rawStack } from '../support/stack-files';
 import { RolloutCluster } from '../support/rollout-cluster';
 import { assertInvariants } from '../support/invariants';
@@ -55,39 +47,6 @@ describe('a fault in the middle of a replacement', () => {
     for (const { config } of cluster.engine.lab.parts.proxmox.site.vms.all())
       assert.doesNotMatch(JSON.stringify(config), /base-\d+-disk-\d+\/|next-disk|awaits-disk/);
   }
-
-  it('copies the system disk on Ceph before the drain, and hands it over after a kill before the first start', async () => {
-    const { engine } = cluster;
-    const node = 'k8s-work-3';
-    const target = await cluster.releaseFor(node);
-    const { driver, finished } = await rollAt(engine, node, 'drain');
-    const { vms } = engine.lab.parts.proxmox.site;
-    const copy = vms.all().find(({ config }) => config['name'] === `${node}-next-disk`) ?? assert.fail('no copy');
-    // The run waits for this lock before it takes the disk.
-    copy.lock = 'backup';
-    await waitForOutput(driver, /"phase\.finished".*"phase":"create VM"/);
-    powerCut(driver);
-    await finished;
-    delete copy.lock;
-    const again = await engine.proxOps('roll', '--yes', '--nodes', node);
-    assert.equal(again.code, 0, again.output);
-    assert.equal(talosVersions(engine)[node], target);
-    assertFullClones();
-    await assertInvariants(engine);
-  });
-
-  it('leaves a VM with a copied disk in the state as it is, so that the provider can grow that disk', async () => {
-    const { engine } = cluster;
-    const node = 'k8s-work-3';
-    const roll = await engine.proxOps('roll', '--yes', '--replace', node);
-    assert.equal(roll.code, 0, roll.output);
-    assert.match(roll.output, /copying its next system disk/);
-    assertFullClones();
-    editStack(engine, (document, nodes) => document.setIn([...nodes, node, 'hardware', 'disk'], 120));
-    const grown = await engine.proxOps('roll', '--yes', '--nodes', node, '--strategy', 'auto');
-    assert.equal(grown.code, 0, grown.output);
-    assert.match(engine.lab.parts.proxmox.site.vms.find(8006)?.config['scsi0'] ?? '', /size=120G/);
-  });
 
   it('pod-never-terminates: exits with 3 if the successor of the pod runs', async () => {
     const { code, output } = await withStuckPod('web');

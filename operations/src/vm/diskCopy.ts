@@ -25,7 +25,7 @@ export const AWAITS_DISK = 'prox-ops-awaits-disk';
 const FIRST_ID = 900_000_000;
 const GIB = 2 ** 30;
 
-function copyId(vmId: number): number {
+export function copyId(vmId: number): number {
   return FIRST_ID + vmId;
 }
 

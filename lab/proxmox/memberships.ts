@@ -39,6 +39,8 @@ export class Memberships {
   readonly copies = new Map<string, number>();
   /** Why the last run of a replication job failed, by its id. */
   readonly replicationErrors = new Map<string, string>();
+  /** Resources whose host has not yet confirmed the order to stop them. */
+  readonly stopping = new Set<string>();
   /** Removed resources that the HA manager still manages. */
   private readonly leaving = new Set<string>();
 

@@ -74,7 +74,9 @@ export const membershipRoutes: Route[] = [
       { id: 'quorum', type: 'quorum', node: local, status: 'OK', quorate: 1 },
       ...site.memberships.managed().map((sid) => {
         const resource = site.memberships.ha.find((one) => one.sid === sid);
-        const state = resource ? { request_state: resource.state ?? 'started' } : { state: 'deleting' };
+        const wanted = resource?.state ?? 'started';
+        const reached = site.memberships.stopping.has(sid) ? 'request_stop' : wanted;
+        const state = resource ? { request_state: wanted, crm_state: reached } : { state: 'deleting' };
         return { id: `service:${sid}`, type: 'service', sid, ...state };
       }),
     ],

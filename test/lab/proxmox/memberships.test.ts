@@ -123,6 +123,15 @@ describe('Proxmox: memberships of a VM', () => {
     assert.equal(await memberships.isKeptRunning(100), false);
   });
 
+  it('lets prox-ops see that HA may still start a VM until its host has confirmed the stop', async () => {
+    const { ha, stopping } = lab.cluster.site.memberships;
+    ha[0]!.state = 'stopped';
+    stopping.add('vm:100');
+    assert.equal(await memberships.isKeptRunning(100), true);
+    stopping.clear();
+    assert.equal(await memberships.isKeptRunning(100), false);
+  });
+
   it('refuses to change a VM while a backup has locked it', async () => {
     await lab.ok('PUT', `${VM}/config`, { lock: 'backup' });
     assert.equal((await lab.call('PUT', `${VM}/config`, { cores: 2 })).reason, 'VM is locked (backup)');

@@ -82,9 +82,14 @@ export class ProxmoxMemberships {
     return (await this.haStatus()).some(({ sid }) => sid === `vm:${vmId}`);
   }
 
-  /** Whether the HA manager would start the VM if it stopped. It takes an order to stop only some seconds after the request. */
+  /**
+   * Whether HA may start the VM if it stops. The manager takes an order to stop some seconds after the request. The VM's
+   * host learns of it later still, and restarts the VM until then.
+   */
   async isKeptRunning(vmId: number): Promise<boolean> {
-    return (await this.haStatus()).find(({ sid }) => sid === `vm:${vmId}`)?.request_state === 'started';
+    const { request_state: wanted, crm_state: state } =
+      (await this.haStatus()).find(({ sid }) => sid === `vm:${vmId}`) ?? {};
+    return wanted === 'started' || (wanted === 'stopped' && (state === 'started' || state === 'request_stop'));
   }
 
   /** An HA manager that Proxmox takes for dead, by its own clock, with its resources, like `vm:100`. */
@@ -94,7 +99,9 @@ export class ProxmoxMemberships {
     return dead && { host: dead.node ?? '', resources: entries.flatMap(({ sid = [] }) => sid) };
   }
 
-  private haStatus(): Promise<Partial<Record<'type' | 'node' | 'status' | 'sid' | 'request_state', string>>[]> {
+  private haStatus(): Promise<
+    Partial<Record<'type' | 'node' | 'status' | 'sid' | 'request_state' | 'crm_state', string>>[]
+  > {
     return this.api.call('GET', '/cluster/ha/status/current');
   }
 

@@ -60,7 +60,8 @@ export class OneByOne {
   /** Call before the engine changes the NICs of a running VM. @throws Error if it must not. */
   async beforeVm(node: GuardedNode, networkDevices: unknown, next: unknown): Promise<void> {
     const step = await this.open(node);
-    if (!(await this.needsGate(step))) return;
+    // A restart has stopped the VM, and must not wait for it to boot.
+    if ((await step.session.proxmox.isOff(step.node.vmId)) || !(await this.needsGate(step))) return;
     if (unplugsNic(networkDevices, next))
       throw needsRollout(`${step.node.name} keeps its NICs, because Proxmox would unplug one under running pods.`);
     await new Promise<void>((letEngineWork, refuse) => {

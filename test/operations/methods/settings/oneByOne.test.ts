@@ -48,6 +48,14 @@ describe('new settings in an update of all nodes', () => {
     assert.match(errors.join(), /w1 keeps its NICs/);
   });
 
+  it('does not wait for a VM that is off before its NICs change', async () => {
+    world.proxmox.off.add(world.inputs('w1').node.vmId);
+    world.talos.machineStatus = () => Promise.reject(new Error('no route to host'));
+    const began = world.clock.elapsed();
+    assert.deepEqual(await errorsOf([guard.beforeVm(guarded('w1'), [], [{}])]), []);
+    assert.equal(world.clock.elapsed(), began);
+  });
+
   async function assertStopsAtFirst(why: RegExp, nodes = WORKERS, text = KUBELET): Promise<void> {
     const [first = '', ...others] = await update(nodes, text);
     assert.match(first, why);

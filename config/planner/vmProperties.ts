@@ -37,7 +37,7 @@ export function isAmong(path: string, properties: string[]): boolean {
   return properties.some((one) => forms.some((form) => form.startsWith(one) && !/\w/.test(form.charAt(one.length))));
 }
 
-/** The provider lists what the guest agent reports as changed, whenever a NIC or `started` changes. Nobody can set it. */
+/** The provider lists what the guest agent reports as changed, whenever a NIC or `started` changes. It cannot be set. */
 export function isFromGuest(path: string): boolean {
   return isAmong(path, ['ipv4Addresses', 'ipv6Addresses', 'networkInterfaceNames']);
 }

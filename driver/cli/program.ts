@@ -174,7 +174,7 @@ function inspect(program: Command): void {
   common(program.command('health'))
     .description('run the health checks; the exit code is 2 if one fails')
     .argument('[node]', 'check only this node, and show the last log lines of what fails there')
-    .option('--wait', 'repeat the checks until they pass, or until the cluster makes no more progress')
+    .option('--wait', 'repeat the checks until they pass, or until the cluster stops making progress')
     .action(run(async () => (await import('./commands/health.js')).healthCommand));
   common(program.command('verify'))
     .description('compare machines, network, storage, Flux and certificates with the stack file')

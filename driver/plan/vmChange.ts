@@ -32,7 +32,7 @@ export function propertyDifferences(vm: Change): Difference[] {
   // Of a clone, only the template counts, not whether it is linked.
   const valueOf = (inputs: unknown, key: string): unknown => valueAt(inputs, key === 'clone' ? [key, 'vmId'] : [key]);
   const differs = (key: string): boolean => !isDeepStrictEqual(valueOf(before, key), valueOf(after, key));
-  // The provider names `__meta` for a replacement that none of its properties asks for by itself.
+  // The provider names `__meta` for a replacement that none of its properties asks for.
   const causes = paths.filter((path) => path !== '__meta');
   const isExplained = causes.some((path) => path !== 'description' && methodOf(path) === 'replace');
   return [...new Set(['clone', 'nodeName', 'vmId', ...(isExplained ? causes : paths)])]

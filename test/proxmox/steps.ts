@@ -151,7 +151,7 @@ async function release(cluster: Cluster, talos: string, vm: 'new VM' | 'same VM'
 
 async function changeHardware(cluster: Cluster): Promise<void> {
   const { project, api, talos } = cluster;
-  // Nobody uses this network: it is reserved for documentation.
+  // This network is reserved for documentation.
   const address = '198.51.100.2';
   project.edit({
     networks: { second: { subnet: '198.51.100.0/24', bridge: project.config.proxmox.bridge } },
@@ -199,7 +199,7 @@ async function replaceInHa(cluster: Cluster): Promise<void> {
   assert.deepEqual(await memberships.read(vmId), before);
 }
 
-/** An image of the factory stands for one that the user has built: prox-ops gets only its address and digest. */
+/** An image of the factory takes the place of one that the user has built: prox-ops gets only its address and digest. */
 async function ownImage(cluster: Cluster): Promise<void> {
   const { project, range, settings } = cluster;
   const schematic = await cluster.schematic();

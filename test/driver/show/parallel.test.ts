@@ -144,9 +144,9 @@ describe('driver: several workers at the same time', () => {
     });
 
     it('overlap in the timeline, and no phase counts as failed', () => {
-      const { rows } = runTimeline(report);
+      const rows = runTimeline(report, events).rows.slice(1);
       assert.deepEqual(
-        rows.map(({ node }) => node.name),
+        rows.map(({ name }) => name),
         [a, b],
       );
       for (const { bars } of rows) assert.ok(bars.every(({ state }) => state === 'finished'));

@@ -1,6 +1,5 @@
 import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { LEFT_TO_DO } from '@prox-ops/operations/runtime/leftToDo';
-import type { Report } from '@prox-ops/operations/runtime/progress';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type Recorded, type RunEvent } from './events';
@@ -58,12 +57,6 @@ export class RunLog {
   readonly reconciled = (what: string): void => this.emit({ type: 'run.reconciled', what });
 
   readonly progress = (message: string, node?: string): void => this.emit({ type: 'progress', node, message });
-
-  /** For the steps of a node. They print it in front of each line, `[w1] drain: cordoned`, and the event has it in a field. */
-  reportOf(node: string): Report {
-    return (line, detail) =>
-      this.emit({ type: 'progress', node, message: line.replace(/^\[[^\]]+\] /, ''), ...(detail && { detail }) });
-  }
 
   listen(listener: (event: Recorded) => void): void {
     this.listeners.push(listener);

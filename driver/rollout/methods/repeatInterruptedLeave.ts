@@ -19,6 +19,7 @@ import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs } from '../node/runningNode';
 import type { ChangeOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
+import { stepReport } from '../node/phaseTracker';
 
 /**
  * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
@@ -74,7 +75,7 @@ export async function repeatAllSteps(run: ChangeOptions, { name, action }: Plann
   const isRemoved = action === 'remove';
   if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
 
-  const report = log.reportOf(name);
+  const report = stepReport(log, name);
   const { clock, deps } = clusterPorts(stack);
   await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
     ctx: { runId, clock, signal, report, reportDetail: report, successor: isRemoved ? null : (identity ?? null) },

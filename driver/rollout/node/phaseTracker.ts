@@ -1,8 +1,14 @@
-import { DETAILS, MARKS } from '@prox-ops/operations/runtime/progress';
+import { DETAILS, MARKS, type Report } from '@prox-ops/operations/runtime/progress';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { clean } from '../../engine/engine';
 import { phaseOf, type Phase, type PhaseEvent } from '../../run/phases';
 import type { RunLog } from '../../run/runLog';
+
+/** Steps print their node in front of each line, `[w1] drain: cordoned`. The event has it in a field. */
+export function stepReport(log: Pick<RunLog, 'emit'>, node: string): Report {
+  return (line, detail) =>
+    log.emit({ type: 'progress', node, message: line.replace(/^\[[^\]]+\] /, ''), ...(detail && { detail }) });
+}
 
 /** Logs the phases and the progress of one node's update, from the engine's events. */
 export class PhaseTracker {
@@ -68,7 +74,7 @@ export class PhaseTracker {
       const detail = DETAILS.find((one) => clean(line).startsWith(MARKS[one]));
       const text = clean(line).slice(detail ? MARKS[detail].length : 0);
       const node = /^\[([^\]]+)\] ./.exec(text)?.[1];
-      if (node !== undefined) this.log.reportOf(node)(text, detail);
+      if (node !== undefined) stepReport(this.log, node)(text, detail);
     }
   }
 }

@@ -3,7 +3,7 @@ import type { Run } from '@prox-ops/operations/procedure/changeNodes';
 import type { Outcome, RunNode } from '../../run/events';
 import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
-import { PhaseTracker } from './phaseTracker';
+import { PhaseTracker, stepReport } from './phaseTracker';
 import type { ChangeOptions } from '../common/update';
 import { clusterPorts } from '../../engine/ports';
 
@@ -50,7 +50,7 @@ export function stepOptions(
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
-  const report = log.reportOf(node);
+  const report = stepReport(log, node);
   const { clock, deps } = clusterPorts(stack);
   return {
     deps,

@@ -1,5 +1,3 @@
-import type { Runbook } from './runbooks';
-
 /** Commands of prox-ops, and the exit code of the last one. */
 export type Probe = [exit: number, ...commands: string[]];
 
@@ -7,7 +5,7 @@ const PLAN: Probe = [2, 'plan'];
 const HEALTH: Probe = [2, 'health'];
 
 /** What the tests run besides the blocks of a runbook: at the start of a scene, and at the `end`. */
-export const PROBES: Partial<Record<Runbook, Record<string, Probe[]>>> = {
+export const PROBES: Record<string, Record<string, Probe[]>> = {
   build: {
     end: [
       [0, 'config check', 'check'],

@@ -52,8 +52,8 @@ function differingImage(
   schematic: string | undefined,
 ): string[] {
   // A machine that does not answer is not known to differ.
-  if (!found || 'trouble' in found) return [];
-  const { id } = found;
+  if (!found || ('trouble' in found && !found.hasNone)) return [];
+  const id = 'id' in found ? found.id : 'none';
   if (node.installer !== undefined || isOwnInstaller(id))
     return differing('image', id, node.installer ?? 'that of the factory');
   // An adopted machine keeps its image, although the next one may need other kernel arguments.

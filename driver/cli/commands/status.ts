@@ -84,7 +84,9 @@ export function statusText(status: StackStatus, situation: Situation | undefined
 function staleLines({ stale, installed, state }: StackStatus): string[] {
   const names = Object.keys(stale);
   const isOut = (name: string): boolean => state.lease?.inProgress.some(({ node }) => node === name) === true;
-  const silent = Object.entries(installed).flatMap(([name, image]) => ('trouble' in image && !isOut(name) ? name : []));
+  const silent = Object.entries(installed).flatMap(([name, image]) =>
+    'trouble' in image && !image.hasNone && !isOut(name) ? name : [],
+  );
   const unknown = `The image of ${named(silent)} could not be read from Talos. To see why: ${proxOps('verify')}`;
   if (names.length === 0) return [silent.length > 0 ? unknown : 'All nodes are up to date.'];
   const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));

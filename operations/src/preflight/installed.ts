@@ -6,7 +6,7 @@ import { schematicOf } from '../node/runningRelease.js';
 import { askNodes } from '../clients/askNodes.js';
 
 /** The installed schematic of each node by name, or the error if it could not be read. */
-export type Schematics = Record<string, { id: string } | { trouble: string }>;
+export type Schematics = Record<string, { id: string } | { trouble: string; hasNone?: true }>;
 
 /** The installed system extensions of each node by name, or the error if they could not be read. */
 export type Extensions = Record<string, { extensions: Extension[] } | { trouble: string }>;
@@ -24,7 +24,7 @@ export async function installedSchematics(
 
 function schematic({ extensions }: { extensions: Extension[] }): Schematics[string] {
   const id = schematicOf(extensions);
-  return id === undefined ? { trouble: 'Talos reports no schematic' } : { id };
+  return id === undefined ? { trouble: 'Talos reports no schematic', hasNone: true } : { id };
 }
 
 /**

@@ -33,6 +33,13 @@ describe('what status says below its table', () => {
     ]);
   });
 
+  it('calls a node outdated that answers, and has an image without a schematic', () => {
+    const installed = { w1: { trouble: 'Talos reports no schematic', hasNone: true as const } };
+    const nodes = [{ name: 'w1', variant: 'standard', release: {} }] as StackStatus['nodes'];
+    const stale = stalenessOf(nodes, { nodes: [] }, installed, { standard: 'abc' });
+    assert.equal(lines({ installed, stale })[1], '  w1: schematic none, wanted abc');
+  });
+
   it('says that a node which was rolled back does not follow the active release', () => {
     assert.deepEqual(lines({ kept: ['w1'] }).slice(0, 2), [
       'All nodes are up to date.',

@@ -28,7 +28,16 @@ const CANCELLED_POLICY = /failed to run remediation: .*context canceled/;
 /** The engine restores the inputs that it ignores, so the provider loads the chart of the first build in every preview. */
 const CILIUM_CHART = /Release resource '\S+-cilium': property chart [^]*check the chart name/;
 
+/** The engine advises to remove the protection. The next update would then delete every node. */
+const PROTECTED_SECRETS = /talos:machine\/secrets:Secrets::([\w.-]+)[^]*To unprotect the resource/;
+
 function withAdvice(message: string): string {
+  const secrets = PROTECTED_SECRETS.exec(message)?.[1];
+  if (secrets !== undefined)
+    return (
+      `This change is refused, because it would delete the Talos secrets (${secrets}), which every node needs. ` +
+      'Undo it. If you have changed cluster.name, set it back: a cluster cannot be renamed.'
+    );
   if (!CILIUM_CHART.test(message)) return message;
   return (
     `${message}\nOnce Cilium is installed, every preview loads the chart of that installation, even if cilium.chart has changed. ` +

@@ -13,6 +13,21 @@ describe('driver: the message of an interrupted update', () => {
     assert.deepEqual(plainFailure([cancelled], ''), [cancelled]);
   });
 
+  it('does not pass on the advice to unprotect the Talos secrets, but keeps it for other resources', () => {
+    const secrets = 'urn:pulumi:lab::prox-ops::prox-ops:talos:TalosSecrets$talos:machine/secrets:Secrets::home-secrets';
+    const refusals = (urn: string) => [
+      `Preview failed: resource "${urn}" cannot be deleted\nbecause it is protected. To unprotect the resource, …`,
+      `unable to replace resource "${urn}"\nas it is currently marked for protection. To unprotect the resource, …`,
+    ];
+    for (const refusal of refusals(secrets)) {
+      const [line = ''] = plainFailure([refusal], '');
+      assert.match(line, /home-secrets.*cluster\.name/);
+      assert.doesNotMatch(line, /unprotect/);
+    }
+    const own = refusals('urn:pulumi:lab::prox-ops::aws:s3/bucket:Bucket::photos');
+    assert.deepEqual(plainFailure(own, ''), own);
+  });
+
   it('reports that the engine was killed and what to do next, without the output of the CLI', () => {
     const [line, ...more] = plainFailure([], `code: -2\n stderr: ${endedBy('up', 'SIGKILL')}\nUpdating (prod):\n`);
     assert.match(line ?? '', /^The Pulumi engine was ended by SIGKILL\..*Next: run the same command again/);

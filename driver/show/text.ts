@@ -9,7 +9,7 @@ import type { Phase } from '../run/phases';
 /** What Pulumi has done in the phases that print nothing themselves. */
 export const PHASE_RESULTS: Partial<Record<Phase, string>> = {
   'delete VM': 'its VM was deleted',
-  'create VM': 'its new VM was started',
+  'create VM': 'its new VM was created',
 };
 
 /**

@@ -348,7 +348,7 @@ export const ANSWERS: Record<string, Wait> = {
       ),
     takes: 0.8,
     minutes: [1, 3],
-    cause: /within 60 s \(rollout\.applyTimeout\): .*kubelet not healthy/,
+    cause: /within 60 s \(rollout\.applyTimeout\): not all services of Talos .*\(services: kubelet not healthy\)/,
     exitCode: 3,
   },
   'an API server with a configuration on trial': {

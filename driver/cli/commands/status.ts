@@ -88,7 +88,8 @@ function staleLines({ stale, installed, state }: StackStatus): string[] {
     'trouble' in image && !image.hasNone && !isOut(name) ? name : [],
   );
   const unknown = `The image of ${named(silent)} could not be read from Talos. To see why: ${proxOps('verify')}`;
-  if (names.length === 0) return [silent.length > 0 ? unknown : 'All nodes are up to date.'];
+  if (names.length === 0 && silent.length > 0) return [unknown];
+  if (names.length === 0) return state.lease?.inProgress.length ? [] : ['All nodes are up to date.'];
   const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));
   const lines = [...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`);
   return [...(silent.length > 0 ? [unknown] : []), 'These nodes differ from the stack file:', ...lines];

@@ -5,7 +5,7 @@ import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
 import { realClock } from '@prox-ops/operations/runtime/clock';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { stepSettings } from '@prox-ops/operations/runtime/settings';
-import { type Look, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
+import { type Look, silent, until, WaitTimeout } from '@prox-ops/operations/runtime/waiting';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
@@ -16,7 +16,7 @@ import { preview, update } from '../../engine/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
-import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type Session, stage } from '../../run/session';
 
@@ -101,11 +101,11 @@ async function cleanUpRestored({ stack, config }: RecoveryOptions, { log, signal
       return { done: await endRestoredRollout(kubernetes, expected) };
     } catch (error) {
       if ([KubernetesError, KubernetesUnreachable, TalosError].some((kind) => error instanceof kind))
-        return { waiting: messageOf(error) };
+        return silent('the Kubernetes API', error);
       throw error;
     }
   };
-  const onWaiting = (message: string) => log.progress(`waiting for the Kubernetes API: ${message}`);
+  const onWaiting = (): void => log.progress('waiting for the Kubernetes API');
   const timeout = nodeReadyTimeout * 1000;
   const { cleaned, toDecide } = await until({
     clock: realClock,

@@ -236,7 +236,8 @@ const UNMET = {
   nodeReady: 'the node is not Ready yet',
 };
 
-function whyNotReady(unmet: string[]): string {
+/** The first unmet condition of Talos, in words. */
+export function whyNotReady(unmet: string[]): string {
   const first = Object.entries(UNMET).find(([name]) => unmet.some((one) => one.startsWith(`${name}:`)));
   return first?.[1] ?? 'Talos is not ready yet';
 }

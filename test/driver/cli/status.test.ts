@@ -40,6 +40,13 @@ describe('what status says below its table', () => {
     assert.equal(lines({ installed, stale })[1], '  w1: schematic none, wanted abc');
   });
 
+  it('does not call all nodes up to date while one is not finished', () => {
+    const lease = { holder: '', inProgress: [{ node: 'w1', step: 'join' }] };
+    assert.deepEqual(lines({ state: { nodes: [], lease } as unknown as StackStatus['state'] }), [
+      'A rollout was interrupted. w1 (last step: join) is out of service.',
+    ]);
+  });
+
   it('says that a node which was rolled back does not follow the active release', () => {
     assert.deepEqual(lines({ kept: ['w1'] }).slice(0, 2), [
       'All nodes are up to date.',

@@ -4,7 +4,8 @@ import { TalosError } from '../../clients/talos.js';
 import { UnexpectedOutput } from '../../clients/talosOutput.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { listed, onError } from '../../runtime/errors.js';
-import type { Look } from '../../runtime/waiting.js';
+import { whyNotReady } from '../../lifecycle/waitUntilReady.js';
+import { silent, type Look } from '../../runtime/waiting.js';
 import type { NewFailures } from './talosLogs.js';
 import { ended } from '../../runtime/words.js';
 
@@ -57,7 +58,7 @@ export class MachineChecks {
       const [trouble] = await Promise.all([this.troubleOfTalos(step), failures?.assertNoneLasts(step)]);
       if (trouble !== undefined) stableSince = clock.elapsed();
       if (clock.elapsed() - stableSince < STABLE_FOR * 1000)
-        return { waiting: trouble ?? `its services must stay healthy for ${STABLE_FOR} s` };
+        return trouble ?? { waiting: `its services must stay healthy for ${STABLE_FOR} s` };
       const lost = (await Promise.all(this.abilities.map((ability) => ability(step)))).flatMap((one) => one ?? []);
       return lost.length === 0 ? { done: undefined } : { waiting: listed(lost) };
     };
@@ -70,14 +71,17 @@ export class MachineChecks {
     });
   }
 
-  private troubleOfTalos(step: Step): Promise<string | undefined> {
-    return asking('its Talos API does not answer', async () => {
+  private async troubleOfTalos(step: Step): Promise<Look<never> | undefined> {
+    try {
       const { stage, unmet } = await step.session.talos.machineStatus(step.node.address);
       // The static pods have their own wait.
       const fresh = unmet.filter((condition) => ![...this.excused, 'staticPods'].includes(nameOf(condition)));
-      if (fresh.length > 0) return `Talos reports ${fresh.join('; ')}`;
-      return stage === 'running' ? undefined : `Talos is ${stage}`;
-    });
+      if (fresh.length > 0) return { waiting: whyNotReady(fresh), error: fresh.join('; ') };
+      return stage === 'running' ? undefined : { waiting: `Talos is ${stage}` };
+    } catch (error) {
+      if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+      return silent('its Talos API', error);
+    }
   }
 }
 

@@ -77,11 +77,13 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   const next = isIdle && Object.keys(stale).length > 0 ? [`To update them: ${proxOps('roll')}`] : [];
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
-  return [table, ...stopped, ...staleLines(status), ...next, ...kept, rollout, ...storageLines(status)].join('\n');
+  return [table, ...stopped, ...staleLines(status, situation), ...next, ...kept, rollout, ...storageLines(status)].join(
+    '\n',
+  );
 }
 
 /** Lists outdated nodes, then what differs, grouped by difference. */
-function staleLines({ stale, installed, state }: StackStatus): string[] {
+function staleLines({ stale, installed, state }: StackStatus, situation: Situation | undefined): string[] {
   const names = Object.keys(stale);
   const isOut = (name: string): boolean => state.lease?.inProgress.some(({ node }) => node === name) === true;
   const silent = Object.entries(installed).flatMap(([name, image]) =>
@@ -89,7 +91,8 @@ function staleLines({ stale, installed, state }: StackStatus): string[] {
   );
   const unknown = `The image of ${named(silent)} could not be read from Talos. To see why: ${proxOps('verify')}`;
   if (names.length === 0 && silent.length > 0) return [unknown];
-  if (names.length === 0) return state.lease?.inProgress.length ? [] : ['All nodes are up to date.'];
+  const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
+  if (names.length === 0) return isUnfinished ? [] : ['All nodes are up to date.'];
   const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));
   const lines = [...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`);
   return [...(silent.length > 0 ? [unknown] : []), 'These nodes differ from the stack file:', ...lines];

@@ -47,6 +47,13 @@ describe('what status says below its table', () => {
     ]);
   });
 
+  it('calls the nodes of a drained host up to date', () => {
+    const state = { nodes: [], lease: { inProgress: [{ node: 'w1' }] } } as unknown as StackStatus['state'];
+    const next: Situation['next'] = ['Afterwards', 'host resume pve2'];
+    const [first] = lines({ state }, { kind: 'host drained', cause: 'the host pve2 is drained', next });
+    assert.equal(first, 'All nodes are up to date.');
+  });
+
   it('says that a node which was rolled back does not follow the active release', () => {
     assert.deepEqual(lines({ kept: ['w1'] }).slice(0, 2), [
       'All nodes are up to date.',

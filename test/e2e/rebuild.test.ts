@@ -114,7 +114,7 @@ describe('a cluster of six nodes', () => {
       faults.set('linstor-unreachable');
       for (const name of NODES.slice(0, 3)) faults.set('talos-unreachable', name);
       const driver = engine.begin('destroy', '--yes');
-      await waitForOutput(driver, /delete VM done/);
+      await waitForOutput(driver, /its VM was deleted/);
       powerCut(driver);
       assert.notEqual(machines().length, 0);
       const { code, output } = await engine.proxOps('destroy', '--yes', '--reason', 'rehearsal');
@@ -165,7 +165,7 @@ describe('a cluster of six nodes', () => {
 
     it('resumes a killed rebuild, and the old credentials work again', async () => {
       const driver = engine.begin('rebuild', '--yes');
-      await waitForOutput(driver, /create VM done/);
+      await waitForOutput(driver, /its new VM was created/);
       powerCut(driver);
       const record = join(engine.project, '.prox-ops', 'rebuild', 'lab.json');
       assert.equal(statSync(record).mode & 0o777, 0o600);

@@ -128,7 +128,7 @@ describe('rebuilding a cluster from an etcd snapshot', () => {
 
   it('resumes only with the same snapshot after a kill', async () => {
     const driver = engine.begin('rebuild', '--yes', '--snapshot', snapshot);
-    await waitForOutput(driver, /create VM done/);
+    await waitForOutput(driver, /its new VM was created/);
     powerCut(driver);
     assert.equal(statSync(record()).mode & 0o777, 0o600);
     await assertRefused(engine.proxOps('up'), /To finish it: npx prox-ops rebuild --snapshot/);

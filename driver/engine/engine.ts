@@ -183,7 +183,7 @@ class FailureCollector {
   }
 
   toError(cause: Error): UpdateError {
-    const reported = this.messages.filter((message) => !/^update failed$/i.test(message.trim()));
+    const reported = this.messages.filter((message) => !/^(update|preview) failed$/i.test(message.trim()));
     const messages = [...new Set(plainFailure(reported, cause.message))];
     const text = messages.length > 0 ? firstOf(messages) : lastLines(splitData(cause.message).message);
     return new UpdateError(text, this.urn, messages.length === 1 ? this.stopped : undefined);

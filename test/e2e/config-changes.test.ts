@@ -146,6 +146,15 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     change();
   });
 
+  it('refuses another name of the cluster with one message', async () => {
+    change({ key: 'cluster.name', what: 'by hand', edits: [[['prox-ops:cluster', 'name'], 'other']] });
+    const { code, output } = await engine.proxOps('plan');
+    change();
+    assert.notEqual(code, 0);
+    assert.match(output, /would delete the Talos secrets/);
+    assert.doesNotMatch(output, /unprotect|preview failed/);
+  });
+
   it('applies settings one node at a time while all machines run', async () => {
     const groups = groupsWith(/^(applied to|at once on|no node changes)/);
     assert.ok(groups.flat().length >= 20, `expected at least 20 changes, found ${groups.flat().length}`);

@@ -18,6 +18,7 @@ export const RELEASES = {
   '0.2.0': { commit: 'd08a8ef84c3d30e32fc8472f5f5244591af39ad9', format: 2, archives: false },
   '0.3.0': { commit: '06d700b3a989ea6acb2635953e075ed6827fa036', format: 2, archives: true },
   '0.4.0': { commit: '1af9282fc394d159f5aea2f581b99c87a69bf07c', format: 2, archives: true },
+  '0.5.0': { commit: 'a148341ca14f8c429e10d6f488ef095e378b3c59', format: 2, archives: true },
 } satisfies Record<string, Release>;
 
 const run = promisify(execFile);

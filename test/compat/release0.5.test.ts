@@ -1,0 +1,7 @@
+import { RELEASES } from './releases';
+import { testUpdateFrom } from './update';
+
+describe('a cluster of release 0.5.0', function () {
+  this.timeout(600_000);
+  testUpdateFrom(RELEASES['0.5.0']);
+});

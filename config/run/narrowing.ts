@@ -26,11 +26,15 @@ export function narrowToTargets(
   pid = process.ppid,
   read: ProcessReader = readProcess,
 ): ClusterPlan {
-  // All other nodes depend on the first one through the bootstrap, and the engine would delete them with it.
-  if (names.length === 0 || names.includes(plan.first.name) || !isTargeted(pid, read)) return plan;
+  if (!narrowsTo(plan, names) || !isTargeted(pid, read)) return plan;
   const nodes = plan.nodes.filter((node) => node.name === plan.first.name || names.includes(node.name));
   const templates = plan.templates.filter((template) => nodes.some((node) => node.template === template.key));
   return { ...plan, nodes, templates, addons: NO_ADDONS };
+}
+
+/** Whether a targeted update of these nodes leaves the others out. All others depend on the first one, through the bootstrap. */
+export function narrowsTo({ first }: ClusterPlan, names: readonly string[] = []): boolean {
+  return names.length > 0 && !names.includes(first.name);
 }
 
 /** Whether a parent process is `pulumi` with `--target`. */

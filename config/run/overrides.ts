@@ -8,8 +8,9 @@ export const SETTABLE = ['rollout', 'linstor'] as const;
 export type Settings = NonNullable<RunContext['overrides']>;
 
 /** The stack file's configuration, as this run changes it. @throws ConfigError */
-export function inRun(config: StackConfig, { overrides, slots, importSecrets, replacedVms }: RunContext): StackConfig {
-  const changed = withNewVms(withSlots(withSettings(config, overrides), slots), replacedVms);
+export function inRun(config: StackConfig, run: RunContext): StackConfig {
+  const { overrides, slots, releases, importSecrets, replacedVms } = run;
+  const changed = withNewVms(withSlots(withSettings(config, overrides), slots, releases), replacedVms);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
 }
 
@@ -51,8 +52,15 @@ function overridden(section: Record<string, unknown>, given: Record<string, unkn
   return { ...section, ...Object.fromEntries(changes) };
 }
 
-/** Overrides the release slot of single nodes. @throws ConfigError for an unknown node or an empty slot. */
-export function withSlots(config: StackConfig, slots: RunContext['slots']): StackConfig {
+/**
+ * Overrides the release slot of single nodes. @param releases what these slots have instead.
+ * @throws ConfigError for an unknown node or an empty slot.
+ */
+export function withSlots(
+  config: StackConfig,
+  slots: RunContext['slots'],
+  releases: RunContext['releases'] = {},
+): StackConfig {
   if (slots === undefined) return config;
   const nodes = { ...config.nodes };
   for (const [name, release] of Object.entries(slots)) {
@@ -68,5 +76,5 @@ export function withSlots(config: StackConfig, slots: RunContext['slots']): Stac
       ]);
     nodes[name] = { ...node, release };
   }
-  return validate({ ...config, nodes }, undefined, { decrypted: true });
+  return validate({ ...config, nodes, releases: { ...config.releases, ...releases } }, undefined, { decrypted: true });
 }

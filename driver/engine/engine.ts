@@ -16,6 +16,7 @@ import { waitForFreeLock } from './locks/wait';
 import { stackConfig } from '../stack/stackFile';
 import { linstorAccess } from '../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from './ports';
+import { migrationsIn, readState } from './state';
 
 export interface UpdateOptions {
   /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
@@ -122,7 +123,8 @@ type Act = (signal: AbortSignal, onEvent: (event: EngineEvent) => void) => Promi
 async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
   const memory = memorySettings(await describedNodes(stack, options), process.env);
-  await withNeededPlugins((more) => runOnce(stack, options, act, { ...memory, ...variables, ...more }));
+  const placed = { ...options, run: { ...migrationsIn(await readState(stack)), ...options.run } };
+  await withNeededPlugins((more) => runOnce(stack, placed, act, { ...memory, ...variables, ...more }));
 }
 
 async function describedNodes(stack: Stack, options: UpdateOptions): Promise<number> {

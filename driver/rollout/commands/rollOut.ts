@@ -19,6 +19,7 @@ import { namesInProgress, resume } from '../methods/nodesInProgress';
 import { afterRollback } from '../methods/rollback';
 import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import type { FullPlan } from '../../plan/readPlan';
+import { prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
@@ -57,15 +58,8 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
 
 /** Creates the new release's templates and images on every host, before the first node is drained. */
 async function prepare({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
-  const { log, signal } = options;
-  const targets = plan.prepare.map(({ urn }) => urn);
   try {
-    if (targets.length > 0) {
-      const started = Date.now();
-      log.emit({ type: 'prepare.started', resources: targets.length });
-      await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: 'prox-ops roll: prepare', signal });
-      log.emit({ type: 'prepare.finished', ms: Date.now() - started });
-    }
+    await prepareFor(options, { prepare: plan.prepare, nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
     return undefined;
   } catch (error) {
@@ -131,7 +125,8 @@ async function applyRemainingChanges({ options, plan, nodes, deadline }: Rollout
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause);
   const message = 'prox-ops roll: apply remaining changes';
-  if (plan.remaining.length > 0 || settingsOf(stack) !== undefined)
+  // The state may have forgotten dependencies because of a removed node.
+  if (plan.remaining.length > 0 || settingsOf(stack) !== undefined || nodes.some(({ action }) => action === 'remove'))
     await applyUpdate(options, { run: { overrides: undefined }, message, signal });
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);

@@ -4,8 +4,11 @@ import { conditionOf } from '@prox-ops/operations/methods/settings/machine';
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { StackConfig } from '../../../config/schema';
+import { type ClusterState, readNodes } from '@prox-ops/operations/node/status';
+import { connectKubernetes } from '../../engine/access';
 import { readState } from '../../engine/state';
-import { isOnlyDeleted, planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
+import { compareCluster, type Comparison } from '../../plan/drift/compare';
+import { planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { groupedBy } from '../../run/format';
 import { refuse, refuseLostSettings } from '../guards/blockers';
@@ -19,12 +22,20 @@ import { afterSettings, exitCodeOf } from '../common/outcome';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { firstOfEachKind } from '../../../config/planner/order';
-import { applyUpdate, contextOf, type ChangeOptions } from '../common/update';
+import { prepareFor, templatesOf, withPreview } from '../common/prepare';
+import { contextOf, type ChangeOptions } from '../common/update';
 
 // What `prox-ops up` does to running nodes before its update.
 
 /** `up` has met a change that only a rollout may make. */
-export class NeedsRollout extends Blocked {}
+export class NeedsRollout extends Blocked {
+  constructor(
+    message: string,
+    readonly previewed: RollPlan,
+  ) {
+    super(message);
+  }
+}
 
 /** @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
 export async function planUp(
@@ -35,7 +46,7 @@ export async function planUp(
   const preview = (): Promise<RollPlan> => planRoll(stack, contextOf(options), policyPacks);
   // Before the bootstrap there are no nodes to protect: `up` continues an interrupted first build.
   if (!(await readState(stack)).isBootstrapped()) return { plan: await preview(), changes: [] };
-  const [previewed, lease] = await Promise.all([preview(), tryReadLease(stack)]);
+  const [previewed, lease, machines] = await Promise.all([preview(), tryReadLease(stack), machinesOf(stack, config)]);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(
@@ -43,12 +54,25 @@ export async function planUp(
     );
   if (interrupted.length > 0) await takeBackInterrupted(options, interrupted);
   const current = interrupted.length > 0 ? await preview() : previewed;
-  const plan = await readPlan(stack, current, { config, state: await readState(stack) }, { approveMajor: true });
+  const plan = await readPlan(
+    stack,
+    current,
+    { config, state: await readState(stack), machines },
+    { approveMajor: true },
+  );
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
-  refuseRollout(nodes);
+  refuseRollout(nodes, current);
+  refuse(plan.byHand?.filter(({ severity }) => severity === 'blocker') ?? []);
   await refuseLostSettings(stack, { ...plan, nodes });
   return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+}
+
+/** Undefined if the Kubernetes API does not answer: the new settings may be the cure. */
+async function machinesOf(stack: ChangeOptions['stack'], config: StackConfig): Promise<Comparison | undefined> {
+  const read = async (): Promise<ClusterState> => readNodes(await connectKubernetes(stack, config), config.rollout);
+  const cluster = await read().catch(() => undefined);
+  return cluster && compareCluster(stack, { config, state: await readState(stack), cluster }, 'by hand');
 }
 
 /** A disk can grow now, and the node can boot later. */
@@ -59,12 +83,15 @@ function withoutReboot(node: PlannedNode): PlannedNode[] {
   return differences.length === 0 ? [] : [{ ...node, differences, action: settingsAction(differences) }];
 }
 
-function refuseRollout(nodes: PlannedNode[]): void {
+function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
   const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
   const groups = [...groupedBy(ofRollout, ({ action }) => VERBS[action === 'finish' ? 'replace' : action])];
   const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
   if (what.length > 0)
-    throw new NeedsRollout(`This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`);
+    throw new NeedsRollout(
+      `This update would ${what.join(', and ')}. Nothing was changed. Next: ${proxOps('roll')}`,
+      previewed,
+    );
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
@@ -75,10 +102,11 @@ const ORDER = ['broken', 'working', 'silent'] as const;
  * @throws CommandError at the first node that does not get them.
  */
 export async function applyWithoutDrain(
-  options: ChangeOptions,
+  given: ChangeOptions,
   config: StackConfig,
   { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
 ): Promise<void> {
+  const options = withPreview(given, plan);
   const { log, runId, holder, stack } = options;
   if (nodes.length === 0) return;
   const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
@@ -86,9 +114,7 @@ export async function applyWithoutDrain(
   const watched = firstOfEachKind(ordered, config);
   const planned = watched.map(({ name, role, from, to, watch }) => ({ name, role, from, to, watch }));
   log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
-  const targets = plan.prepare.filter(isOnlyDeleted).map(({ urn }) => urn);
-  const early = { targets, run: { onlyNodes: [] }, message: 'prox-ops up: prepare', signal: options.signal };
-  if (targets.length > 0) await applyUpdate(options, early);
+  await prepareFor(options, { ...templatesOf(plan), nodes }, 'up');
   for (const [index, node] of watched.entries()) {
     if (options.signal.aborted)
       throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);

@@ -40,7 +40,8 @@ function staysTheSame(change: Change): boolean {
   return isDeepStrictEqual(outputs.before, outputs.after) && !JSON.stringify(others).includes('[secret]');
 }
 
-async function digestOf({ stack, planDigest, policyPacks }: Run): Promise<string> {
+/** Changes with the program, the stack's files, the policies and the state. */
+export async function digestOf({ stack, planDigest, policyPacks }: Run): Promise<string> {
   const resources = (await readState(stack)).resources();
   return createHash('sha256').update(JSON.stringify({ planDigest, policyPacks, resources })).digest('hex');
 }

@@ -1,6 +1,14 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { planCluster } from '../../../config/plan';
+import { narrowsTo } from '../../../config/run/narrowing';
+import type { StateEntry } from '../../engine/deployment';
 import { update, type UpdateOptions } from '../../engine/engine';
+import { loosenDependencies } from '../../engine/repairs/repairs';
+import { readState, type StackState } from '../../engine/state';
+import { targetedUpdate } from '../../engine/targets';
+import { removedNodes } from '../../plan/renamedNodes';
+import { stackConfig } from '../../stack/stackFile';
 import { OWN_PACK } from '../../engine/policyPacks';
 import type { RollPlan } from '../../plan/plan';
 import type { RunLog } from '../../run/runLog';
@@ -30,11 +38,15 @@ export interface ChangeOptions {
   watch?: number;
   /** An update of the whole stack follows at once, and records the node's new machine configuration. */
   isRecordedNext?: boolean;
+  /** URNs that the run's preview deletes. Undefined: it has made no preview. */
+  deleted?: readonly string[];
 }
 
 export interface RollOptions extends ChangeOptions, PlanOptions {
   /** The command that the user ran. Default: roll. */
   command?: string;
+  /** The preview that `up` has just made, and the `digestOf` what it has read. */
+  previewed?: { plan: RollPlan; digest: string } | undefined;
   /** Replace these nodes even if they are up to date. */
   replace?: string[];
   /** Flux Kustomizations to suspend, instead of those in the stack file. */
@@ -72,19 +84,40 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
   isBetweenChanges?: boolean | undefined;
 }
 
-/** Runs one engine update with the run's id, policies and log. */
+/** Runs one engine update with the run's id, policies and log. All updates of single nodes and templates start here. */
 export async function applyUpdate(options: ChangeOptions, rollUpdate: RollUpdate): Promise<void> {
   const { stack, log } = options;
   const { signal, policyPacks = options.policyPacks, isBetweenChanges, ...rest } = rollUpdate;
+  const state = rest.targets && (await readState(stack));
+  const targets = state && (await acceptedTargets(options, state, rest));
   await update(
     stack,
     {
       ...rest,
+      ...(targets && { targets }),
       ...(signal && { signal }),
       ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),
-      run: { ...contextOf(options), ...rollUpdate.run },
+      run: { ...contextOf(options), ...(state && { controlPlanes: state.members() }), ...rollUpdate.run },
       ...(policyPacks && { policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK) }),
     },
     log.reconciled,
   );
+}
+
+/** Makes sure that the engine accepts an update of these resources. @returns its targets. */
+async function acceptedTargets(
+  { stack, log, deleted }: ChangeOptions,
+  state: StackState,
+  { targets = [], run: { onlyNodes } = {} }: UpdateOptions,
+): Promise<string[]> {
+  const config = await stackConfig(stack);
+  // The stack file may have been edited since the preview.
+  const removed = removedNodes(config, state).flatMap(({ name }) => state.ofNode(name).map(({ urn }) => urn));
+  const { loosened, ...accepted } = targetedUpdate(state.resources() as StateEntry[], {
+    targets,
+    deleted: [...(deleted ?? []), ...removed],
+    mayLackOthers: deleted === undefined || narrowsTo(planCluster(config), onlyNodes),
+  });
+  if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
+  return accepted.targets;
 }

@@ -3,12 +3,12 @@ import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernete
 import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { installerImage } from '../../../config/plan';
-import type { Slot } from '../../../config/schema';
+import type { Release, Slot } from '../../../config/schema';
 import { CONFIGURATION_TYPE, readState } from '../../engine/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
 import type { PlannedNode } from '../../plan/plan';
-import { wantedSchematics } from '../../plan/staleness';
+import { wantedSchematics } from '../../plan/schematics';
 import { CommandError } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
@@ -40,7 +40,9 @@ export async function talosUpgrade(options: ChangeOptions, node: PlannedNode): P
     });
     await filePorts(stack).forgetAdopted(stackFileOf(stack), name);
   };
-  return withRollback(method, options, node, (run, { withoutApi }) => talosRollback(run, running, release, withoutApi));
+  return withRollback(method, options, node, (run, back) =>
+    talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),
+  );
 }
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
@@ -65,10 +67,10 @@ export async function kubernetesUpdate(options: ChangeOptions, node: PlannedNode
 function kubernetesPart(
   options: ChangeOptions,
   { name, urns, part = 'kubelet' }: PlannedNode,
-  { config, planned, inputs }: RunningNode,
-  back?: { slot: Slot; withoutApi: boolean },
+  { planned, inputs }: RunningNode,
+  back?: { slot: Slot; release: Release; withoutApi: boolean },
 ): Method {
-  const { kubernetes } = (back && config.releases[back.slot]) ?? planned.release;
+  const { kubernetes } = back?.release ?? planned.release;
   const apply = (): Promise<void> =>
     applyUpdate(options, {
       targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),

@@ -1,7 +1,7 @@
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
-import type { PlannedNode } from '../../plan/plan';
+import { type PlannedNode, ranBefore } from '../../plan/plan';
 import { CommandError, messageOf } from '../../run/exit';
 import { policyPacksFor } from '../common/policyChecks';
 import { applyUpdate, type ChangeOptions } from '../common/update';
@@ -13,6 +13,8 @@ interface Recorded {
   /** The command that repeats the change. */
   again: string;
   run: RunContext;
+  /** The update itself makes the change, so the node may not have it after a failure. */
+  isChange?: boolean;
 }
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
@@ -20,7 +22,7 @@ export async function recordInState(
   options: ChangeOptions,
   planned: NodePlan,
   node: PlannedNode,
-  { what, again, run }: Recorded,
+  { what, again, run, isChange }: Recorded,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
@@ -30,7 +32,7 @@ export async function recordInState(
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
     await applyUpdate(options, {
       targets: urns,
-      run: { onlyNodes: [name], ...run },
+      run: { onlyNodes: [name], ...ranBefore([node]), ...run },
       message: `prox-ops: ${name} runs ${what}`,
       signal: undefined,
       policyPacks,
@@ -38,6 +40,7 @@ export async function recordInState(
     });
     if (planned.metal && !planned.found) await filePorts(options.stack).forgetAdopted(stackFileOf(options.stack), name);
   } catch (error) {
+    if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;
     throw new CommandError(`${messageOf(error)}\n${next}`);
   }

@@ -4,7 +4,7 @@ import { driverSteps, entryOf } from '@prox-ops/operations/runtime/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { readState } from '../../engine/state';
-import { replacedVms, type PlannedNode } from '../../plan/plan';
+import { ranBefore, replacedVms, type PlannedNode } from '../../plan/plan';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { filePorts, stackFileOf } from '../../stack/stackFile';
 import { policyPacksFor } from '../common/policyChecks';
@@ -113,6 +113,7 @@ export class Replacement extends Restorable {
         run: {
           onlyNodes: names,
           replacedVms: replacedVms(nodes),
+          ...ranBefore(nodes),
           requestedVms: nodes.filter((node) => forced.includes(node.forced ?? '')).map(({ name }) => name),
           linkedClones: names.filter((name) => options.linkable?.includes(name)),
           ...(copied.length > 0 && { copiedDisks: copied }),

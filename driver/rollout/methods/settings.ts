@@ -30,10 +30,11 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   const { stack, log } = options;
   const { name, differences } = node;
   const [{ config, planned, inputs, joined }, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
-  const record = (): Promise<void> =>
+  const record = (isChange = true): Promise<void> =>
     recordInState(options, planned, node, {
       what: 'its new settings',
       again: proxOps(`roll --nodes ${name}`),
+      isChange,
       run: { changedInPlace: { [name]: node.keepsRelease && joined ? { release: joined } : {} } },
     });
   if (differences.length === 0) return recording(name, record);
@@ -58,7 +59,8 @@ export async function settingsMethod(options: ChangeOptions, node: PlannedNode):
   // That a machine has a setting does not show that it has booted with it, unless Talos accepts it only at a boot.
   const isDue = method !== 'apply' && !settings.some(({ staged }) => staged);
   const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);
-  const recordIfDue = (): Promise<void> => (options.isRecordedNext && !options.signal.aborted ? nothing() : record());
+  const recordIfDue = (): Promise<void> =>
+    options.isRecordedNext && !options.signal.aborted ? nothing() : record(false);
   if (why === undefined) return Object.assign(new SettingsChange(inputs, steps, wanted), { record: recordIfDue });
   log.progress(why, name);
   return recording(name, record);

@@ -145,7 +145,7 @@ describe('a rollout with a deadline', () => {
   it('gives no node a release that was rolled back, unless a person starts it', async () => {
     const { site, waitUntil, start, changed } = await cluster('4h');
     const failed = { node: 'w1', talos: 'v1.13.0', kubernetes: 'v1.35.0', at: '2026-11-15T02:10:00Z', run: 'earlier' };
-    site.file.setSlot('w1', 'a');
+    site.file.write([[['nodes', 'w1', 'release'], 'a']]);
     await waitUntil('22T02:00:00');
     await site.expect(2, start({ ...unattended, failedReleases: [failed] }));
     assert.match(site.message, /^w1 was rolled back from Talos v1.13.0 .*\n.*again: npx prox-ops rollback w1 --clear$/);

@@ -1,0 +1,32 @@
+import { isOnlyDeleted, type RollPlan } from '../../plan/plan';
+import { recordVms } from '../../engine/repairs/repairs';
+import { IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state';
+import { applyUpdate, type ChangeOptions } from './update';
+
+/** The options for the updates of a run with this plan. */
+export function withPreview<T extends ChangeOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
+  return changes ? { ...options, deleted: changes.filter(isOnlyDeleted).map(({ urn }) => urn) } : options;
+}
+
+/** Creates what the updates of single nodes depend on. Call it before the first of them. @throws CommandError. */
+export async function prepareFor(
+  options: ChangeOptions,
+  { prepare, nodes }: Pick<RollPlan, 'prepare' | 'nodes'>,
+  command: string,
+): Promise<void> {
+  const { stack, log, signal } = options;
+  const targets = prepare.map(({ urn }) => urn);
+  if (targets.length > 0) {
+    const started = Date.now();
+    log.emit({ type: 'prepare.started', resources: targets.length });
+    await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal });
+    log.emit({ type: 'prepare.finished', ms: Date.now() - started });
+  }
+  const vms = new Map(nodes.flatMap(({ name, liveVm }) => (liveVm ? [[name, liveVm] as const] : [])));
+  if (vms.size > 0) await recordVms(stack, vms, { report: log.reconciled, signal });
+}
+
+/** The part of a plan's preparation that a new VM needs. Unlike add-ons, it works without the Kubernetes API. */
+export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPlan, 'prepare' | 'nodes'> {
+  return { prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE].includes(type)), nodes: [] };
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import type { StateEntry } from '../../../driver/engine/deployment';
+import { targetedUpdate, type WantedUpdate } from '../../../driver/engine/targets';
+
+const NODE = 'urn:pulumi:s::p::prox-ops:node:TalosNode::c1';
+const STATE = [
+  { urn: 'schematic' },
+  { urn: 'image', propertyDependencies: { url: ['schematic'] } },
+  { urn: 'old image', propertyDependencies: { url: ['schematic'] } },
+  { urn: 'template', dependencies: ['image'] },
+  { urn: NODE },
+  { urn: 'vm', parent: NODE, dependencies: ['template'] },
+  { urn: 'config', parent: NODE, dependencies: ['vm'] },
+  { urn: 'bootstrap', dependencies: ['config'] },
+  { urn: 'provider', dependencies: ['bootstrap'] },
+  { urn: 'chart', provider: 'provider::id' },
+  { urn: 'role', parent: 'chart', provider: 'provider::id' },
+] as unknown as StateEntry[];
+
+function update(wanted: Partial<WantedUpdate>, state = STATE) {
+  const { targets, loosened } = targetedUpdate(state, { targets: [], deleted: [], mayLackOthers: false, ...wanted });
+  return { targets, loosened: [...loosened].map(([urn, needed]) => `${urn} -> ${[...needed].join()}`) };
+}
+
+describe('the targets of an update', () => {
+  it('leave the state alone if the program has everything', () => {
+    assert.deepEqual(update({ targets: ['vm', 'config'] }), { targets: ['vm', 'config'], loosened: [] });
+  });
+
+  it('keep an image of the overwritten slot for the last update', () => {
+    const wanted = { targets: ['schematic', 'image', 'template'], deleted: ['old image'] };
+    assert.deepEqual(update(wanted), { targets: wanted.targets, loosened: ['old image -> schematic'] });
+  });
+
+  it('are not held up by a deleted object that reaches them through its provider', () => {
+    assert.deepEqual(update({ targets: ['config'], deleted: ['role'] }).loosened, ['bootstrap -> config']);
+  });
+
+  it('never loosen a dependency within a node, even if only its VM is updated', () => {
+    assert.deepEqual(update({ targets: ['vm'], mayLackOthers: true }).loosened, ['bootstrap -> config']);
+  });
+
+  it('free what stays from a target that is deleted', () => {
+    const node = [NODE, 'vm', 'config'];
+    assert.deepEqual(update({ targets: node, deleted: node }).loosened, ['bootstrap -> config']);
+  });
+
+  it('count an old copy that a failed update has left', () => {
+    const state = [...STATE, { urn: 'old image', delete: true, dependencies: ['schematic'] } as unknown as StateEntry];
+    assert.deepEqual(update({ targets: ['schematic'] }, state).loosened, ['old image -> schematic']);
+  });
+
+  it('include a deleted child, and leave out what an earlier update has deleted', () => {
+    assert.deepEqual(update({ targets: ['chart', 'gone', 'new'], deleted: ['role', 'gone'] }).targets, [
+      'chart',
+      'new',
+      'role',
+    ]);
+  });
+});

@@ -1,5 +1,7 @@
 import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
-import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import type { IdentityInputs } from '@prox-ops/operations/lifecycle/diff';
+import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
@@ -22,6 +24,7 @@ export const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 export const DATA_DISK_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDisk';
 export const DATA_DISK_SIZE_TYPE = 'pulumi-nodejs:dynamic/prox-ops:DataDiskSize';
 export const SCHEMATIC_TYPE = 'talos:imageFactory/schematic:Schematic';
+export const IMAGE_TYPE = 'proxmoxve:download/file:File';
 export const BOOTSTRAP_TYPE = 'talos:machine/bootstrap:Bootstrap';
 
 /** A resource in the state. Never print it: the Automation API exports secrets in plain text. */
@@ -86,10 +89,48 @@ export class StackState {
     return targets.flatMap((node) => (node?.role === 'controlplane' && node.address ? [node.address] : []));
   }
 
+  /** The nodes that have got a machine configuration, as they last joined. */
+  builtNodes(): NodeTarget[] {
+    const targets = (type: string): NodeTarget[] =>
+      this.resources().flatMap((one) => (one.type === type ? ((one.inputs.node as NodeTarget | undefined) ?? []) : []));
+    const isConfigured = ({ name }: NodeTarget): boolean =>
+      this.ofNode(name).some(({ type }) => type === CONFIGURATION_TYPE);
+    // The identity has a new address before the machine does.
+    const all = [...targets(IDENTITY_TYPE).filter(isConfigured), ...targets(NODE_READY_TYPE)];
+    return [...new Map(all.map((node) => [node.name, node])).values()];
+  }
+
+  /** Addresses of the control planes that may be in etcd, by name. */
+  members(): Record<string, string> {
+    const controlPlanes = this.builtNodes().filter(({ role }) => role === 'controlplane');
+    return Object.fromEntries(controlPlanes.map(({ name, address }) => [name, address]));
+  }
+
   /** Nodes that have joined the cluster and were not deleted. */
   joinedNodes(): NodeTarget[] {
     const ready = this.resources().filter(({ type, urn }) => type === NODE_READY_TYPE && this.exists(urn));
     return ready.map(({ inputs }) => inputs.node as NodeTarget);
+  }
+
+  /** The nodes whose VM was migrated, as they last joined: `host` has the VM, and `home` was in the stack file. */
+  migratedNodes(): NodeTarget[] {
+    const ready = this.resources().filter(({ type }) => type === NODE_READY_TYPE);
+    const nodes = ready.map(({ inputs }) => inputs.node as NodeTarget | undefined);
+    // After a failed join, the node has a new VM on the host of the stack file.
+    const isThere = ({ name, host }: NodeTarget): boolean =>
+      this.ofNode(name).some((one) => one.type === VM_TYPE && !one.pendingReplacement && hostOf(one) === host);
+    return nodes.filter((node): node is NodeTarget => node?.home !== undefined && isThere(node));
+  }
+
+  /** The releases on which a node was in service before a run gave it another one, the latest last. */
+  formerReleases(node: string): ReleaseTarget[] {
+    const identity = this.ofNode(node).find(({ type }) => type === IDENTITY_TYPE) as RawResource | undefined;
+    return (identity?.outputs as Partial<IdentityInputs> | undefined)?.formerReleases ?? [];
+  }
+
+  /** The release with which a node last joined. */
+  releaseOf(node: string): ReleaseTarget | undefined {
+    return this.ofNode(node).find(({ type }) => type === HEALTH_GATE_TYPE)?.inputs.release as ReleaseTarget | undefined;
   }
 
   /** Nodes with a resource that was deleted and not yet recreated. */
@@ -232,6 +273,12 @@ export class StackState {
     delete deployment.pending_operations;
     return { ...this.exported, deployment };
   }
+}
+
+/** Keeps the VMs that Proxmox has migrated on their hosts. */
+export function migrationsIn(state: Pick<StackState, 'migratedNodes'>): Pick<RunContext, 'migrated'> {
+  const hosts = state.migratedNodes().map(({ name, host, home = host }) => [name, { host, home }] as const);
+  return hosts.length > 0 ? { migrated: Object.fromEntries(hosts) } : {};
 }
 
 function withInputs(resource: RawResource): StateResource {

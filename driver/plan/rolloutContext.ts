@@ -13,6 +13,8 @@ import type { StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state';
 import { CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
+import { nodeState } from '@prox-ops/operations/node/status';
+import { compareCluster, type Comparison } from './drift/compare';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/ports';
 import { planPorts } from './ports';
@@ -46,6 +48,18 @@ export async function readRolloutContext(stack: Stack): Promise<RolloutContext> 
     halfMadeVms(stack, state),
   ]);
   return { config, state, snapshot, locks, token, halfMade, controlPlanes };
+}
+
+/** The context, with what was changed outside of prox-ops. A cluster whose API does not answer is not compared. */
+export async function compareMachines(
+  stack: Stack,
+  context: RolloutContext,
+): Promise<RolloutContext & { machines?: Comparison }> {
+  const { snapshot } = context;
+  if ('unbuilt' in snapshot || 'trouble' in snapshot.kubernetes) return context;
+  const { nodes, lease } = snapshot.kubernetes.value;
+  const cluster = { nodes: nodes.map(nodeState), ...(lease && { lease }) };
+  return { ...context, machines: await compareCluster(stack, { ...context, cluster }, 'by hand') };
 }
 
 /** Each request to an API that does not answer takes until the client's timeout. */

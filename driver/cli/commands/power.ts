@@ -12,6 +12,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { confirmed } from '../ask';
 import { checkSituation, Refused } from '../situation/check';
 import { projectFrom, type CommonOptions } from './options';
+import { readState } from '../../engine/state';
 
 export interface PowerCommandOptions extends CommonOptions {
   talosconfig?: string;
@@ -66,8 +67,9 @@ async function logged(
         : inTime(provideTalosctl()).catch((error: unknown) =>
             log.progress(`Continuing without talosctl: ${messageOf(error)}`),
           );
-    const [access] = await Promise.all([
+    const [access, state] = await Promise.all([
       powerAccess(stack, config, options.talosconfig, log.progress),
+      options.talosconfig === undefined ? inTime(readState(stack)).catch(() => undefined) : undefined,
       tool,
       // With --talosconfig, the state has no say. One that is late has none either.
       options.talosconfig === undefined &&
@@ -75,7 +77,7 @@ async function logged(
           if (error instanceof Refused) throw error;
         }),
     ]);
-    const exitCode = await act({ stack, access, log, runId, holder: holder() });
+    const exitCode = await act({ stack, access, built: state?.builtNodes(), log, runId, holder: holder() });
     log.emit({ type: 'run.finished', outcome: 'done', ms: Date.now() - started, exitCode });
     return exitCode;
   } catch (error) {

@@ -1,8 +1,8 @@
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract';
+import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { planCluster, targetOf } from '../../../config/plan';
+import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access';
 import type { ReadableStack } from '../../engine/directRead';
 import { clusterPorts } from '../../engine/ports';
@@ -17,6 +17,8 @@ import { changeAsUnit, type Unit } from './unit';
 export interface PowerRun extends Pick<Session, 'log' | 'runId' | 'holder'> {
   stack: ReadableStack;
   access: ClusterAccess;
+  /** The machines that exist, if the state can be read. The stack file may have edits that no rollout has made yet. */
+  built?: NodeTarget[] | undefined;
 }
 
 /** Stops workers, then control planes. @param seconds until Proxmox cuts the power of those that still run. */
@@ -51,7 +53,7 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
 }
 
 async function unitOf(
-  { stack, access, log, runId }: PowerRun,
+  { stack, access: given, built, log, runId }: PowerRun,
   command: string,
   seconds: number,
 ): Promise<{ method: ClusterPower; unit: Unit }> {
@@ -59,8 +61,11 @@ async function unitOf(
   const { clock } = ports;
   const config = await stackConfig(stack, { runsSops: false });
   const { nodes } = planCluster(config);
+  const machines = built?.length ? built.toSorted(replacementOrder) : nodes.map(targetOf);
+  const controlPlanes = machines.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
+  const access = { ...given, controlPlanes };
   const method = new ClusterPower({
-    nodes: nodes.map(targetOf),
+    nodes: machines,
     talos: access.talosconfig === '' ? undefined : ports.talos(access.talosconfig),
     proxmox: access.proxmoxToken === '' ? undefined : ports.proxmox(access.proxmoxEndpoint, access.proxmoxToken),
     clock,
@@ -69,6 +74,7 @@ async function unitOf(
     inputs: { access, settings: settingsOfSteps(stack, config) },
     stepOptions: (node) => stepOptions({ stack, runId, log }, node),
   });
-  const shown = nodes.map(({ name, role, release }) => ({ name, role, talos: release.talos }));
+  const talosOf = (name: string): string => nodes.find((node) => node.name === name)?.release.talos ?? '';
+  const shown = machines.map(({ name, role }) => ({ name, role, talos: talosOf(name) }));
   return { method, unit: { command, stack: stack.name, nodes: shown } };
 }

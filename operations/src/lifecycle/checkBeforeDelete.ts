@@ -36,6 +36,7 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   }
   if (step.node.metal) return checkBeforeRemoval(step, node);
   let isOnlyControlPlane = false;
+  let isShutDown = false;
   if (vm && node) await assertDrained(step, node);
   if (vm) {
     // First, because it may take minutes, in which the node can get a volume.
@@ -54,16 +55,16 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
     isOnlyControlPlane = await saveForNextVm(step);
     if (await waitForVmLock(step)) return checkBeforeDelete(step);
     // Checks the lease, then shuts the VM down if it has a data disk.
-    await releaseDataDisk(step);
+    isShutDown = await releaseDataDisk(step);
     // The shutdown takes a while. A VM that is off gets no new data, so the other checks still hold.
-    if (keepsDataDisk(step)) {
+    if (isShutDown) {
       await waitForVmLock(step);
       await refuseAbsentDevices(step);
     }
   }
   // The checks may have taken minutes, and the engine deletes the VM next: check the lease again. If the only control plane is
   // off, no API answers, and no other run can take the lease.
-  if (!(isOnlyControlPlane && keepsDataDisk(step))) await requireLease(step);
+  if (!(isOnlyControlPlane && isShutDown)) await requireLease(step);
   step.report(
     vm ? 'the VM and the Kubernetes node are the planned ones, so the VM can be deleted' : 'its VM is already gone',
     vm ? 'routine' : undefined,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
-import type { LifecycleStep, LifecycleInputs, NodeTarget } from '../runtime/contract.js';
+import type { LifecycleStep, LifecycleInputs, NodeTarget, ReleaseTarget } from '../runtime/contract.js';
 import {
   announceReplacement,
   noteGuard,
@@ -37,7 +37,19 @@ export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings
   noNewVm?: string;
   /** An output: the ids of the devices of earlier updates. */
   formerDevices?: string[];
+  /** An output: the last releases on which the node was in service before a run gave it another one, the latest last. */
+  formerReleases?: ReleaseTarget[];
 };
+
+/** The `formerReleases` after this update. Two are kept, because the latest is the current one again after an `abort`. */
+export function formerReleasesOf(
+  { node, formerReleases }: IdentityInputs,
+  env: Environment = process.env,
+): ReleaseTarget[] | undefined {
+  const ran = runContext(env).ranBefore?.[node.name];
+  if (!ran) return formerReleases;
+  return [...(formerReleases ?? []).filter((one) => !isDeepStrictEqual(one, ran)), ran].slice(-2);
+}
 
 /** The ids of all devices that the stack file has described for the node. Undefined in a state up to format 2. */
 export function describedDevices({ devices, formerDevices = [] }: IdentityInputs): string[] | undefined {
@@ -61,7 +73,8 @@ export function diffIdentity(
     throw new Error(addAgain(olds.node.name, olds.node.metal ? 'become a VM' : 'become a machine without a VM'));
   noteGuard(olds.node.name, olds, news);
   const hasNewDevice = describedDevices(news)?.some((id) => describedDevices(olds)?.includes(id) === false) === true;
-  return { changes: hasNewDevice || differs(olds, news, COMPARED_OF_IDENTITY) };
+  const hasNewRelease = !isDeepStrictEqual(olds.formerReleases, formerReleasesOf(olds));
+  return { changes: hasNewDevice || hasNewRelease || differs(olds, news, COMPARED_OF_IDENTITY) };
 }
 
 /** Also compares the provider's code: the state keeps that of an earlier release until the resource is updated. */

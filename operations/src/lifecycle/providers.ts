@@ -2,7 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
 import { accessForInputs, withAccess } from './storedAccess.js';
 import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/contract.js';
-import { describedDevices, diffStep, diffIdentity, type IdentityInputs, type LifecycleDiff } from './diff.js';
+import {
+  describedDevices,
+  formerReleasesOf,
+  diffStep,
+  diffIdentity,
+  type IdentityInputs,
+  type LifecycleDiff,
+} from './diff.js';
 import { refuseDeletedVm, refuseInterrupted } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
@@ -96,8 +103,11 @@ export function identityProvider(): Provider<IdentityInputs> {
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);
       }),
-    update: (_id, olds, news) =>
-      Promise.resolve({ outs: { ...news, ...(olds.devices && { formerDevices: describedDevices(olds) }) } }),
+    update: (_id, olds, news) => {
+      const formerReleases = formerReleasesOf(olds);
+      const formerDevices = olds.devices && { formerDevices: describedDevices(olds) };
+      return Promise.resolve({ outs: { ...news, ...formerDevices, ...(formerReleases && { formerReleases }) } });
+    },
     delete: (_id, inputs) => withoutTrace(() => removeNode(inputs)),
   });
 }

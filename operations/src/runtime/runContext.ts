@@ -20,6 +20,11 @@ export interface RunContext {
   overrides?: Partial<Record<'rollout' | 'linstor', Record<string, unknown>>> | undefined;
   /** Current settings of the lifecycle steps. Absent: a step uses the ones that its resource was created with. */
   steps?: StepSettings;
+  /**
+   * Addresses of the control planes that the cluster has, by name. While one is added, removed or gets another address, neither
+   * the stack file nor the inputs of a step have these.
+   */
+  controlPlanes?: Record<string, string>;
   /** Seconds that a replaced node is watched once it is healthy. */
   watch?: number;
 
@@ -30,6 +35,12 @@ export interface RunContext {
 
   /** Release slots of single nodes, to roll a node back without a change of the stack file. */
   slots?: Record<string, 'a' | 'b'>;
+  /** The release that a rollback writes into a slot, for a preview before it has done so. */
+  releases?: Partial<Record<'a' | 'b', Pick<ReleaseTarget, 'talos' | 'kubernetes'>>>;
+  /** The releases on which nodes were in service before this update gives them another one. The state keeps them. */
+  ranBefore?: Record<string, ReleaseTarget>;
+  /** Nodes whose VM Proxmox has migrated. It stays on that host, unless it is replaced or `home` was edited. */
+  migrated?: Record<string, Pick<NodeTarget, 'host' | 'home'>>;
   /** The only nodes that the program describes. Empty: none, for an update of the templates. */
   onlyNodes?: readonly string[];
   /** Nodes whose VMs this update replaces. A VM that owns its data disk gives it to a holder first. */
@@ -108,10 +119,14 @@ const FORMS: Record<keyof RunContext, Form> = {
   keepsAccessInInputs: FLAG,
   overrides: byName('settings', isMapping),
   steps: ['the settings of the steps', (value) => isMapping(value) && isMapping(value['settings'])],
+  controlPlanes: byName('an address', isText),
   watch: ['seconds', Number.isInteger],
   batch: NAMES,
   wholeBatch: FLAG,
   slots: byName('a or b', (slot) => slot === 'a' || slot === 'b'),
+  releases: byName('a release', isMapping),
+  ranBefore: byName('a release', isMapping),
+  migrated: byName('its hosts', isMapping),
   onlyNodes: NAMES,
   replacedVms: NAMES,
   requestedVms: NAMES,

@@ -98,7 +98,7 @@ export async function openStep(
   const deps = { ...realDeps, ...givenDeps };
   deps.processes.endWithEngine();
   const ctx = context(given, deps);
-  const inputs = withStepSettings(made, deps.env);
+  const inputs = withControlPlanes(withStepSettings(made, deps.env), runContext(deps.env).controlPlanes);
   const redact = redactor(inputs.access);
   const { node, settings } = inputs;
   const report: Report = (message, detail) => {
@@ -107,6 +107,14 @@ export async function openStep(
   };
   const session = await deps.connect(inputs.access, ctx.clock);
   return { name, inputs, node, settings, session, ctx, deps, report, redact };
+}
+
+/** @param members see `RunContext.controlPlanes`. The step's own node counts with the address that it has in the step. */
+export function withControlPlanes<T extends StepInputs>(inputs: T, members: Record<string, string> = {}): T {
+  const { name, role, address } = inputs.node;
+  if (Object.keys(members).length === 0) return inputs;
+  const controlPlanes = Object.values({ ...members, ...(role === 'controlplane' && { [name]: address }) });
+  return { ...inputs, access: { ...inputs.access, controlPlanes } };
 }
 
 /** The engine shows what a dynamic provider prints while the step runs. */

@@ -99,11 +99,22 @@ export async function noteShutdown(step: Step): Promise<void> {
   await recordProgress(step, { dataDisk: seen });
 }
 
-/** The last action before the VM is deleted. @throws PreconditionFailed if a disk that should stay would be lost. */
-export async function releaseDataDisk(step: Step): Promise<void> {
-  if (!keepsDataDisk(step)) return refuseLostDisks(step);
-  const volume = await fenced(step, () => handOver(step.session.proxmox.writer, userOf(step)));
+/**
+ * The last action before the VM is deleted. @returns whether it has shut the VM down.
+ * @throws PreconditionFailed if a disk that should stay would be lost.
+ */
+export async function releaseDataDisk(step: Step): Promise<boolean> {
+  const { writer } = step.session.proxmox;
+  if (!keepsDataDisk(step)) {
+    await refuseLostDisks(step);
+    // The disk of a node that moves or leaves outlives its VM, too, and the provider would cut the power.
+    const outlives = step.node.keepsDataDisk === true && (await usesDataDisk(writer, userOf(step, step.node)));
+    if (outlives) await fenced(step, () => saveDataDisk(step));
+    return outlives;
+  }
+  const volume = await fenced(step, () => handOver(writer, userOf(step)));
   step.report(`the VM is off; its data disk ${volume} is kept for the next VM`);
+  return true;
 }
 
 /** Call before the VM is deleted in the destroy of a whole cluster, which keeps data disks, too. */

@@ -55,7 +55,9 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
 export function keepsDataDisk({ node, ctx }: Step): boolean {
   if (ctx.host !== undefined) return true;
   const next = ctx.successor === undefined ? node : ctx.successor;
-  return next?.keepsDataDisk === true && next.host === node.host;
+  // Proxmox migrates a VM with a kept disk only if both hosts have its storage.
+  const returnsHome = node.keepsDataDisk === true && next?.host === node.home;
+  return next?.keepsDataDisk === true && (next.host === node.host || returnsHome);
 }
 
 /** Not for a node that keeps running, and not for a whole host: the other hosts may have no room for its copies. */

@@ -65,10 +65,10 @@ describe('gate', () => {
       await check();
     });
 
-    it('does not touch the data disk of a node that leaves for good', async () => {
+    it('only shuts down a node that leaves for good, so that its data disk gets the last writes', async () => {
       const inputs = world.inputs('w1', { keepsDataDisk: true });
       await world.clock.run(leave('gate', inputs, { ...run.ctx, successor: null }, run.deps));
-      assert.deepEqual(world.proxmox.writes, []);
+      assert.deepEqual(world.proxmox.writes, ['POST /nodes/pve1/qemu/8011/status/shutdown?timeout=120&forceStop=1']);
     });
 
     it('ignores the case of a UUID', async () => {
@@ -96,7 +96,7 @@ describe('gate', () => {
         check(),
         /VM 8011 \(w1\)/,
         /\(w1\) was moved from pve1 to pve2/,
-        /move VM 8011 back to pve1/,
+        /roll\nThat command finds the VM on pve2/,
       );
     });
 

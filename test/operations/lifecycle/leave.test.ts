@@ -80,7 +80,7 @@ describe('leave steps', () => {
     await expectStepError(
       leaveTurn('w1'),
       /\(w1\) was moved from pve1 to pve2/,
-      /move VM 8011 back to pve1/,
+      /roll\nThat command finds the VM on pve2/,
       /rollout lease was released/,
     );
   });

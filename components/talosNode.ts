@@ -171,7 +171,8 @@ export class TalosNode extends pulumi.ComponentResource {
     const valid = pulumi.runtime.isDryRun() ? [] : [resolved(this.machine)];
     const schematic = schematicOf(this.args);
     const refusal = this.noNewVm;
-    const template = refusal === undefined ? [templates.template(node.template)] : [];
+    // The template of a release that was set in the middle of a change does not exist yet, and a VM that stays needs none.
+    const template = refusal === undefined && !node.kept && !node.inPlace ? [templates.template(node.template)] : [];
     const options: pulumi.CustomResourceOptions = {
       parent: this,
       provider: this.args.proxmox,

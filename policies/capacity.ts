@@ -4,7 +4,7 @@ import { CORES_PER_THREAD, hostReserve } from '../config/values/capacity';
 import type { HostConfig } from '../config/schema';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
-import { nodeVms, type Vm } from './support/nodes';
+import { nodeVms, plannedHost, type Vm } from './support/nodes';
 import type { Unknowns } from './support/unknowns';
 
 interface Load {
@@ -19,7 +19,7 @@ function loads(stack: StackValidationArgs, unknowns: Unknowns, amount: (vm: Vm) 
   const hosts = stackFacts()?.proxmox.hosts ?? [];
   const table = new Map(hosts.map((host) => [host.name, { host, used: 0, names: [] as string[] }]));
   unknowns.each(nodeVms(stack), (vm) => {
-    const load = table.get(vm.props.nodeName ?? '');
+    const load = table.get(plannedHost(vm));
     if (!load) return;
     load.used += amount(vm);
     load.names.push(vm.name);

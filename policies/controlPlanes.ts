@@ -3,7 +3,7 @@ import { controlPlanesPerHost } from '../config/values/capacity';
 import { isGoodForQuorum } from '../config/nodes/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
-import { isControlPlane, nodes, nodeVms } from './support/nodes';
+import { isControlPlane, nodes, nodeVms, plannedHost } from './support/nodes';
 
 export const oddControlPlanes = stackPolicy(
   'odd-control-planes',
@@ -26,9 +26,9 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
   ({ stack, report }) => {
     const controlPlanes = nodeVms(stack).filter(isControlPlane);
     const byHost = new Map<string, string[]>();
-    for (const { props, name } of controlPlanes) {
-      const host = props.nodeName ?? '';
-      byHost.set(host, [...(byHost.get(host) ?? []), name]);
+    for (const vm of controlPlanes) {
+      const host = plannedHost(vm);
+      byHost.set(host, [...(byHost.get(host) ?? []), vm.name]);
     }
     const hosts = stackFacts()?.proxmox.hosts.length ?? byHost.size;
     const most = controlPlanesPerHost(controlPlanes.length, hosts);

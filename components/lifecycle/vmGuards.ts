@@ -3,6 +3,7 @@ import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { assertImageExists, removeStaleImage } from '@prox-ops/operations/vm/staleImage';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { runContext } from '@prox-ops/operations/runtime/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
@@ -68,7 +69,9 @@ export function vmGuards(
   const growsOnly = new pulumi.ResourceHook(
     'disks-grow-only',
     ({ oldInputs, newInputs }: HookArgs) => {
-      assertDisksGrow(guardedVm(oldInputs), guardedVm(newInputs));
+      const old = guardedVm(oldInputs);
+      // A rollout replaces the VM for a smaller system disk.
+      assertDisksGrow(runContext().planOnly ? { ...old, disks: old.disks.slice(1) } : old, guardedVm(newInputs));
     },
     { onDryRun: true },
   );
@@ -163,7 +166,7 @@ function assertDisksGrow({ name, disks }: GuardedVm, wanted: GuardedVm): void {
     if (next === undefined || next.size >= size) continue;
     throw new Error(
       `The disk ${slot} of ${name} cannot shrink from ${size} to ${next.size} GiB, so the VM was not changed. ` +
-        'To get a smaller disk, change the size together with a release that replaces the node.',
+        `To get a smaller disk, replace the node: ${proxOps(`roll --replace ${name}`)}`,
     );
   }
 }

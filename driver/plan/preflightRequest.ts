@@ -44,12 +44,14 @@ function nodeChange(node: PlannedNode, cluster: ClusterPlan): NodeChange {
   const planned = cluster.nodes.find((candidate) => candidate.name === name);
   // A removed node is no longer in the stack file.
   if (!planned) return { ...common, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
-  const template = cluster.templates.find(({ key }) => key === planned.template);
+  // A VM that Proxmox has migrated stays on that host, and does not need the one that it has left.
+  const host = keepsVm(node) ? (vmHost ?? planned.host) : planned.host;
+  const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
   return {
     ...common,
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
-    host: planned.host,
+    host,
     release: node.keepsRelease
       ? { talos: node.to, kubernetes: node.kubernetes?.from ?? planned.release.kubernetes }
       : planned.release,

@@ -1,3 +1,4 @@
+import { runContext } from '@prox-ops/operations/runtime/runContext';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
@@ -37,6 +38,12 @@ export function allVms(stack: StackValidationArgs): Vm[] {
 /** VMs that are no templates. */
 export function nodeVms(stack: StackValidationArgs): Vm[] {
   return allVms(stack).filter(({ props }) => props.template !== true);
+}
+
+/** The host that the stack file gives a VM. A rollout must not be refused because Proxmox has migrated it. */
+export function plannedHost({ name, props: { nodeName = '' } }: Vm): string {
+  const { host, home = nodeName } = runContext().migrated?.[name] ?? {};
+  return host === nodeName && stackFacts()?.nodes[name]?.host === home ? home : nodeName;
 }
 
 export function templateVms(stack: StackValidationArgs): Vm[] {

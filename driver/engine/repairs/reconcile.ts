@@ -7,8 +7,14 @@ import type { RunLog } from '../../run/runLog';
 import { halfMadeVms, proxmoxOf, refuseInUse, type HalfMade, vmAccess } from '../halfMade';
 import { StackState, VM_TYPE, type StateResource } from '../state';
 import { changeState } from '../stateChange';
+import { valueAt } from '../../../config/reading/values';
+import { proxmoxToken } from '../access';
+import { type Deployment, plain } from '../deployment';
+import { withTokenSince } from './credentials';
+import { withToken } from './restored';
 import { settleDiskCopies } from './diskCopies';
 import { followMovedChart } from './movedChart';
+import { followMovedVms } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { clusterPorts } from '../ports';
 
@@ -37,8 +43,10 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
   let kept: HalfMade[] = [];
   await changeState(stack, { report, signal }, async (exported) => {
     const moved = await followMovedChart(stack, exported);
+    const found = await readVms(stack, new StackState(exported));
+    const { deployment }: Deployment = exported;
+    const migrated = found !== undefined && (await followMovedVms(deployment.resources ?? [], found, report));
     const state = new StackState(exported);
-    const found = await readVms(stack, state);
     if (found) await refuseOtherProxmox(stack, state, found);
     const halfMade = await halfMadeVms(stack, state, { destroys });
     refuseInUse(halfMade);
@@ -61,10 +69,29 @@ export async function reconcile(options: ReconcileOptions): Promise<HalfMade[]> 
     const cleared = state.pendingOperations().length;
     if (cleared > 0) report(`cleared ${counted(cleared, 'pending operation')} of a killed run`);
     const corrected =
-      cleared + deleted + lost + spared + halfMade.length > 0 || retried || moved || copied || state.hadEarlierTypes;
-    return corrected ? state.withoutPending() : undefined;
+      cleared + deleted + lost + spared + halfMade.length > 0 ||
+      [retried, moved, migrated, copied, state.hadEarlierTypes].includes(true);
+    const renewed = found && (await withCurrentToken(stack, state.withoutPending() as Deployment));
+    if (renewed) report('the new API token of Proxmox is recorded in the state');
+    return renewed ?? (corrected ? state.withoutPending() : undefined);
   });
   return kept;
+}
+
+/** A node leaves with the token that it has in the state. Call it when Proxmox has accepted the current one. */
+async function withCurrentToken(stack: Stack, state: Deployment): Promise<Deployment | undefined> {
+  const current = await proxmoxToken(stack);
+  const held = (state.deployment.resources ?? []).map(({ outputs }) =>
+    valueAt(plain(outputs?.['access']), ['proxmoxToken']),
+  );
+  const old = [...new Set(held)].filter(
+    (token): token is string => typeof token === 'string' && ![current, ''].includes(token),
+  );
+  if (old.length === 0) return undefined;
+  return withTokenSince(
+    old.reduce((all, token) => withToken(all, token, current), state),
+    new Date(),
+  );
 }
 
 async function remove(stack: Stack, state: StackState, urn: string, vm: HalfMadeVm, report: Report): Promise<void> {

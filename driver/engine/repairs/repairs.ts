@@ -1,6 +1,10 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { STEP_TYPES } from '../../run/phases';
-import type { Deployment } from '../deployment';
+import { isMapping } from '@prox-ops/operations/runtime/values';
+import { mapping } from '../../../config/reading/values';
+import { nodeOf } from '../../run/urn';
+import { type Deployment, editedOutputs, type StateEntry } from '../deployment';
+import { type TargetedUpdate, withLoosened } from '../targets';
 import { StackState, VM_TYPE } from '../state';
 import { changeState, type ChangeOptions } from '../stateChange';
 import { SECRETS_TYPE } from '../stateEntries';
@@ -34,6 +38,39 @@ export function recordUpgrade(stack: Stack, node: string, templateVmId: number, 
   });
 }
 
+/** Records properties that VMs have got without the engine, by node. An update would stop a VM to set them again. */
+export function recordVms(
+  stack: Stack,
+  vms: ReadonlyMap<string, Record<string, unknown>>,
+  options: ChangeOptions,
+): Promise<void> {
+  return changeEntries(stack, options, (resources) =>
+    resources.map((entry) => {
+      const live = entry.type === VM_TYPE ? vms.get(nodeOf(entry.urn, entry.parent) ?? '') : undefined;
+      if (!live) return entry;
+      const outputs = editedOutputs(overlaid(entry.outputs, live) as Record<string, unknown>);
+      return { ...entry, inputs: { ...entry.inputs, ...live }, outputs };
+    }),
+  );
+}
+
+/** Outputs also have what Proxmox has chosen, such as the path of a disk. */
+function overlaid(old: unknown, live: unknown): unknown {
+  if (Array.isArray(live)) return live.map((one, index) => overlaid(Array.isArray(old) ? old[index] : undefined, one));
+  if (!isMapping(live)) return live;
+  const keys = Object.keys(live).filter((key) => key !== '__defaults');
+  return { ...mapping(old), ...Object.fromEntries(keys.map((key) => [key, overlaid(mapping(old)[key], live[key])])) };
+}
+
+/** Lets the state forget the dependencies for which the engine would refuse a targeted update. */
+export function loosenDependencies(
+  stack: Stack,
+  loosened: TargetedUpdate['loosened'],
+  options: ChangeOptions,
+): Promise<void> {
+  return changeEntries(stack, options, (resources) => withLoosened(resources, loosened));
+}
+
 /** Records that etcd was started without the engine. */
 export function recordBootstrap(
   stack: Stack,
@@ -45,13 +82,9 @@ export function recordBootstrap(
 
 /** Allows the engine to delete the Talos secrets. */
 export function unprotectSecrets(stack: Stack, options: ChangeOptions): Promise<void> {
-  return changeState(stack, options, (exported: Deployment) => {
-    const { resources = [] } = exported.deployment;
-    const unprotected = resources.map((resource) =>
-      resource.type === SECRETS_TYPE ? { ...resource, protect: false } : resource,
-    );
-    return { ...exported, deployment: { ...exported.deployment, resources: unprotected } };
-  });
+  return changeEntries(stack, options, (resources) =>
+    resources.map((resource) => (resource.type === SECRETS_TYPE ? { ...resource, protect: false } : resource)),
+  );
 }
 
 /** Replaces the client certificates in every resource and output. */
@@ -92,6 +125,17 @@ export function restoreCredentials(stack: Stack, before: Deployment, options: Ch
 /** Records that the Proxmox provider has just got a new token. */
 export function recordNewToken(stack: Stack, options: ChangeOptions): Promise<void> {
   return changeState(stack, options, (state) => withTokenSince(state, new Date()));
+}
+
+function changeEntries(
+  stack: Stack,
+  options: ChangeOptions,
+  change: (all: StateEntry[]) => StateEntry[],
+): Promise<void> {
+  return changeState(stack, options, (exported: Deployment) => {
+    const { resources = [] } = exported.deployment;
+    return { ...exported, deployment: { ...exported.deployment, resources: change(resources) } };
+  });
 }
 
 function changeResources(stack: Stack, options: ChangeOptions, change: (state: StackState) => void): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { ClusterPlan } from '../../../config/plan';
+import { isSameRelease } from '../../../config/releases/slots';
 import type { Release } from '../../../config/schema';
 import { isUsersResource, nodeOf } from '../../run/urn';
 import { type Deployment, editedOutputs, type StateEntry, withKnownDependencies } from '../deployment';
@@ -44,10 +45,6 @@ export function restoreState(
 export function withToken(state: Deployment, old: string, current: string): Deployment {
   if (old === '') return state;
   return JSON.parse(JSON.stringify(state).replaceAll(old, () => current)) as Deployment;
-}
-
-export function isSameRelease(left: Release, right: Release | undefined): boolean {
-  return left.talos === right?.talos && left.kubernetes === right.kubernetes;
 }
 
 /**

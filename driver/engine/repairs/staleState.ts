@@ -16,7 +16,7 @@ import { clusterPorts } from '../ports';
 import { readState, type StackState, VM_TYPE } from '../state';
 
 /*
- * Every VM shows what the last update gave it: its releases in its description, and its size. Pulumi compares the stack
+ * Every VM shows in its description which releases the last update gave it. Pulumi compares the stack
  * file only with the state, so it would undo what another copy of the state has done, and not show that in a plan.
  *
  * Only the VM counts, not what runs in it: a change in place reaches the machine before the state. And a VM that has what
@@ -29,8 +29,6 @@ interface KnownVm {
   vmId?: number;
   name?: string;
   description?: string;
-  cpu?: { cores?: number; sockets?: number };
-  memory?: { dedicated?: number };
 }
 
 const catchUp = (): string => `use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}`;
@@ -49,12 +47,7 @@ export async function staleFindings(
     if (!vm?.config || vm.name !== known.name) return [];
     const { description } = vm.config;
     const options = liveOptions(vm.config, vm.vmid);
-    const isOurs = readDescription(description).kubernetes !== undefined;
-    return [
-      ...releases(node, known, description),
-      ...sizes(node, known, options, isOurs),
-      ...grownDisks(node, options),
-    ];
+    return [...releases(node, known, description), ...grownDisks(node, options)];
   });
   return (await Promise.all(found)).flat();
 }
@@ -65,7 +58,7 @@ export async function readStaleFindings(stack: Stack): Promise<Finding[]> {
   return staleFindings(state, planCluster(config).nodes, clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
 }
 
-/** Call before the first change of a run. @throws Blocked if the run could downgrade or resize a node unannounced. */
+/** Call before the first change of a run. @throws Blocked if the run could downgrade a node unannounced. */
 export async function refuseStaleState(stack: Stack): Promise<void> {
   const blockers = (await readStaleFindings(stack)).filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
@@ -84,21 +77,6 @@ function releases({ name, release }: NodePlan, known: KnownVm, description: unkn
     // An older one may come from a backup that Proxmox has restored. No rollout can downgrade that.
     const isNewer = semver.valid(has) !== null && semver.valid(had) !== null && semver.gt(has, had);
     return difference(isNewer, name, object, `${object} ${has}`, had);
-  });
-}
-
-/** @param isOurs prox-ops has created the VM. `catch-up` follows no others. */
-function sizes({ name, hardware }: NodePlan, { cpu, memory }: KnownVm, options: VmOptions, isOurs: boolean): Finding[] {
-  const inState = { cores: cpu?.cores, sockets: cpu?.sockets ?? 1, memory: memory?.dedicated };
-  const keys = ['cores', 'sockets', 'memory'] as const;
-  // People change these by hand, too. That is only a danger when the stack file changes the size as well.
-  const isResized = keys.some((key) => inState[key] !== hardware[key]);
-  return keys.flatMap((key) => {
-    const has = Number(options[key]?.[''] ?? (key === 'memory' ? 512 : 1));
-    if (inState[key] === undefined || has === inState[key] || has === hardware[key]) return [];
-    const text = key === 'memory' ? `${has} MiB of memory` : `${key}: ${has}`;
-    const finding = difference(isResized && isOurs, name, key, text, String(inState[key]));
-    return { ...finding, remedy: `to keep that, set nodes.${name}.hardware.${key}: ${has}. Or ${catchUp()}` };
   });
 }
 

@@ -8,6 +8,7 @@ import { readDescription } from '../../../config/plan';
 import { type Machine, machinesOf } from '../destroy/machines';
 import { plain, type StateEntry } from '../../engine/deployment';
 import type { ChangedNode, FoundTemplate } from '../../engine/repairs/restored';
+import { followMovedVms } from '../../engine/repairs/movedVms';
 import { nodeOf } from '../../run/urn';
 
 /** How Proxmox differs from a state that may be months old. */
@@ -25,9 +26,10 @@ export interface Survey {
 
 type Api = Pick<ProxmoxClient, 'site' | 'list' | 'vm' | 'isIdFree' | 'get'>;
 
-/** Changes nothing. @throws ProxmoxError if Proxmox does not answer. */
+/** Changes nothing in Proxmox. Gives the resources of a migrated VM its new host. @throws ProxmoxError without an answer. */
 export async function surveyProxmox(proxmox: Api, cluster: string, resources: StateEntry[]): Promise<Survey> {
   const [site, rows] = await Promise.all([proxmox.site(), proxmox.list()]);
+  await followMovedVms(resources, { proxmox, vms: rows }, () => undefined);
   const survey: Survey = { nodes: [], changed: [], added: [], templates: [], missing: [] };
   for (const machine of await machinesOf(resources, proxmox, site)) {
     const entry = resources.find(({ urn }) => urn === machine.urn);

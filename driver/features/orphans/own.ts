@@ -3,11 +3,9 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, stableUuid, templateName } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { nodeOf, splitUrn } from '../../run/urn';
-import { DATA_DISK_TYPE, readState, VM_TYPE } from '../../engine/state';
+import { DATA_DISK_TYPE, IMAGE_TYPE, readState, VM_TYPE } from '../../engine/state';
 import { placeOf } from '../../../config/nodes/placement';
 import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/nodes/variants';
-
-const FILE_TYPE = 'proxmoxve:download/file:File';
 
 /** What belongs to the stack, according to its file and its state. */
 export interface Own {
@@ -47,7 +45,7 @@ export async function ownOf(stack: Stack, config: StackConfig, exclusive: readon
     planned: new Set([...nodes, ...templates].map(({ vmId }) => vmId)),
     inState: new Set(ofType(VM_TYPE).map(({ vmId }) => Number(vmId))),
     nodesInState: new Set(names.filter((name) => name !== undefined)),
-    filesInState: new Set(ofType(FILE_TYPE).map(fileKey)),
+    filesInState: new Set(ofType(IMAGE_TYPE).map(fileKey)),
     releases: new Set(Object.values(config.releases).flatMap((slot) => (typeof slot === 'object' ? [slot.talos] : []))),
     templates: templateIds(config),
     imageStorages: new Set(config.proxmox.hosts.map(({ name: host }) => placeOf(config, { host }, 'imageStorage'))),

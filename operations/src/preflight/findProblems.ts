@@ -249,6 +249,10 @@ function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
   const name = first.object.replace(/^the/, 'The');
   const also = others.length > 0 ? ` There is also no answer from ${named(others.map(({ object }) => object))}.` : '';
   const message = `${name} ${first.isRefused ? 'refuses the credentials' : 'does not answer'}, so no node can be changed safely: ${ended(first.trouble)}${also}`;
+  const credentials = first.object.includes('Proxmox')
+    ? 'Put a valid API token where the old one is: in .prox-ops/stacks/STACK/proxmox-token, in PROXMOX_VE_API_TOKEN, or in ' +
+      'the secret prox-ops:proxmoxToken.'
+    : 'Correct the credentials, and try again.';
   const reach = mayBeOff
     ? `Make the cluster reachable from this machine. If it is off, start it: ${proxOps('start')}`
     : 'Make it reachable from this machine, and try again.';
@@ -257,7 +261,7 @@ function withoutAnswer(systems: Silent[], mayBeOff: boolean): Finding[] {
       object: system.object,
       found: system.trouble,
       message,
-      advice: first.isRefused ? 'Correct the credentials, and try again.' : reach,
+      advice: first.isRefused ? credentials : reach,
     }),
   );
 }

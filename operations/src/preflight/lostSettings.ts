@@ -12,6 +12,11 @@ import { howToAccept } from '../runtime/remedy.js';
 
 const { blocker, warning } = findingsAbout('node');
 
+/** The name of a setting in `rollout.acceptMissing`, behind that of its node. */
+export function settingSubject(setting: string): string {
+  return setting.replaceAll(/[^\w./-]/g, '-');
+}
+
 /** What a node would lose although no change of the stack file asks for it. It blocks until it is accepted. */
 export function lostSettingFindings(
   about: { node: string; topic: Finding['topic'] },
@@ -31,7 +36,7 @@ export function lostSettingFindings(
       found: `${live} on the machine, and ${next ?? 'none'} in the stack file`,
       message: `${node} would lose its setting ${setting}, because the machine has ${live}, and the stack file ${next === undefined ? 'does not have it' : `has ${next}`}.`,
     };
-    const subjects = [setting.replaceAll(/[^\w./-]/g, '-'), ...resources].map((name) => subjectOn(node, name));
+    const subjects = [settingSubject(setting), ...resources].map((name) => subjectOn(node, name));
     if (isAccepted(subjects[0], settings))
       return [
         warning('setting-loss-accepted', { ...details, remedy: 'nothing to do: rollout.acceptMissing lets it go' }),

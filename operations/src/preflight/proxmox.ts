@@ -93,12 +93,6 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
       advice: 'Find out why before you delete anything.',
     });
-  if (change.vmHost !== undefined && guest.host !== change.vmHost)
-    return blocker('vm-moved', {
-      ...about,
-      message: `${change.name} cannot be changed, because its VM ${change.vmId} was moved from ${change.vmHost} to ${guest.host}.`,
-      remedy: `migrate it back to ${change.vmHost} in Proxmox`,
-    });
   if (guest.lock === undefined) return [];
   if (guest.lock === 'backup')
     return warning('vm-in-backup', {

@@ -22,6 +22,8 @@ export interface NodeTarget {
   uuid: string;
   /** Proxmox host of the VM. */
   host: string;
+  /** The host that the stack file names, if Proxmox has migrated the VM away from it. */
+  home?: string;
   /** Machine API and kubelet address. */
   address: string;
   /** Further addresses of the node that its etcd member may advertise instead of `address`. */

@@ -25,7 +25,7 @@ export async function plannedVm(step: Step): Promise<boolean> {
   if (same)
     throw new PreconditionFailed({
       message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
-      remedy: { fix: `move VM ${vmId} back to ${host} in Proxmox`, next: 'retry' },
+      remedy: { which: `finds the VM on ${vm.host}` },
     });
   throw new PreconditionFailed({
     message:

@@ -55,11 +55,8 @@ describe('a state that is older than the cluster', () => {
     ]);
   });
 
-  it('names a size that has changed, and blocks a resize that would start from the wrong one', async () => {
-    const text = 'w1 has 16384 MiB of memory, but the state has 6144';
-    assert.deepEqual(await found({ vm: { memory: 16384 } }), [`warning: ${text}`]);
-    assert.deepEqual(await found({ vm: { memory: 16384 }, file: { memory: 8192 } }), [`blocker: ${text}`]);
-    assert.deepEqual(await found({ vm: { memory: 16384 }, file: { cores: 4 } }), [`blocker: ${text}`]);
+  it('is not assumed for a size, which people change by hand', async () => {
+    assert.deepEqual(await found({ vm: { memory: 16384 } }), []);
   });
 
   it('names a data disk that has grown', async () => {

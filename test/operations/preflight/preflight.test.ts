@@ -317,10 +317,8 @@ describe('preflight of a rollout', () => {
     assert.match(inPlace.join(), /VM 8011: vm-missing-in-place/);
   });
 
-  it('blocks a VM that was moved to another host, with the command that moves it back', async () => {
-    const own = change(world, 'w1', { vmHost: 'pve2' });
-    assert.match(blockers(await preflight(world, [own])).join(), /VM 8011: vm-moved: .*to pve1/);
-    assert.deepEqual(blockers(await preflight(world, [{ ...own, vmHost: 'pve1' }])), []);
+  it('does not block a VM that was migrated to another host', async () => {
+    assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { vmHost: 'pve2' })])), []);
   });
 
   it('reports Proxmox problems: host, VM, template, storage, cores, memory, bridge and PCI mapping', async () => {

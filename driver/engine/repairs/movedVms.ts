@@ -1,0 +1,53 @@
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { valueAt, withValueAt } from '../../../config/reading/values';
+import { nodeOf } from '../../run/urn';
+import { editedOutputs, plain, type StateEntry } from '../deployment';
+import { DATA_DISK_SIZE_TYPE, DATA_DISK_TYPE, VM_TYPE } from '../state';
+import type { ProxmoxVms } from './otherProxmox';
+
+type Properties = Record<string, unknown>;
+
+/**
+ * Records the host to which Proxmox has migrated a VM. The provider and the steps look for it on the host that the state has.
+ * Its node remembers the host of the stack file as `home`, so that a plan distinguishes a migration from an edit of `host`.
+ * @returns whether one of the resources was changed.
+ */
+export async function followMovedVms(
+  resources: StateEntry[],
+  { proxmox, vms }: Pick<ProxmoxVms, 'vms'> & { proxmox: Pick<ProxmoxVms['proxmox'], 'vm'> },
+  report: (what: string) => void,
+): Promise<boolean> {
+  let hasChanged = false;
+  for (const entry of resources.filter(({ type, pendingReplacement }) => type === VM_TYPE && !pendingReplacement)) {
+    const node = nodeOf(entry.urn, entry.parent);
+    const { vmId, name, nodeName, smbios } = plain(entry.inputs ?? {}) as Properties;
+    const row = vms.find(({ vmid }) => vmid === vmId);
+    // The configuration of a VM on a host that is offline cannot be read.
+    if (node === undefined || row?.status === undefined || row.node === nodeName || row.name !== name) continue;
+    const vm = await proxmox.vm(row.vmid).catch(onError([ProxmoxError], () => undefined));
+    const own = resources.filter(({ urn, parent }) => nodeOf(urn, parent) === node);
+    const uuids = [valueAt(smbios, ['uuid']), ...own.map(({ inputs }) => valueAt(inputs, ['node', 'uuid']))];
+    if (!vm || !uuids.some((uuid) => typeof uuid === 'string' && uuid.toLowerCase() === vm.uuid)) continue;
+    for (const one of own) moveTo(one, String(nodeName), vm.host);
+    report(`VM ${row.vmid} (${node}) was migrated from ${String(nodeName)} to ${vm.host}: recorded in the state`);
+    hasChanged = true;
+  }
+  return hasChanged;
+}
+
+function moveTo(entry: StateEntry, from: string, to: string): void {
+  const path = { [VM_TYPE]: ['nodeName'], [DATA_DISK_TYPE]: ['order', 'host'], [DATA_DISK_SIZE_TYPE]: ['host'] }[
+    entry.type
+  ];
+  const moved = (properties: Properties): Properties => {
+    if (valueAt(properties, path ?? ['node', 'host']) !== from) return properties;
+    if (path) return withValueAt(properties, path, to) as Properties;
+    const { home = from, ...node } = properties['node'] as NodeTarget;
+    return { ...properties, node: { ...node, host: to, ...(home !== to && { home }) } };
+  };
+  if (entry.inputs) entry.inputs = moved(entry.inputs);
+  if (entry.outputs)
+    entry.outputs = entry.type === VM_TYPE ? editedOutputs(moved(entry.outputs)) : moved(entry.outputs);
+}

@@ -64,6 +64,8 @@ export interface NodePlan {
   metal?: Metal | undefined;
   vmId: number;
   host: string;
+  /** See `NodeTarget`. Its template is on that host. */
+  home?: string;
   address: string;
   /** See `NodeTarget`. */
   etcdAddresses?: string[];
@@ -137,6 +139,7 @@ export function targetOf(node: NodePlan): NodeTarget {
   const dataSlots = dataDiskSlots(node.dataDisks);
   const optional = {
     ...(node.metal && { metal: true as const, keepsDataDisk: true as const }),
+    ...(node.home !== undefined && { home: node.home }),
     ...(vmName !== undefined && { vmName }),
     ...(dataSlots && { dataSlots }),
     ...(node.etcdAddresses && { etcdAddresses: node.etcdAddresses }),

@@ -22,6 +22,8 @@ export interface NextStep {
   releases: string;
   /** See docs/upgrade.md. */
   how: 'in place' | 'replaces nodes';
+  /** The newest of them that the image factory has. */
+  newest?: string;
   /** The upgrade that must come first, if any. */
   after?: string;
 }

@@ -1,5 +1,5 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/finding';
-import { named } from '@prox-ops/operations/runtime/words';
+import { oppositeOf, slotFor } from '../../config/releases/slots';
 import { whyNoDisk } from '../../config/nodes/images';
 import type { StackConfig } from '../../config/schema';
 import type { PlannedNode } from './plan';
@@ -28,23 +28,20 @@ export function previousDiskFindings(
   });
 }
 
-/**
- * A replaced node is rolled back from the templates of a release slot. Warns of each running release that no slot has,
- * as after two releases were set without a rollout in between.
- */
+/** A rollback keeps a node on a release slot. Warns if no slot could have the release that a replaced node runs. */
 export function previousReleaseFindings(
-  { releases }: Pick<StackConfig, 'releases'>,
-  nodes: Pick<PlannedNode, 'name' | 'action' | 'from'>[],
+  config: StackConfig,
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'ran'>[],
 ): Finding[] {
-  const inSlots = [releases.a?.talos, releases.b?.talos];
-  const replaced = nodes.filter(({ action }) => action === 'replace');
-  const lost = new Set(replaced.flatMap(({ from }) => (from === undefined || inSlots.includes(from) ? [] : [from])));
-  const namesWith = (talos: string): string[] => replaced.filter(({ from }) => from === talos).map(({ name }) => name);
-  return [...lost].map((talos) =>
-    warning('previous-release-missing', {
-      object: `Talos ${talos}`,
-      message: `${named(namesWith(talos))} cannot be rolled back, because no release slot has the previous release, Talos ${talos}.`,
-      remedy: `write ${talos} and its Kubernetes version into releases.${releases.active === 'a' ? 'b' : 'a'}`,
-    }),
-  );
+  return nodes.flatMap(({ name, action, ran }) => {
+    const found = ran && action === 'replace' ? slotFor(config, name, ran) : undefined;
+    if (!ran || typeof found !== 'string') return [];
+    const inactive = oppositeOf(config.releases.active);
+    return warning('previous-release-missing', {
+      node: name,
+      object: `Talos ${ran.talos}`,
+      message: `If the new VM of ${name} fails, it cannot be rolled back, because ${found}.`,
+      remedy: `write that release into releases.${inactive}, and keep no other node on that slot`,
+    });
+  });
 }

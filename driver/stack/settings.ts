@@ -39,13 +39,13 @@ export function overrideSettings({ workspace }: Pick<StackPlace, 'workspace'>, o
 /** The same for the release slots of single nodes. */
 export function overrideSlots(
   { workspace }: Pick<StackPlace, 'workspace'>,
-  slots: NonNullable<RunContext['slots']>,
+  kept: Pick<RunContext, 'slots' | 'releases'>,
 ): void {
-  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), slots }) };
+  workspace.envVars = { ...workspace.envVars, ...runEnvironment({ ...runContext(workspace.envVars), ...kept }) };
 }
 
-export function slotsOf({ workspace }: Pick<StackPlace, 'workspace'>): RunContext['slots'] {
-  return runContext(workspace.envVars).slots;
+export function slotsOf({ workspace }: Pick<StackPlace, 'workspace'>): Pick<RunContext, 'slots' | 'releases'> {
+  return runContext(workspace.envVars);
 }
 
 /** The overridden settings; undefined if there are none. */

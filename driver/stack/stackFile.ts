@@ -9,6 +9,7 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
 import { foundNode, nodeImage } from '../../config/nodes/adopted';
 import { newestContract } from '../../config/releases/contract';
+import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import { noDiskFor } from '../../config/nodes/images';
 import { withSettings, withSlots } from '../../config/run/overrides';
 import { ConfigError } from '../../config/problem';
@@ -75,14 +76,15 @@ function current(path: string, runsSops = false): CheckedStack {
   return checked;
 }
 
-export const filePorts = portsOr({ readStackFile, setNodeSlot, forgetAdopted });
+export const filePorts = portsOr({ readStackFile, writeIfValid, forgetAdopted });
 export type FilePorts = ReturnType<typeof filePorts>;
 
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
 export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {
   const config = await filePorts(stack).readStackFile(stackFileOf(stack), reading);
   try {
-    return withSlots(withSettings(config, settingsOf(stack)), slotsOf(stack));
+    const { slots, releases } = slotsOf(stack);
+    return withSlots(withSettings(config, settingsOf(stack)), slots, releases);
   } catch (error) {
     if (error instanceof ConfigError) throw new CommandError(`--set: ${error.message}`);
     throw error;
@@ -110,38 +112,53 @@ export function problemLine({ line, path, ...problem }: FileProblem): string {
 }
 
 /**
- * Writes a release to the inactive slot and activates that slot. The other slot is not changed, so its templates are
- * kept. Fixes the contract of the machine configurations, which must not follow the release. Keeps comments and order.
- * @param own its own images. Default: see `imagesFor`.
+ * Writes a release to a slot and activates that slot. Keeps comments and order.
+ * @param own its own images. Default: see `imagesFor`. @param running see `releaseEdits`.
  * @returns the active slot. @throws CommandError if the result would be invalid; the file is not changed then.
  */
 export async function setRelease(
   path: string,
   release: Partial<Release> & { talos: string },
   own?: Pick<SlotRelease, 'images'>,
+  running: Release[] = [],
 ): Promise<string> {
-  const config = await readStackFile(path);
+  const { slot, edits } = releaseEdits(await readStackFile(path), release, own, running);
+  if (edits.length > 0) await writeIfValid(path, edits);
+  return slot;
+}
+
+/**
+ * Chooses the inactive slot, unless only that one has a release that nodes run. The other slot keeps its templates. Fixes the
+ * contract of the machine configurations, which must not follow the release.
+ * @param running the releases of the nodes, as far as they are known.
+ */
+export function releaseEdits(
+  config: StackConfig,
+  release: Partial<Release> & { talos: string },
+  own?: Pick<SlotRelease, 'images'>,
+  running: Release[] = [],
+): { slot: Slot; edits: Edit[] } {
   const active = config.releases[config.releases.active];
-  const slot = config.releases.active === 'a' ? 'b' : 'a';
-  const images = own ? own.images : imagesFor(config, slot, release.talos);
-  const isActive = active?.talos === release.talos && (release.kubernetes ?? active.kubernetes) === active.kubernetes;
-  if (isActive && isDeepStrictEqual(images, active.images)) return config.releases.active;
+  const inactive = oppositeOf(config.releases.active);
   const kubernetes = release.kubernetes ?? active?.kubernetes ?? '';
-  const edits: Edit[] = [
-    [['releases', slot, 'talos'], release.talos],
-    [['releases', slot, 'kubernetes'], kubernetes],
-    [['releases', 'active'], slot],
-  ];
+  const has = (one: Slot, releases: Release[]): boolean =>
+    releases.some((it) => isSameRelease(it, config.releases[one]));
+  const wanted = [{ talos: release.talos, kubernetes }];
+  const isNeeded = has(inactive, running) && !has(config.releases.active, running) && !has(inactive, wanted);
+  const slot = isNeeded && !active?.images ? config.releases.active : inactive;
+  const images = own ? own.images : imagesFor(config, inactive, release.talos);
+  if (has(config.releases.active, wanted) && isDeepStrictEqual(images, active?.images))
+    return { slot: config.releases.active, edits: [] };
+  const edits: Edit[] = [...slotEdits(slot, wanted[0]), [['releases', 'active'], slot]];
   if (!isDeepStrictEqual(images, config.releases[slot]?.images)) edits.push([['releases', slot, 'images'], images]);
   // An invalid version is reported with all other problems before the file is written.
   const valid = semver.valid(release.talos) !== null;
   if (config.talos.contract === undefined && active && valid && semver.gt(release.talos, active.talos))
     edits.push([['talos', 'contract'], newestContract(active.talos)]);
-  // A node that was kept on this slot wants its old release, not the new one.
+  // A node was kept on its release because of the active one, which is history now.
   for (const [name, held] of Object.entries(config.nodes))
-    if (held.release === slot) edits.push([['nodes', name, 'release'], undefined]);
-  await writeIfValid(path, edits);
-  return slot;
+    if (held.release === inactive) edits.push([['nodes', name, 'release'], undefined]);
+  return { slot, edits };
 }
 
 /** Those of a slot with the same Talos. @throws CommandError if the nodes would lose their own images. */
@@ -161,6 +178,12 @@ function imagesFor({ releases }: StackConfig, slot: Slot, talos: string): SlotRe
  */
 export async function setNodeSlot(path: string, node: string, slot: Slot | undefined): Promise<void> {
   await writeIfValid(path, [[['nodes', node, 'release'], slot]]);
+}
+
+/** Gives a slot a release, or deletes it. Keeps its comments. */
+export function slotEdits(slot: Slot, release: Release | undefined): Edit[] {
+  if (!release) return [[['releases', slot], undefined]];
+  return (['talos', 'kubernetes'] as const).map((part): Edit => [['releases', slot, part], release[part]]);
 }
 
 /** Writes a release to both slots, for a cluster that cannot return to the ones that they have. */

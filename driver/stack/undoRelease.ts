@@ -3,7 +3,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import semver from 'semver';
 import type { Release, Slot } from '../../config/schema';
 import { Blocked } from '../run/exit';
-import { type Edit, readStackFile, writeIfValid } from './stackFile';
+import { type Edit, readStackFile, slotEdits, writeIfValid } from './stackFile';
 
 const PARTS = ['talos', 'kubernetes'] as const;
 
@@ -36,7 +36,10 @@ export async function undoRelease(
     : ([releases.active, active, other, inactive] as const);
   refuseUsedRelease(dropped, runners(dropped), names, kept);
   const strangers = names.filter((name) => !runners(kept).includes(name));
-  if (strangers.length > 0)
+  // Two releases without a rollout, and without a look at the state, have overwritten the one that the nodes run.
+  const [common] = Object.values(running);
+  const lost = strangers.length > 0 && !inactive.images && common && runners(common).length === names.length && common;
+  if (strangers.length > 0 && !lost)
     throw new Blocked(
       `The release cannot be taken back, because no slot has the release of ${named(strangers)} any more. Nothing was ` +
         `changed. Restore prox-ops:releases in the stack file from Git. To see what the nodes run: ${proxOps('status')}`,
@@ -45,10 +48,11 @@ export async function undoRelease(
   const pinned = Object.keys(nodes).filter((name) => nodes[name]?.release !== undefined);
   await writeIfValid(path, [
     [['releases', 'active'], keptSlot],
+    ...(lost ? slotEdits(keptSlot, lost) : []),
     [['releases', slot], undefined],
     ...pinned.map((name): Edit => [['nodes', name, 'release'], undefined]),
   ]);
-  return { kept, dropped };
+  return { kept: lost || kept, dropped };
 }
 
 function isNewer(release: Release, than: Release): boolean {

@@ -1,12 +1,15 @@
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { withV } from '../../../config/reading/typed';
 import type { Release } from '../../../config/schema';
 import { say } from '../../../tools/print';
 import { type Project, readableStack } from '../../engine/project';
-import { NODE_READY_TYPE, readState } from '../../engine/state';
+import { stateWithoutCli } from '../../engine/directRead';
+import { NODE_READY_TYPE, readState, StackState } from '../../engine/state';
 import { CommandError, ExitCode } from '../../run/exit';
 import { knownPins } from '../../stack/pins';
-import { setRelease } from '../../stack/stackFile';
+import { readStackFile, setRelease } from '../../stack/stackFile';
+import { confirmed } from '../ask';
 import { releaseText, undoRelease } from '../../stack/undoRelease';
 import { projectFrom, type CommonOptions } from './options';
 
@@ -16,8 +19,8 @@ export interface ReleaseCommandOptions extends CommonOptions {
 }
 
 /**
- * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one) to the inactive slot of the stack file and
- * activates that slot. Changes nothing else.
+ * `prox-ops release [v1.12.4]`: writes a release (default: the pinned one) to a slot of the stack file and activates that
+ * slot. Changes nothing else.
  */
 export async function releaseCommand(talos: string | undefined, options: ReleaseCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
@@ -25,14 +28,19 @@ export async function releaseCommand(talos: string | undefined, options: Release
     if (talos !== undefined) throw new CommandError(`--undo takes no release. Leave out ${talos}, or --undo.`);
     return undo(project);
   }
-  const release = talos === undefined ? knownPins().release : { talos: withV(talos) };
   const { kubernetes } = options;
-  const slot = await setRelease(project.stackFile, {
-    ...release,
+  const release = {
+    ...(talos === undefined ? knownPins().release : { talos: withV(talos) }),
     ...(kubernetes !== undefined && { kubernetes: withV(kubernetes) }),
-  });
+  };
+  if (talos === undefined && kubernetes !== undefined) release.talos = await talosToSet(project, release.talos);
+  // Without the state, the slot of the running release may be overwritten. A rollback then writes that release again.
+  const state = await stateWithoutCli(readableStack(project)).catch(() => undefined);
+  const running = state ? Object.values(runningReleases(new StackState(state))) : [];
+  const slot = await setRelease(project.stackFile, release, undefined, running);
+  const { releases } = await readStackFile(project.stackFile);
   const lines = [
-    `${project.stackFile}: slot ${slot} is now active, with Talos ${release.talos}. No node was changed yet.`,
+    `${project.stackFile}: slot ${slot} is now active, with ${releaseText(releases[releases.active] as Release)}. No node was changed yet.`,
     `To see what changes: ${proxOps('plan')}`,
     `To change the nodes: ${proxOps('roll')}`,
     `To take a release back: ${proxOps('release --undo')}`,
@@ -41,12 +49,26 @@ export async function releaseCommand(talos: string | undefined, options: Release
   return ExitCode.ok;
 }
 
+/** A user who names only Kubernetes may not expect another Talos. Without a terminal, the pinned one is set. */
+async function talosToSet(project: Project, pinned: string): Promise<string> {
+  const { releases } = await readStackFile(project.stackFile);
+  const current = releases[releases.active]?.talos ?? pinned;
+  if (current === pinned || !process.stdin.isTTY || !process.stdout.isTTY) return pinned;
+  const question = `Also move Talos from ${current} to the pinned ${pinned}? Any other answer changes only Kubernetes.`;
+  return (await confirmed(question, 'yes', false)) ? pinned : current;
+}
+
+/** The release with which each node has last joined. */
+function runningReleases(state: StackState): Record<string, Release> {
+  const joins = state.resources().filter(({ type }) => type === NODE_READY_TYPE);
+  return Object.fromEntries(joins.map(({ inputs }) => [(inputs.node as NodeTarget).name, inputs.release as Release]));
+}
+
 async function undo(project: Project): Promise<ExitCode> {
-  const joins = (await readState(readableStack(project))).resources().filter(({ type }) => type === NODE_READY_TYPE);
-  const running = joins.map(
-    ({ inputs }) => [(inputs.node as { name: string }).name, inputs.release as Release] as const,
+  const { kept, dropped } = await undoRelease(
+    project.stackFile,
+    runningReleases(await readState(readableStack(project))),
   );
-  const { kept, dropped } = await undoRelease(project.stackFile, Object.fromEntries(running));
   say(`The stack file no longer has the release with ${releaseText(dropped)}. It asks for ${releaseText(kept)} again.`);
   return ExitCode.ok;
 }

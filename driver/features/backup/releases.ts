@@ -1,7 +1,8 @@
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import semver from 'semver';
 import type { Release } from '../../../config/schema';
-import { type ChangedNode, isSameRelease } from '../../engine/repairs/restored';
+import { isSameRelease } from '../../../config/releases/slots';
+import type { ChangedNode } from '../../engine/repairs/restored';
 import { readStackFile, setNodeSlot, setOnlyRelease, setRelease } from '../../stack/stackFile';
 
 /**

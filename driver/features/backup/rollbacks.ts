@@ -7,14 +7,20 @@ import type { Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { messageOf } from '../../run/exit';
 import { overrideSlots, type StackPlace } from '../../stack/settings';
-import { readStackFile, setNodeSlot } from '../../stack/stackFile';
+import { oppositeOf } from '../../../config/releases/slots';
+import { readStackFile, slotEdits, writeIfValid } from '../../stack/stackFile';
 
 /*
  * A rollback keeps a node on its release with a line in the stack file. A CI job or a pod throws that file away, and the next
  * run would give the node the bad release again. So such a run keeps the line next to the state, until the releases change.
  */
 
-const shape = z.object({ releases: z.unknown(), slots: z.record(z.string(), z.enum(['a', 'b'])) });
+const shape = z.object({
+  releases: z.unknown(),
+  slots: z.record(z.string(), z.enum(['a', 'b'])),
+  /** What a rollback has written into the inactive slot. */
+  previous: z.object({ talos: z.string(), kubernetes: z.string() }).optional(),
+});
 
 type Note = z.infer<typeof shape>;
 
@@ -41,7 +47,8 @@ export async function previewRollbacks(project: Project, stack: StackPlace, repo
   const config = await readStackFile(project.stackFile);
   const kept = Object.entries(slotsIn(noted, config)).filter(([node]) => isFree(config, node));
   for (const [node, slot] of kept) report(staysOn(node, slot));
-  if (kept.length > 0) overrideSlots(stack, Object.fromEntries(kept));
+  const releases = noted.previous && { releases: { [oppositeOf(config.releases.active)]: noted.previous } };
+  if (kept.length > 0) overrideSlots(stack, { slots: Object.fromEntries(kept), ...releases });
 }
 
 /**
@@ -57,20 +64,25 @@ export async function withRollbacks<T>(
   const { stackFile } = project;
   const config = await readStackFile(stackFile);
   const { releases } = config;
-  const slots = slotsIn(await noteOf(project).read(), config);
+  const noted = await noteOf(project).read();
+  const slots = slotsIn(noted, config);
+  const inactive = oppositeOf(releases.active);
   for (const [node, slot] of Object.entries(slots).filter(([name]) => isFree(config, name))) {
-    await setNodeSlot(stackFile, node, slot);
+    const previous = noted?.previous ? slotEdits(inactive, noted.previous) : [];
+    await writeIfValid(stackFile, [...previous, [['nodes', node, 'release'], slot]]);
     report(staysOn(node, slot));
   }
   let isSaved = false;
   const remember = async (): Promise<void> => {
     if (!isTemporary) return;
-    const added = Object.entries((await readStackFile(stackFile)).nodes).flatMap(([node, { release }]) =>
+    const now = await readStackFile(stackFile);
+    const added = Object.entries(now.nodes).flatMap(([node, { release }]) =>
       release !== undefined && isFree(config, node) ? [[node, release] as const] : [],
     );
     // A rollback that could not start has removed its line again.
     isSaved ||= added.length > 0;
-    if (isSaved) await noteOf(project).write({ releases, slots: { ...slots, ...Object.fromEntries(added) } });
+    const previous = isDeepStrictEqual(now.releases, releases) ? undefined : now.releases[inactive];
+    if (isSaved) await noteOf(project).write({ releases, slots: { ...slots, ...Object.fromEntries(added) }, previous });
   };
   try {
     return await act(remember);

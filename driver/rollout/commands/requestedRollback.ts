@@ -2,12 +2,14 @@ import type { Method } from '@prox-ops/operations/procedure/changeNodes';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/packagePath';
-import { noDiskFor, noNewVm } from '../../../config/nodes/images';
-import { withSlots } from '../../../config/run/overrides';
+import { noDiskFor, noNewVm, ownImageOf } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
-import type { Slot } from '../../../config/schema';
-import { readState } from '../../engine/state';
-import { wantedSchematics } from '../../plan/staleness';
+import { oppositeOf, type Running, slotOf, slotWith } from '../../../config/releases/slots';
+import type { StackConfig } from '../../../config/schema';
+import { readState, type StackState } from '../../engine/state';
+import { templatesOf, withPreview } from '../common/prepare';
+import { type WayBack, wayBackTo } from '../methods/previousSlot';
+import { wantedSchematics } from '../../plan/schematics';
 import { planRoll, type PlannedNode } from '../../plan/plan';
 import { readPlan } from '../../plan/readPlan';
 import { needNewVm } from '../../../config/planner/planner';
@@ -20,14 +22,14 @@ import { tryReadLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
 import { exitCodeOf } from '../common/outcome';
 import { readProgress } from '../node/progress';
-import { forRollback, otherSlot, rollBack } from '../methods/rollback';
+import { forRollback, rollBack } from '../methods/rollback';
 import { runningNode } from '../node/runningNode';
 import type { ChangeOptions } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { recordInState } from '../methods/recordInState';
 
-/** Gives a node the release of the other slot. Call `reconcile` first. @throws Blocked; then nothing was changed. */
+/** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
   run: ChangeOptions,
   name: string,
@@ -42,11 +44,14 @@ export async function rollBackOnRequest(
     throw new Blocked(
       `The rollback of ${name} to slot ${kept} is not finished. Nothing was changed. Next: ${proxOps(`roll --nodes ${name}`)}`,
     );
-  const slot = otherSlot(config, name);
-  const release = config.releases[slot];
-  if (!release) throw new Blocked(`${name} cannot be rolled back: slot ${slot} of the stack file has no release.`);
+  const running = await runningNode(stack, name).catch(() => undefined);
+  const release = previousRelease(config, await readState(stack), name, running?.inputs.release.talos);
+  if (!release) throw new Blocked(`${name} cannot be rolled back, because no earlier release of it is known.`);
+  const way = wayBackTo(config, name, release);
+  if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}. Nothing was changed.`);
   const { talos: to, kubernetes } = release;
-  const { method, from } = await methodFor(options, name, slot, to);
+  const { slot } = way;
+  const { method, from, needsTemplates = false } = await methodFor(options, name, way);
   const replaces = method instanceof Replacement;
   const rollback = {
     atFault: false,
@@ -61,32 +66,51 @@ export async function rollBackOnRequest(
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(question))) return ExitCode.interrupted;
-  return exitCodeOf(await rollBack(options, method, { slot, from, to, why: 'The command rollback has asked for it.' }));
+  const why = 'The command rollback has asked for it.';
+  return exitCodeOf(await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why }));
+}
+
+/**
+ * The release with which the node last joined, if the machine or the stack file has another one by now. Otherwise the one before.
+ * @param runs its Talos, if it answers.
+ */
+function previousRelease(config: StackConfig, state: StackState, name: string, runs?: string): Running | undefined {
+  const [joined, own] = [state.releaseOf(name), slotOf(config, name)];
+  const isWanted = (release: Running): boolean => slotWith(config, name, release) === own;
+  if (joined && (!isWanted(joined) || (runs ?? joined.talos) !== joined.talos)) return joined;
+  const other = oppositeOf(own);
+  const inSlot = config.releases[other];
+  const installer = ownImageOf(config, { slot: other, variant: config.nodes[name]?.variant ?? '' })?.installer;
+  // The state knows none after a direct `pulumi up`, and after a rollout with a release before 0.6.0.
+  return (
+    state.formerReleases(name).findLast((one) => !isWanted(one)) ?? (inSlot && { ...inSlot, schematic: installer })
+  );
 }
 
 async function methodFor(
-  options: ChangeOptions,
+  given: ChangeOptions,
   name: string,
-  slot: Slot,
-  to: string,
+  way: WayBack,
   forced?: string[],
-): Promise<{ method: Method; from: string }> {
-  const { stack, policyPacks } = options;
-  const plan = await planRoll(stack, { slots: { [name]: slot } }, policyPacks, forced);
+): Promise<{ method: Method; from: string; needsTemplates?: boolean }> {
+  const { stack, policyPacks } = given;
+  const { talos: to } = way.release;
+  const plan = await planRoll(stack, way.run, policyPacks, forced);
+  const options = withPreview(given, plan);
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
-  if (node?.metal) return inPlace(options, node, slot);
+  if (node?.metal) return inPlace(options, node, way);
   if (node) {
     const back = { ...node, action: 'roll back' as const };
     await enforceChangePolicies(options, plan, [back]);
-    const previous = withSlots(config, { [name]: slot });
-    const [noDisk, needs] = [noDiskFor(previous, name), needNewVm(node, previous)];
+    const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node, way.config)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
-    if (noDisk) return inPlace(options, node, slot);
+    if (noDisk) return inPlace(options, node, way);
     await refuseUncreatable(stack, config, node);
-    return { method: new Replacement(options, back), from: node.from ?? '' };
+    const needsTemplates = templatesOf(plan).prepare.length > 0;
+    return { method: new Replacement(options, back), from: node.from ?? '', needsTemplates };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningNode(stack, name).catch(() => undefined);
@@ -103,17 +127,17 @@ async function methodFor(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  return methodFor(options, name, slot, to, [name]);
+  return methodFor(options, name, way, [name]);
 }
 
 /**
- * A node without a VM, or without a disk image, gets the Talos of the other slot from its installer.
+ * A node without a VM, or without a disk image, gets its previous Talos from its installer.
  * @throws Blocked if Kubernetes differs, too.
  */
 async function inPlace(
   options: ChangeOptions,
   node: PlannedNode,
-  slot: Slot,
+  { slot, config }: WayBack,
 ): Promise<{ method: Method; from: string }> {
   const { name, to, kubernetes } = node;
   if (kubernetes)
@@ -123,7 +147,7 @@ async function inPlace(
     );
   const running = await runningNode(options.stack, name);
   const { release } = running.inputs;
-  const { nodes } = planCluster(withSlots(running.config, { [name]: slot }));
+  const { nodes } = planCluster(config);
   const planned = nodes.find((one) => one.name === name) ?? running.planned;
   const joined = running.joined ?? release;
   const ofFactory = isOwnInstaller(joined.schematic)
@@ -139,6 +163,6 @@ async function inPlace(
   // The state gets the schematic that was installed, not a newer one of the stack file.
   const run = { slots: { [name]: slot }, changedInPlace: { [name]: { release: previous } } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), run };
-  method.record = () => recordInState(options, planned, node, recorded);
+  method.record = () => recordInState(options, planned, { ...node, action: 'roll back' }, recorded);
   return { method, from: release.talos };
 }

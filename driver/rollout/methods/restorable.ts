@@ -8,11 +8,12 @@ import type { StepInputs } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import { lifecycleType, STEP } from '@prox-ops/operations/runtime/table';
-import { hasImageOf } from '../../../config/nodes/images';
+import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import { readDescription } from '../../../config/plan';
-import type { Slot, StackConfig } from '../../../config/schema';
+import { slotWith } from '../../../config/releases/slots';
+import type { StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/changes';
-import { preview, update, type UpdateOptions } from '../../engine/engine';
+import { preview, type UpdateOptions } from '../../engine/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -21,7 +22,7 @@ import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { readProgress, type NodeProgress } from '../node/progress';
 import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
-import { contextOf, unstoppable, type ChangeOptions } from '../common/update';
+import { applyUpdate, contextOf, unstoppable, type ChangeOptions } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { takeBackSettings } from './settings';
 
@@ -55,7 +56,13 @@ export class Restorable implements Method {
     if (progress.isHalfReplaced) {
       const tracker = new PhaseTracker(name, log);
       const restoring = await this.restoring(progress, tracker);
-      await update(stack, { ...restoring, message: `prox-ops abort: ${name}` }, log.reconciled);
+      // Neither a policy nor Ctrl-C may keep the node out of service.
+      await applyUpdate(options, {
+        ...restoring,
+        message: `prox-ops abort: ${name}`,
+        signal: undefined,
+        policyPacks: [],
+      });
     }
     if (!progress.isHalfReplaced || options.batch) await (await this.steps()).undoDrain();
   }
@@ -91,15 +98,21 @@ export class Restorable implements Method {
     return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
   }
 
-  /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `slotOf`. */
+  /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
   private async restoring(progress: NodeProgress, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
     const { options, name } = this;
-    const slots = { [name]: slotOf(await stackConfig(options.stack), progress) };
+    const release = keptRelease(await stackConfig(options.stack), progress);
     const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
     const restored = joined && { restored: { [name]: joined } };
     return {
       targets: progress.resources.map(({ urn }) => urn),
-      run: { ...contextOf(options), slots, ...restored, onlyNodes: [name], wholeBatch: options.batch !== undefined },
+      run: {
+        ...contextOf(options),
+        ...release,
+        ...restored,
+        onlyNodes: [name],
+        wholeBatch: options.batch !== undefined,
+      },
       onEvent: (event) => events.add(event),
     };
   }
@@ -154,8 +167,8 @@ function runningOf({
   return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };
 }
 
-/** The slot with the release that the node's VM runs. @throws CommandError if it has no VM, or no slot has that release. */
-function slotOf(config: StackConfig, progress: NodeProgress): Slot {
+/** Keeps the release that the node's VM runs, whichever the stack file has by now. @throws CommandError if it has no VM. */
+function keptRelease(config: StackConfig, progress: NodeProgress): RunContext {
   const node = progress.name;
   const running = runningOf(progress);
   if (running === undefined)
@@ -163,17 +176,9 @@ function slotOf(config: StackConfig, progress: NodeProgress): Slot {
       `${node} cannot be restored, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
       ExitCode.outOfService,
     );
-  const { talos, kubernetes, schematic } = running;
-  // Both slots may have the same Talos, with a different Kubernetes.
-  const slots = (['a', 'b'] as const).filter((name) => {
-    const release = config.releases[name];
-    return release?.talos === talos && (kubernetes === undefined || release.kubernetes === kubernetes);
-  });
-  const slot = slots.find((name) => hasImageOf(config, name, node, schematic)) ?? slots[0];
-  if (slot !== undefined) return slot;
-  throw new CommandError(
-    `${node} cannot be restored, because it runs Talos ${talos}, which is in neither slot a nor b of the stack file.\n` +
-      `Next: add that release to a slot again, then run ${proxOps(`abort ${node}`)}`,
-    ExitCode.outOfService,
-  );
+  const joined = progress.ready?.inputs.release as ReleaseTarget | undefined;
+  const { talos, kubernetes = joined?.kubernetes, schematic = joined?.schematic } = running;
+  const slot = kubernetes === undefined ? undefined : slotWith(config, node, { talos, kubernetes, schematic });
+  const release = kubernetes !== undefined && schematic !== undefined && { talos, kubernetes, schematic };
+  return { ...(slot && { slots: { [node]: slot } }), ...(release && { changedInPlace: { [node]: { release } } }) };
 }

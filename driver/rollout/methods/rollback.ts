@@ -2,13 +2,17 @@ import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type Method, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { named } from '@prox-ops/operations/runtime/words';
-import { hasImageOf, noNewVm, whyNoDisk } from '../../../config/nodes/images';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { named, sentence } from '@prox-ops/operations/runtime/words';
+import { noNewVm, whyNoDisk } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
-import type { Slot, StackConfig } from '../../../config/schema';
+import type { SlotChoice } from '../../../config/releases/slots';
+import type { Slot } from '../../../config/schema';
 import type { PlannedNode } from '../../plan/plan';
 import type { Phase } from '../../run/phases';
-import { filePorts, stackConfig, stackFileOf } from '../../stack/stackFile';
+import { type Edit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
+import { releaseText } from '../../stack/undoRelease';
+import { prepareSlot, wayBackTo } from './previousSlot';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from './replace';
 import { keptLines } from '../common/outcome';
@@ -17,12 +21,18 @@ import { nodeInputs } from '../node/runningNode';
 import { unstoppable, type ChangeOptions } from '../common/update';
 import { noWayBack } from './wayBack';
 
-/** The method that gives a node the release of that slot back, or why there is none. */
-type Reverse = (options: ChangeOptions, way: { slot: Slot; withoutApi: boolean }) => Method | string;
+/** The method that gives a node its previous release back, or why there is none. @param way.slot has it by then. */
+type Reverse = (
+  options: ChangeOptions,
+  way: { slot: Slot; release: ReleaseTarget; withoutApi: boolean },
+) => Method | string;
 
-/** The slot that the node does not use. */
-export function otherSlot(config: StackConfig, node: string): Slot {
-  return (config.nodes[node]?.release ?? config.releases.active) === 'a' ? 'b' : 'a';
+interface Reversal {
+  /** Undefined: the stack file cannot keep the node on its previous release, which only an installer can do without. */
+  way: (SlotChoice & { needsTemplates?: boolean }) | undefined;
+  from: string;
+  to: string;
+  why: string;
 }
 
 /** A node is rolled back alone, and Ctrl-C does not interrupt that. */
@@ -48,8 +58,8 @@ async function planRollback(
   const { name, to, action } = node;
   const lease = await tryReadLease(stack);
   const { config, planned, inputs, joined } = await nodeInputs(stack, name);
-  // In the plan of a resumed run, its VM has the new release already.
-  const from = joined?.talos ?? node.from;
+  // In the plan of a resumed run, its VM has the new release already. After a change by hand, the state is behind.
+  const release = node.isChangedByHand ? node.ran : joined;
   const steps = new NodeSteps(inputs, stepOptions(options, name));
   const withoutApi =
     !lease && failed === 'join' && (await steps.withoutLease('roll back', isWithoutApi).catch(() => false));
@@ -58,22 +68,22 @@ async function planRollback(
     manual: config.rollout.rollback === 'manual',
   };
   const impossible = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
-  const other = otherSlot(config, name);
-  const { talos, kubernetes } = config.releases[other] ?? {};
-  const isSame = kubernetes === joined?.kubernetes && hasImageOf(config, other, name, joined?.schematic);
-  const slot = talos === from && (from !== to || isSame) ? other : undefined;
+  if (!release) return impossible('It ran no release before.');
+  const found = wayBackTo(config, name, release);
+  const way = typeof found !== 'string' && (found.write || found.slot !== planned.slot) ? found : undefined;
   // An installer needs no template.
-  if (from === undefined || (slot === undefined && action !== 'upgrade'))
-    return impossible('No release slot has the release that it ran before.');
+  if (!way && action !== 'upgrade')
+    return impossible(typeof found === 'string' ? sentence(found) : 'Its release is the same as before.');
   // While the only control plane is replaced, there is no API that could answer.
   if (!lease && planCluster(config).controlPlanes.length > 1)
     return impossible(`The Kubernetes API does not answer, so ${name} may be healthy.`);
-  const method = reverse(options, { slot: other, withoutApi });
+  const slot = way?.slot ?? planned.slot;
+  const method = reverse(options, { slot, release, withoutApi });
   if (typeof method === 'string') return impossible(method);
-  const noDisk = whyNoDisk(config, { slot: other, variant: planned.variant });
+  const noDisk = whyNoDisk(way?.config ?? config, { slot, variant: planned.variant });
   if (noDisk && method instanceof Replacement) return impossible(noNewVm(name, noDisk));
-  const obstacle = await noWayBack(stack, name, from, method instanceof Replacement ? 'roll back' : 'finish');
-  return { ...facts, obstacle, run: (why) => rollBack(options, method, { slot, from: to, to: from, why }) };
+  const obstacle = await noWayBack(stack, name, release.talos, method instanceof Replacement ? 'roll back' : 'finish');
+  return { ...facts, obstacle, run: (why) => rollBack(options, method, { way, from: to, to: release.talos, why }) };
 }
 
 /**
@@ -83,21 +93,31 @@ async function planRollback(
 export async function rollBack(
   options: ChangeOptions,
   method: Method,
-  { slot, from, to, why }: { slot: Slot | undefined; from: string; to: string; why: string },
+  { way, from, to, why }: Reversal,
 ): Promise<Ending> {
   const { stack, log } = options;
   const { name } = method;
-  const setSlot = (kept: Slot | undefined): Promise<void> =>
-    filePorts(stack).setNodeSlot(stackFileOf(stack), name, kept);
-  const before = (await stackConfig(stack)).nodes[name]?.release;
+  const { slot, write, needsTemplates = write !== undefined } = way ?? {};
+  const edit = (edits: Edit[]): Promise<void> => filePorts(stack).writeIfValid(stackFileOf(stack), edits);
+  const keptOn = (kept: Slot | undefined): Edit => [['nodes', name, 'release'], kept];
+  const { nodes, releases } = await stackConfig(stack);
+  const [written, restored] = slot && write ? [slotEdits(slot, write), slotEdits(slot, releases[slot])] : [[], []];
+  const giveUp = (): Promise<void> => edit([keptOn(nodes[name]?.release), ...restored]);
   // The engine takes the release from the stack file. After a change in place, the state still has the previous one:
   // an early entry would hide from the next plan that the machine differs.
   const needsEntry = method instanceof Replacement;
-  if (needsEntry) await setSlot(slot);
+  if (needsEntry || write) await edit([...written, ...(needsEntry ? [keptOn(slot)] : [])]);
+  if (write) log.progress(`slot ${slot} of the stack file has ${releaseText(write)} again`, name);
+  if (needsEntry && needsTemplates)
+    await prepareSlot(options).catch(async (error: unknown) => {
+      await giveUp();
+      throw error;
+    });
   log.emit({ type: 'rollback.started', node: name, from, to, why });
   const ending = await changeNodes([method], procedureRun(options, [{ name, from, to }], 'rolled back'));
   if (ending === 'changed') {
-    if (!needsEntry && slot !== undefined) await setSlot(slot);
+    if (!needsEntry && slot !== undefined && slot !== (nodes[name]?.release ?? releases.active))
+      await edit([keptOn(slot)]);
   } else if (ending === 'unfinished') {
     const next = needsEntry ? 'To finish the rollback' : `To try ${from} again`;
     log.progress(
@@ -105,7 +125,7 @@ export async function rollBack(
         `${next}, fix the cause and run ${proxOps(`roll --nodes ${name}`)}`,
       name,
     );
-  } else if (needsEntry) await setSlot(before);
+  } else if (needsEntry || write) await giveUp();
   if (ending === 'restored') log.progress(`the node was not rolled back: it is healthy, and stays on ${from}`, name);
   return ending;
 }

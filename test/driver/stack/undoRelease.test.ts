@@ -52,9 +52,15 @@ describe('taking a release back', () => {
   it('keeps the way back after a finished rollout', () =>
     assertRefused({ c1: NEW, w1: NEW }, /on all nodes\..*npx prox-ops release v1\.12\.4 --kubernetes v1\.34\.1 &&/));
 
-  it('is refused if a second release has overwritten the one that the nodes run', async () => {
+  it('writes the release of the nodes again if a second release has overwritten it', async () => {
     await setRelease(file, { talos: 'v1.12.5' });
-    await assertRefused({ c1: OLD }, /no slot has the release of c1 any more.*from Git/);
+    await assertRefused(
+      { c1: OLD, w1: { ...OLD, talos: 'v1.11.9' } },
+      /no slot has the release of c1 and w1 any more.*from Git/,
+    );
+    assert.deepEqual((await undoRelease(file, { c1: OLD })).kept, OLD);
+    const { releases } = await readStackFile(file);
+    assert.deepEqual(releases, { active: 'a', a: OLD });
   });
 
   it('is refused if the stack file has only one release', async () => {

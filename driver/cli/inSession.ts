@@ -41,8 +41,11 @@ export interface Invocation {
   unattended?: UnattendedRun | undefined;
 }
 
-/** An exit code, or the sentences with which a successful run ends. */
-type Ending = ExitCode | { done: string };
+/**
+ * An exit code, or the sentences with which a successful run ends. `continues`: another command takes over at once, so only the
+ * event log has the end of this one.
+ */
+type Ending = ExitCode | { done: string } | { continues: ExitCode };
 
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up'];
@@ -71,6 +74,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
   if (summary !== '') keepStepSummary(log, summary);
   const interrupt = handleInterrupts(log, view, options.json === true);
   shareStop(runId, interrupt.signal);
+  let continues = false as boolean;
   try {
     logOpened(log, invocation);
     const { targets, problems } = targetsFrom(await learnSecrets(stack));
@@ -84,7 +88,11 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
         const { command } = invocation;
         const note = (message: string): void => log.emit({ type: 'notice', subject: 'cluster', message });
         if (REACTIONS[command]?.inRun) await checkSituation(stack, command, options, note);
-        return act(session);
+        const ending = await act(session);
+        if (typeof ending === 'number' || !('continues' in ending)) return ending;
+        continues = true;
+        view.close();
+        return ending.continues;
       });
     } finally {
       await Promise.all([notifier.close(NOTIFIER_TIMEOUT), silences?.close(NOTIFIER_TIMEOUT)]);
@@ -94,7 +102,7 @@ export async function inSession(invocation: Invocation, act: (session: Session) 
     const files = writeReports(log, options);
     interrupt.close();
     view.close();
-    if (options.json !== true) say(closingText(log.events, files));
+    if (options.json !== true && !continues) say(closingText(log.events, files));
   }
 }
 
@@ -123,7 +131,7 @@ function logOpened(log: RunLog, invocation: Invocation): void {
 }
 
 /** Logs how the run ended, also after an unexpected error. */
-async function withFinishedEvent(log: RunLog, act: () => Promise<Ending>): Promise<ExitCode> {
+async function withFinishedEvent(log: RunLog, act: () => Promise<ExitCode | { done: string }>): Promise<ExitCode> {
   const started = Date.now();
   const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string) => {
     if (log.events.some((event) => event.type === 'run.finished')) return;

@@ -169,7 +169,7 @@ function inspect(program: Command): void {
     .option('--out <files...>', 'write the plan to files: .txt, .json, .md')
     .action(run(async () => (await import('./commands/plan.js')).planCommand));
   common(program.command('status'))
-    .description('show whether the cluster runs, the release of each node, and a rollout in progress')
+    .description('show whether the cluster runs, how its nodes differ from the stack file, and a rollout in progress')
     .action(run(async () => (await import('./commands/status.js')).statusCommand));
   common(program.command('health'))
     .description('run the health checks; the exit code is 2 if one fails')

@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs';
+import { named } from '@prox-ops/operations/runtime/words';
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../run/exit';
@@ -40,11 +41,23 @@ export function projectIn(directory: string, stackName: string | undefined): Pro
     throw new CommandError(
       saved.length > 1
         ? `Several stacks: ${saved.join(', ')}. Choose one with --stack.`
-        : 'No stack name. Pass --stack NAME or set PULUMI_STACK. For a new cluster: npx prox-ops init',
+        : `No stack name. Pass --stack NAME or set PULUMI_STACK. ${withoutAccess(directory)}`,
     );
   useSavedAccess(directory, name);
   const stackFile = join(directory, `Pulumi.${name}.yaml`);
   return { directory, stackName: name, stackFile };
+}
+
+/** Git has the stack file, but neither the state nor the access to it. */
+function withoutAccess(directory: string): string {
+  const files = existsSync(directory)
+    ? readdirSync(directory).filter((name) => /^Pulumi\.[^.]+\.yaml$/.test(name))
+    : [];
+  if (files.length === 0) return 'For a new cluster: npx prox-ops init';
+  return (
+    `This folder has ${named(files)}, but no saved access to a cluster.\n` +
+    'In a fresh clone, get it from a backup: npx prox-ops restore ARCHIVE\nFor a new cluster: npx prox-ops init'
+  );
 }
 
 /** Searches upward for the project's directory. @throws CommandError when there is none. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/runContext';
 import type { Finding } from '@prox-ops/operations/runtime/finding';
@@ -42,6 +43,12 @@ export interface PlannedNode extends NodeChange {
   keepsDataDisk?: true;
   /** One of the node's changes gives it another Kubernetes. */
   kubernetes?: { from: string; to: string };
+  /** The release that it runs, if the run gives it another one. That is its way back. */
+  ran?: ReleaseTarget;
+  /** It got that release outside of prox-ops, so the state has another one. */
+  isChangedByHand?: true;
+  /** Properties that its VM has, and the state lacks. They are recorded before the first update. */
+  liveVm?: Record<string, unknown>;
   /** A new VM would be the clone of another template. */
   newTemplate?: true;
   /**
@@ -63,6 +70,8 @@ export interface RollPlan {
   remaining: Change[];
   /** Changes that no method can make. */
   refused?: Finding[];
+  /** Changes that were made outside of prox-ops, and that the run does not undo. */
+  byHand?: Finding[];
   /** Half-made VMs of a killed run. The rollout removes them first. */
   removed?: string[];
   /** Nodes whose change of settings was interrupted. The rollout takes that back first. */
@@ -143,6 +152,12 @@ export function replacedVms(nodes: PlannedNode[]): string[] {
   return nodes.filter(({ action }) => action === 'replace' || action === 'roll back').map(({ name }) => name);
 }
 
+/** Lets the state remember which releases these nodes leave. A release that is rolled back is no way back. */
+export function ranBefore(nodes: PlannedNode[]): Pick<RunContext, 'ranBefore'> {
+  const all = nodes.flatMap(({ name, action, ran }) => (ran && action !== 'roll back' ? [[name, ran] as const] : []));
+  return all.length > 0 ? { ranBefore: Object.fromEntries(all) } : {};
+}
+
 function withForced(node: PlannedNode, forced: string[]): PlannedNode {
   const urn = node.urns.find((candidate) => forced.includes(candidate));
   if (urn === undefined || node.action !== 'replace') return node;
@@ -202,6 +217,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
   const from = talosOf(vm?.before) ?? (vm?.before && releaseOf(resources, 'before')?.talos);
   const differences = vm ? differencesOf(vm, resources) : [];
   const [kubernetes] = ofKind(differences, 'kubernetes');
+  const [ran, next] = [releaseOf(resources, 'before'), releaseOf(resources, 'after')];
   const action = neverJoined(resources) ? 'add' : isMissing(vm) ? 'finish' : actionFor(vm);
   return {
     name,
@@ -217,6 +233,7 @@ export function plannedNode(name: string, resources: Change[]): PlannedNode {
     differences,
     ...(ofKind(differences, 'vm').some(({ path }) => path === 'clone') && { newTemplate: true }),
     ...(kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } }),
+    ...(ran && next && !isDeepStrictEqual(ran, next) && { ran }),
     urns: resources.map((change) => change.urn),
     known: isKnown(resources),
   };

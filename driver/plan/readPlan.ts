@@ -7,18 +7,22 @@ import { OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, needing } from '../../config/planner/differences';
 import { planChanges, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type Change } from '../engine/changes';
-import type { StateEntry } from '../engine/deployment';
 import { clusterPorts } from '../engine/ports';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state';
 import { Blocked } from '../run/exit';
 import { groupedBy } from '../run/format';
-import { withEarlyDeletions } from './earlyDeletions';
 import { appliedConfiguration } from './machines/compare';
-import { configurationsOf } from './machines/render';
+import { hasOtherSettings } from './drift/byHand';
+import type { Comparison } from './drift/compare';
+import { followMachine } from './drift/followMachines';
+import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
+import { configurationsOf, type NextConfiguration } from './machines/render';
 import { plannedNode, releaseOf, type PlannedNode, type RollPlan } from './plan';
 import type { RolloutContext } from './rolloutContext';
+import { systemDiskGrowth } from './vmChange';
 
-type Known = Pick<RolloutContext, 'config' | 'state'>;
+/** `machines`: see `compareMachines`. Without it, the state counts as right. */
+type Known = Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined };
 
 /** `pending`: all nodes that differ, also those that this run leaves out. */
 export type FullPlan = RollPlan & { pending: PlannedNode[] };
@@ -36,21 +40,24 @@ export async function readPlan(
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
-  const plan = withEarlyDeletions({ ...previewed, nodes: due, remaining }, known.state.resources() as StateEntry[]);
-  return { ...plan, nodes, refused, pending };
+  const byHand = known.machines ? findingsOfPlan(known.config, known.machines, nodes) : [];
+  return { ...previewed, remaining, nodes, refused, pending, byHand };
 }
 
 /** The nodes that differ in a way that can hurt. A preview hides their settings, which are secret, so this adds them. */
 export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
   if (!known.state.isBootstrapped()) return previewed.nodes;
-  const settingsOf = settingsReader(stack, known);
+  const render = configurationsOf(stack, known.config, known.state);
+  const settingsOf = settingsReader(stack, known, render);
   const pending: PlannedNode[] = [];
   // One at a time, because each starts talosctl.
   for (const [name, resources] of groupedBy(previewed.changes ?? [], ({ node = '' }) => node)) {
-    if (name === '' || !resources.some(isTouched)) continue;
+    const sides = known.machines?.sides.get(name);
+    const undone = known.machines?.drifts.filter((one) => one.node === name && isAcceptedLoss(known.config, one)) ?? [];
+    if (name === '' || (!resources.some(isTouched) && undone.length === 0)) continue;
     const planned = previewed.nodes.find((node) => node.name === name);
     const settings = await settingsOf(name, resources);
-    const node = (settings.some(takesEffect('new disk')) && withNewDisk(name, resources)) ||
+    const node = withNewDisk(name, resources, settings) ||
       planned || { ...plannedNode(name, resources), action: 'apply' };
     const all = [...node.differences, ...settings.map((one) => ({ kind: 'setting' as const, ...one }))];
     // In the middle of a Kubernetes update, its next part brings the settings with it.
@@ -59,16 +66,22 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
       appliedConfiguration(known.state, name)?.includes(`kube-apiserver:${node.kubernetes?.to}`);
     const later = hasBegun ? needing(all, ...OF_SETTINGS) : [];
     const differences = all.filter((one) => !later.includes(one));
-    if (planned || differences.some((one) => methodOf(one) !== 'none')) pending.push({ ...node, differences });
+    const next = sides && hasOtherSettings(sides) ? await render(name, sides.recorded.release) : undefined;
+    const due: PlannedNode = { ...node, differences };
+    const followed = sides ? followMachine(due, { sides, undone, resources, next }) : due;
+    const hasMethod = (one: PlannedNode): boolean => one.differences.some((it) => methodOf(it) !== 'none');
+    // What the machine has already is only recorded, but a plain update might set it again.
+    if (planned || hasMethod(due) || hasMethod(followed)) pending.push(followed);
   }
   return pending.sort(replacementOrder);
 }
 
-/** The engine does not know that a setting needs a new disk. If it would configure the old machine, the replacement is forced. */
-function withNewDisk(name: string, resources: Change[]): PlannedNode | undefined {
+/** The engine does not know that a setting or a smaller size needs a new disk. If it would keep the VM, the replacement is forced. */
+function withNewDisk(name: string, resources: Change[], settings: SettingChange[]): PlannedNode | undefined {
   const vm = resources.find(({ type }) => type === VM_TYPE);
-  if (!vm || !resources.some(({ type, ops }) => type === CONFIGURATION_TYPE && ops.includes('update')))
-    return undefined;
+  const isConfigured = resources.some(({ type, ops }) => type === CONFIGURATION_TYPE && ops.includes('update'));
+  const shrinks = vm?.ops.includes('update') === true && systemDiskGrowth(vm) < 0;
+  if (!vm || !(shrinks || (isConfigured && settings.some(takesEffect('new disk'))))) return undefined;
   const replaced = resources.map((one): Change => (one === vm ? { ...vm, ops: ['replace'] } : one));
   return { ...plannedNode(name, replaced), forced: vm.urn };
 }
@@ -77,8 +90,8 @@ function withNewDisk(name: string, resources: Change[]): PlannedNode | undefined
 function settingsReader(
   stack: Stack,
   { config, state }: Known,
+  render: NextConfiguration,
 ): (name: string, resources: Change[]) => Promise<SettingChange[]> {
-  const render = configurationsOf(stack, config, state);
   const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
   const [joined, controlPlanes] = [state.joinedNodes(), state.controlPlanes()];
   return async (name, resources) => {

@@ -70,8 +70,14 @@ export function planText(
   const { nodes, prepare, remaining, removed = [], components = [], takenBack = [] } = plan;
   if (report && plan.refused?.length && nodes.length === 0) return verdict(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, remaining, removed, components, takenBack].every(({ length }) => length === 0);
-  const lines = nothing ? ['Nothing to do: all nodes match the stack file.'] : changes(plan, report, parallel);
+  const lines = nothing ? [nothingText(plan)] : changes(plan, report, parallel);
   return [...lines, ...differenceLines(report?.differences), ...(report ? verdict(report, nothing) : [])].join('\n');
+}
+
+function nothingText({ byHand = [] }: RollPlan): string {
+  const nodes = [...new Set(byHand.flatMap(({ node }) => node ?? []))];
+  if (nodes.length === 0) return 'Nothing to do: all nodes match the stack file.';
+  return `A rollout would change nothing, but ${named(nodes)} ${nodes.length === 1 ? 'differs' : 'differ'} from the stack file.`;
 }
 
 function changes(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
@@ -151,7 +157,7 @@ function watchLines(nodes: PlannedNode[]): string[] {
   const times = groups.map(([time, same], index) =>
     index > 0 && index === groups.length - 1 && watched.length === nodes.length && same.length > 1
       ? `${time} after each of the others`
-      : `${time} after ${same.map(({ name }) => name).join(', ')}`,
+      : `${time} after ${[...new Set(same.map(({ name }) => name))].join(', ')}`,
   );
   const takenBack = 'A node that fails with new settings gets its previous ones back.';
   return [

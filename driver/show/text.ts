@@ -21,6 +21,8 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
     case 'run.opened':
       return `${event.actor.name} runs ${event.command} on the stack ${event.stack} (run ${event.run})${because(event.reason)}`;
     case 'run.started':
+      // It checks them all, and starts only those that are off.
+      if (event.command === 'start') return `checking ${counted(event.nodes.length, 'node')}`;
       return `${counted(event.nodes.length, 'node')} to change${parallelText(event.parallel)}`;
     case 'run.reconciled':
       return event.what;
@@ -63,7 +65,7 @@ export function eventText(event: Recorded, isNew: (warning: ShownFinding) => boo
 }
 
 function nodeEndText({ outcome, ms }: Extract<Recorded, { type: 'node.finished' }>): string {
-  if (outcome === 'refused' || outcome === 'locked') return 'its change was refused';
+  if (outcome === 'refused' || outcome === 'locked') return 'not changed';
   return outcome === 'unfinished' ? `the change has failed after ${duration(ms)}` : `${outcome} in ${duration(ms)}`;
 }
 

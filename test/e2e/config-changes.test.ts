@@ -136,10 +136,10 @@ describe('docs/config-changes.md, the effects of changes to the stack file', () 
     assert.equal(generatedPart(readFileSync(PAGE, 'utf8'), SCRIPT), tables);
   }).timeout(60 * 60_000);
 
-  it('refuses a smaller disk in the preview', async () => {
+  it('refuses a smaller disk in a direct update, before anything is changed', async () => {
     change({ key: 'nodes', what: 'by hand', edits: [[['prox-ops:nodes', WORKER, 'hardware'], { disk: 80 }]] });
     await undisturbed(async () => {
-      const up = await engine.proxOps('up');
+      const up = await engine.pulumi(['up', '--yes']);
       assert.notEqual(up.code, 0);
       assert.match(up.output, /disk scsi0 of k8s-work-1 cannot shrink from 100 to 80 GiB/);
     });

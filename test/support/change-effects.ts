@@ -32,7 +32,6 @@ const SHARED: [type: RegExp, name: string][] = [
 /** Errors of the program or the engine that the page explains. */
 const REFUSALS: [message: RegExp, why: string][] = [
   [/would delete the Talos secrets/, 'the Talos secrets are protected'],
-  [/cannot shrink/, 'disks cannot shrink'],
   [/cannot change on the running node/, 'see [Talos settings](#talos-settings)'],
 ];
 

@@ -4,7 +4,8 @@ import type { StackConfig } from '../../../config/schema';
 import { readableStack, type Project } from '../../engine/project';
 import { StackNote } from '../../engine/stackNote';
 import { readState, SCHEMATIC_TYPE, type StackState } from '../../engine/state';
-import { stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { isByHand } from '../../plan/drift/drift';
+import { outdatedNodes, stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { namesInProgress } from '../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../run/eventLog';
 import { ExitCode } from '../../run/exit';
@@ -53,7 +54,10 @@ async function reasonIn(project: Project): Promise<string | undefined> {
   // The rollout can finish a control plane whose API is down.
   const [halfReplaced] = state.halfReplacedNodes();
   if (halfReplaced !== undefined) return `${halfReplaced} is out of service`;
-  return reasonToRoll(config, await stackStatus(stack), state);
+  const status = await stackStatus(stack);
+  // A rollout leaves a change by hand as it is.
+  const stale = outdatedNodes(status.drifts.filter((drift) => !isByHand(drift)));
+  return reasonToRoll(config, { ...status, stale }, state);
 }
 
 /**
@@ -62,7 +66,7 @@ async function reasonIn(project: Project): Promise<string | undefined> {
  */
 export function reasonToRoll(
   config: StackConfig,
-  { nodes, stale, state: cluster }: Pick<StackStatus, 'nodes' | 'stale' | 'state'>,
+  { nodes, stale, state: cluster }: Pick<StackStatus, 'nodes' | 'state'> & { stale: Record<string, string[]> },
   state: Pick<StackState, 'resources'>,
 ): string | undefined {
   const [inProgress] = namesInProgress(cluster.lease);

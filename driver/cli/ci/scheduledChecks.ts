@@ -2,7 +2,7 @@ import type { HealthReport } from '@prox-ops/operations/checks/runner';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
-import { stackStatus } from '../../plan/stackStatus';
+import { outdatedNodes, stackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { agesOf, type SecretAge } from '../../features/secrets/ages';
@@ -23,7 +23,10 @@ export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[
       const report = await healthOf(stack);
       return { report, text: checksText(report) };
     }),
-    await attempt(async () => ({ versions: await versionsOf(stack), stale: (await stackStatus(stack)).stale })),
+    await attempt(async () => ({
+      versions: await versionsOf(stack),
+      stale: outdatedNodes((await stackStatus(stack)).drifts),
+    })),
     await attempt(async () => {
       const held = await requireSecrets(stack);
       const found = agesOf(held, new Date());

@@ -11,7 +11,7 @@ import { refuseWrongNodes } from '../../rollout/commands/roll';
 import { planRoll, type RollPlan } from '../../plan/plan';
 import { planJson, planMarkdown, planText } from '../../show/plan';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
-import { readRolloutContext } from '../../plan/rolloutContext';
+import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { openStack } from '../../engine/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
@@ -38,7 +38,10 @@ export async function planCommand(flags: PlanCommandOptions): Promise<ExitCode> 
   await previewRollbacks(project, stack);
   const options = withPlanOptions(stack, flags);
   await refuseWrongNodes(stack, options);
-  const [previewed, cluster] = await Promise.all([planRoll(stack, {}, [], options.replace), readRolloutContext(stack)]);
+  const [previewed, cluster] = await Promise.all([
+    planRoll(stack, {}, [], options.replace),
+    readRolloutContext(stack).then((read) => compareMachines(stack, read)),
+  ]);
   const plan = await readPlan(stack, previewed, cluster, options);
   refuseCurrent(plan, options.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);

@@ -17,6 +17,7 @@ import { skipRun, UnattendedRun } from '../unattended';
 import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/plan';
 import { projectFrom, type RunOptions } from './options';
+import type { RollOptions } from '../../rollout/common/update';
 
 export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags {
   suspendFlux?: string[];
@@ -29,7 +30,11 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags
 }
 
 /** `prox-ops roll`, alias `resume`. `prox-ops upgrade` is a roll with the strategy `in-place`. */
-export async function rollCommand(given: RollCommandOptions, command = 'roll'): Promise<ExitCode> {
+export async function rollCommand(
+  given: RollCommandOptions,
+  command = 'roll',
+  previewed?: RollOptions['previewed'],
+): Promise<ExitCode> {
   const project = projectFrom(given);
   await refuseOtherCluster(project);
   const unattended = given.unattended === true ? await UnattendedRun.read(project) : undefined;
@@ -50,6 +55,7 @@ export async function rollCommand(given: RollCommandOptions, command = 'roll'): 
         ...session,
         stack,
         command,
+        previewed,
         failedReleases,
         whyPaused,
         afterLastUpdate: noteFullUpdate,

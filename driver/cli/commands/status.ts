@@ -17,9 +17,11 @@ import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type Situation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
-import { groupedBy } from '../../run/format';
+import { type Drift, isByHand } from '../../plan/drift/drift';
+import { editLines, handFindings, unreadText } from '../../plan/drift/findings';
+import { warningLines } from '../../show/findings';
 
-/** `prox-ops status`: shows the situation of the cluster, and each node's current and wanted release. */
+/** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
 export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
@@ -42,13 +44,13 @@ export async function statusCommand(options: CommonOptions): Promise<ExitCode> {
 /** The nodes of the stack file, for a cluster that cannot be asked. */
 async function withoutAnswer(stack: ReadableStack): Promise<StackStatus> {
   const { nodes } = planCluster(await stackConfig(stack, { runsSops: false }));
-  return { nodes, state: { nodes: [] }, installed: {}, stale: {}, stopped: [] };
+  return { nodes, state: { nodes: [] }, installed: {}, drifts: [], unread: [] };
 }
 
-function statusJson({ nodes: planned, state, installed, stale, stopped, linstorTrouble }: StackStatus): object {
+function statusJson({ nodes: planned, state, installed, drifts, unread, linstorTrouble }: StackStatus): object {
   const nodes = planned.map((node) => {
     const schematic = installed[node.name];
-    const differs = stale[node.name] ?? [];
+    const differs = drifts.filter((one) => one.node === node.name).map(({ text }) => text);
     return {
       wanted: node.release,
       ...currentNode(node, state),
@@ -58,7 +60,12 @@ function statusJson({ nodes: planned, state, installed, stale, stopped, linstorT
       differs,
     };
   });
-  return { ...state, nodes, lease: state.lease && withOpenNodes(state.lease), stopped, linstorTrouble };
+  const lease = state.lease && withOpenNodes(state.lease);
+  return { ...state, nodes, lease, stopped: stoppedLines(drifts), differences: drifts, unread, linstorTrouble };
+}
+
+function stoppedLines(drifts: Drift[]): string[] {
+  return handFindings(drifts.filter(({ of }) => of === 'power')).map(({ message, advice }) => `${message} ${advice}`);
 }
 
 function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nodes'][number] | undefined {
@@ -66,7 +73,8 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 }
 
 export function statusText(status: StackStatus, situation: Situation | undefined): string {
-  const { nodes, state, stale, stopped } = status;
+  const { nodes, state, drifts } = status;
+  const stopped = stoppedLines(drifts);
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
     const { name, role, release } = node;
@@ -74,28 +82,29 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && stopped.length === 0;
-  const next = isIdle && Object.keys(stale).length > 0 ? [`To update them: ${proxOps('roll')}`] : [];
+  const next = isIdle && !drifts.every(isByHand) ? [`To update them: ${proxOps('roll')}`] : [];
+  const byHand = warningLines(handFindings(drifts.filter(({ of }) => of !== 'power')));
   const rollout = situation ? situationText(situation) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
-  return [table, ...stopped, ...staleLines(status, situation), ...next, ...kept, rollout, ...storageLines(status)].join(
-    '\n',
-  );
+  return [
+    table,
+    ...stopped,
+    ...staleLines(status, situation),
+    ...next,
+    ...byHand,
+    ...kept,
+    rollout,
+    ...storageLines(status),
+  ].join('\n');
 }
 
-/** Lists outdated nodes, then what differs, grouped by difference. */
-function staleLines({ stale, installed, state }: StackStatus, situation: Situation | undefined): string[] {
-  const names = Object.keys(stale);
-  const isOut = (name: string): boolean => state.lease?.inProgress.some(({ node }) => node === name) === true;
-  const silent = Object.entries(installed).flatMap(([name, image]) =>
-    'trouble' in image && !image.hasNone && !isOut(name) ? name : [],
-  );
-  const unknown = `The image of ${named(silent)} could not be read from Talos. To see why: ${proxOps('verify')}`;
-  if (names.length === 0 && silent.length > 0) return [unknown];
+/** The edits that wait for a rollout, or that nothing differs. */
+function staleLines({ drifts, unread, state }: StackStatus, situation: Situation | undefined): string[] {
+  const unknown = unread.length > 0 ? [`${unreadText(unread)} To see why: ${proxOps('verify')}`] : [];
+  const edits = editLines(drifts).map((line) => `  ${line}`);
+  if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
   const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
-  if (names.length === 0) return isUnfinished ? [] : ['All nodes are up to date.'];
-  const groups = groupedBy(names, (name) => (stale[name] ?? []).join('; '));
-  const lines = [...groups].map(([what, of]) => `  ${of.join(', ')}: ${what}`);
-  return [...(silent.length > 0 ? [unknown] : []), 'These nodes differ from the stack file:', ...lines];
+  return isUnfinished || drifts.length + unread.length > 0 ? unknown : ['All nodes are up to date.'];
 }
 
 function storageLines({ state: { faulty }, linstorTrouble }: StackStatus): string[] {

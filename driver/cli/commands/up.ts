@@ -4,7 +4,7 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { proxOps } from '@prox-ops/operations/runtime/remedy';
-import { onError } from '@prox-ops/operations/runtime/errors';
+import { named } from '@prox-ops/operations/runtime/words';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/runContext';
 import { RunBackups } from '../../features/backup/automatic';
 import { proxmoxToken } from '../../engine/access';
@@ -14,8 +14,8 @@ import { update } from '../../engine/engine';
 import { doing } from '../../run/activity';
 import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '../../run/shellWord';
-import { isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
-import { contextOf, type ChangeOptions } from '../../rollout/common/update';
+import { digestOf, isUpToDate, noteFullUpdate } from '../../rollout/common/lastUpdate';
+import { contextOf, type ChangeOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, planUp } from '../../rollout/commands/withoutDrain';
 import { openToChange } from '../../engine/project';
@@ -43,7 +43,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openToChange(project, true);
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
-  let offersRoll = false;
+  let previewed: RollOptions['previewed'];
   const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {
     const policyPacks = packsFor(options, session.log);
     refuseEmptyEtcd(new RecordFile(project.directory, stack.name).pendingSnapshot());
@@ -56,9 +56,11 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
     await reconcileFirst(stack, session, options.yes);
     if (isNew) await importEncryptedSecrets(stack, config, session.log.reconciled);
     const run = { ...session, stack, policyPacks, planDigest: planPorts(stack).planDigest(stack) };
-    const planned = await planUp(run, config).catch(onError(canAsk ? [NeedsRollout] : [], () => undefined));
-    offersRoll = !planned;
-    if (!planned) return ExitCode.blocked;
+    const planned = await planUp(run, config).catch(async (error: unknown) => {
+      if (!canAsk || !(error instanceof NeedsRollout)) throw error;
+      previewed = { plan: error.previewed, digest: await digestOf(run) };
+    });
+    if (!planned) return { continues: ExitCode.blocked };
     const { plan, changes } = planned;
     await refuseUsedAddresses(plan, config);
     await enforceChangePolicies(run, plan);
@@ -82,12 +84,15 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
       session.log.emit({ type: 'notice', subject: 'applications', message: NEXT_APPLICATIONS[config.gitops.tool] });
     // The update has succeeded, whatever this read finds.
     const situation = await readSituation(stack).catch(() => undefined);
-    return { done: upText(config.cluster.name, { isNew, hasChanged }, situation) };
+    const { byHand: warnings = [] } = plan;
+    if (warnings.length > 0) session.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
+    const differing = [...new Set(warnings.flatMap(({ node }) => node ?? []))];
+    return { done: upText(config.cluster.name, { isNew, hasChanged, differing }, situation) };
   });
-  if (!offersRoll) return exitCode;
+  if (!previewed) return exitCode;
   say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
   Object.assign(process.env, runEnvironment({ command: { ...runContext().command, name: 'roll' } }));
-  return (await import('./roll.js')).rollCommand(options);
+  return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
 }
 
 const NOTHING_SEEN = { hasChanged: false, withoutNetwork: false, installsGitOps: false, hasSkippedEntry: false };
@@ -111,15 +116,20 @@ async function updateAll(run: Session & ChangeOptions & { policyPacks: string[] 
 /** What `up` has done, and why the cluster does not run as usual, if that is so. */
 export function upText(
   cluster: string,
-  { isNew, hasChanged }: Record<'isNew' | 'hasChanged', boolean>,
+  { isNew, hasChanged, differing = [] }: Record<'isNew' | 'hasChanged', boolean> & { differing?: string[] },
   situation: Situation | undefined,
 ): string {
+  const unchanged = differing.length > 0 ? 'Nothing was changed' : 'Nothing had to be changed';
   const result = hasChanged
     ? `The changes of the stack file were applied to the cluster ${cluster}.`
-    : `Nothing had to be changed in the cluster ${cluster}.`;
-  return [isNew ? `The cluster ${cluster} is built.` : result, ...(situation ? [situationText(situation)] : [])].join(
-    ' ',
-  );
+    : `${unchanged} in the cluster ${cluster}.`;
+  return [
+    isNew ? `The cluster ${cluster} is built.` : result,
+    ...(differing.length > 0
+      ? [`What was changed by hand on ${named(differing)} still differs from the stack file.`]
+      : []),
+    ...(situation ? [situationText(situation)] : []),
+  ].join(' ');
 }
 
 const NEXT_REBOOT = 'Its disk is larger now, but Talos uses the new space only after a reboot';

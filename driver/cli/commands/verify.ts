@@ -14,8 +14,9 @@ import { ExitCode } from '../../run/exit';
 import { openStack, type Project } from '../../engine/project';
 import { readState } from '../../engine/state';
 import { stackConfig } from '../../stack/stackFile';
-import { wantedSchematics } from '../../plan/staleness';
+import { wantedSchematics } from '../../plan/schematics';
 import { expectedCluster } from '../../features/verify/expected';
+import { stackFileCheck } from '../../features/verify/machines';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
 import { keptBackup } from '../../features/backup/lastBackup';
@@ -41,5 +42,6 @@ export async function runVerification(project: Project, stack: Stack, config: St
       talos: new TalosCli(access.talosconfig),
       proxmox: new ProxmoxClient(access.proxmoxEndpoint, access.proxmoxToken),
     },
+    [stackFileCheck(stack)],
   );
 }

@@ -2,7 +2,19 @@ import { runningImages } from '@prox-ops/operations/node/runningImages';
 import { clusterState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/installed';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import semver from 'semver';
+import { extensionsOf } from '../../../config/nodes/variants';
 import { planCluster } from '../../../config/plan';
+import type { NodeChange } from '../../../config/planner/change';
+import { planChanges } from '../../../config/planner/planner';
+import type { NextStep } from '../../../config/releases/upgradePath';
+import type { StackConfig } from '../../../config/schema';
+import type { Drift } from '../../plan/drift/drift';
+import { editLines, handFindings } from '../../plan/drift/findings';
+import { stackStatus } from '../../plan/stackStatus';
+import { factoryList } from '../../plan/unknownReleases';
+import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
 import { clusterAccess } from '../../engine/access';
 import { ExitCode } from '../../run/exit';
@@ -20,9 +32,17 @@ export async function versionsCommand(
   const pins = knownPins();
   const project = projectFrom(options);
   const config = await readStackFile(project.stackFile);
-  const installed = options.offline === true ? undefined : await installedVersions(await openStack(project));
-  const versions = compareVersions(pins, config, planCluster(config).nodes, installed);
-  sayResult(options, versions, versionsText(versions));
+  const stack = options.offline === true ? undefined : await openStack(project);
+  const [installed, status, releases = []] = await Promise.all([
+    stack && installedVersions(stack),
+    stack && stackStatus(stack),
+    stack && factoryList(config.talos.imageFactory, 'versions'),
+  ]);
+  const compared = compareVersions(pins, config, planCluster(config).nodes, installed);
+  const versions = { ...compared, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
+  const drifts = status?.drifts.filter(({ of }) => of === 'release' || of === 'image') ?? [];
+  const used = Object.values(config.nodes).flatMap(({ variant }) => extensionsOf(config, variant));
+  sayResult(options, versions, versionsText(versions, used, drifts));
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
@@ -38,17 +58,52 @@ export async function installedVersions(stack: Stack): Promise<Installed> {
   return { nodes, extensions, images };
 }
 
-function versionsText({ rows, tools, differences }: Versions): string {
-  const asked = rows.some(({ installed }) => installed !== undefined);
+/** The possible upgrades with the method that the planner would choose, and with the newest of the factory's `releases`. */
+function forCluster(row: VersionRow, config: StackConfig, releases: string[]): VersionRow {
+  const { name: kind, next: [patches] = [] } = row;
+  const from = patches?.releases.replace(/x$/, '0') ?? row.pinned;
+  if (kind !== 'talos' && kind !== 'kubernetes') return row;
+  const next = row.next?.map((step): NextStep => {
+    const to = step.releases.replace(/x$/, '999');
+    const differences = [{ kind, from, to } as const];
+    const pending = planCluster(config).nodes.map(({ name, role, metal }): NodeChange => ({
+      name,
+      role,
+      from,
+      to,
+      action: 'replace',
+      differences,
+      ...(metal && { metal: true }),
+    }));
+    const replaces = planChanges(pending, config, {}).nodes.some(({ action }) => action === 'replace');
+    const newest = kind === 'talos' ? semver.maxSatisfying(releases, step.releases) : null;
+    return { ...step, how: replaces ? 'replaces nodes' : 'in place', ...(newest !== null && { newest }) };
+  });
+  return { ...row, ...(next && { next }) };
+}
+
+/** Only what the cluster uses. @param extensions of its nodes. */
+function versionsText({ rows: all, tools, differences }: Versions, extensions: string[], drifts: Drift[]): string {
+  const asked = all.some(({ installed }) => installed !== undefined);
+  const rows = all.filter(({ group, name, installed = {} }) =>
+    group === 'extension'
+      ? extensions.includes(name)
+      : group === 'release' || !asked || Object.keys(installed).length > 0,
+  );
+  const edits = editLines(drifts).map((line) => `  ${line}`);
   const cells = rows.map((row) => {
     return [labelOf(row), row.pinned, row.stack ?? '', ...(asked ? [installedText(row.installed ?? {})] : [])];
   });
-  const programs = Object.entries(tools).map(([name, version]) => `${name} ${version}`);
+  const programs = ['pulumi', 'talosctl'].map((name) => `${name} ${tools[name]}`);
   return [
     textTable(['', 'pinned', 'stack file', ...(asked ? ['cluster'] : [])], cells),
     `Programs: ${programs.join(', ')}.`,
     ...rows.flatMap(nextText),
     ...(differences.length === 0 ? ['All versions match versions.yaml.'] : differences),
+    ...(edits.length > 0
+      ? ['These nodes differ from the stack file:', ...edits, `To update them: ${proxOps('roll')}`]
+      : []),
+    ...warningLines(handFindings(drifts)),
   ].join('\n');
 }
 
@@ -64,6 +119,9 @@ function installedText(installed: Record<string, string[]>): string {
 
 function nextText(row: VersionRow): string[] {
   if (!row.next) return [];
-  const steps = row.next.map(({ releases, how, after }) => `${releases} (${how}${after ? `, after ${after}` : ''})`);
+  const steps = row.next.map(({ releases, newest, how, after }) => {
+    const notes = [newest && `newest: ${newest}`, how, after && `after ${after}`];
+    return `${releases} (${notes.filter(Boolean).join(', ')})`;
+  });
   return [`${labelOf(row)} can be upgraded to ${steps.join(', or to ')}.`];
 }

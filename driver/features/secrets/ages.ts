@@ -25,7 +25,6 @@ export const PROXMOX_TOKEN = 'Proxmox API token';
 
 const REBUILD = 'part of the cluster identity: only with a new cluster';
 const CLIENT = 'npx prox-ops secrets rotate';
-const PROXMOX = 'create a new one in Proxmox, then npx prox-ops secrets rotate --proxmox-token FILE';
 const TOKEN = 'nodes need it to join: only with a new cluster';
 
 /**
@@ -43,13 +42,19 @@ export function agesOf(held: HeldSecrets, now: Date): SecretAge[] {
   return [
     ...client(TALOSCONFIG, held.clientCertificate),
     ...client(KUBECONFIG, held.kubeconfigCertificate),
-    ...(held.tokenSince === undefined ? [] : [kept(PROXMOX_TOKEN, PROXMOX, held.tokenSince)]),
+    ...(held.tokenSince === undefined ? [] : [kept(PROXMOX_TOKEN, tokenRotation(held), held.tokenSince)]),
     ...AUTHORITIES.map((name) => certificateAge(`certs.${name}`, certs[name].crt, REBUILD, now)),
     kept('certs.k8sserviceaccount', REBUILD),
     kept('cluster.secret', TOKEN),
     ...Object.keys(secrets).map((name) => kept(`secrets.${name}`, name === 'bootstraptoken' ? TOKEN : REBUILD)),
     kept('trustdinfo.token', TOKEN),
   ];
+}
+
+function tokenRotation({ tokenFile }: HeldSecrets): string {
+  return tokenFile === undefined
+    ? 'create a new one in Proxmox, then npx prox-ops secrets rotate --proxmox-token FILE'
+    : `create a new one in Proxmox, put it into ${tokenFile} or PROXMOX_VE_API_TOKEN, then npx prox-ops up`;
 }
 
 function certificateAge(name: string, crt: string, rotation: string, now: Date): SecretAge {

@@ -4,6 +4,7 @@ import { KUBECONFIG_TYPE, PROXMOX_PROVIDER, SECRETS_TYPE } from '../../engine/st
 import { secrets } from '../../run/secretFilter';
 import { bundleOf, bundleText, type SecretsBundle } from './bundle';
 import { exportState } from '../../engine/stateChange';
+import { decryptedConfig } from '../../engine/stackSecrets';
 
 /** The Talos secrets in the stack's state. */
 export interface HeldSecrets {
@@ -17,6 +18,8 @@ export interface HeldSecrets {
   kubeconfigCertificate?: string;
   /** When the Proxmox provider got its current token. */
   tokenSince?: Date;
+  /** The file that may have the token, if the stack's secrets do not. */
+  tokenFile?: string;
   /** Whether Pulumi protects the resource from deletion. */
   protected: boolean;
 }
@@ -43,6 +46,9 @@ export async function heldSecrets(stack: Stack): Promise<HeldSecrets | undefined
     ...(certificate !== undefined && { clientCertificate: certificate }),
     ...kubeconfigOf(entries),
     ...tokenOf(entries),
+    ...(!('prox-ops:proxmoxToken' in (await decryptedConfig(stack))) && {
+      tokenFile: `.prox-ops/stacks/${stack.name}/proxmox-token`,
+    }),
   };
 }
 

@@ -4,8 +4,7 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { documentsOf, riskyChanges } from '@prox-ops/operations/methods/settings/differences';
-import { onError } from '@prox-ops/operations/runtime/errors';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -67,7 +66,7 @@ export async function compareMachine(
   };
 }
 
-function inputsOf(state: Sources['state'], node: string, type: string): Record<string, unknown> | undefined {
+export function inputsOf(state: Sources['state'], node: string, type: string): Record<string, unknown> | undefined {
   return plain(state.ofNode(node).find((one) => one.type === type)?.inputs) as Record<string, unknown> | undefined;
 }
 
@@ -75,15 +74,6 @@ function inputsOf(state: Sources['state'], node: string, type: string): Record<s
 export function appliedConfiguration(state: Sources['state'], node: string): string | undefined {
   const text = inputsOf(state, node, CONFIGURATION_TYPE)?.['machineConfigurationInput'];
   return typeof text === 'string' && /^machine:/m.test(text) ? text : undefined;
-}
-
-/** Whether the machine has other settings than the state. False if it does not answer. Costs less than `compareMachine`. */
-export async function hasOtherSettings({ state, talos }: Sources, node: string): Promise<boolean> {
-  const applied = appliedConfiguration(state, node);
-  if (applied === undefined) return false;
-  const address = String(inputsOf(state, node, CONFIGURATION_TYPE)?.['node']);
-  const live = await talos.machineConfiguration(address).catch(onError([TalosError, UnexpectedOutput], () => applied));
-  return riskyChanges(applied, live).length > 0;
 }
 
 /** By the number of the NIC, in lower case. */

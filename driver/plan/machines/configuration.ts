@@ -35,7 +35,7 @@ export function differenceOf(node: string, change: SettingChange, encrypted: str
     live: shown(live, isEncrypted || (wasRemoved && texts.includes('"'))),
     next: shown(next, isEncrypted),
   };
-  return { setting, ...values, vanishes, isIntended, toKeep: toKeep(node, change, isEncrypted) };
+  return { setting, ...values, vanishes, isIntended, ...toKeep(node, change, isEncrypted) };
 }
 
 function hasDecrypted(value: unknown): boolean {
@@ -49,16 +49,19 @@ const OWN_KEYS: [setting: RegExp, key: string][] = [
   [/^machine\.time\.servers$/, 'cluster.timeServers'],
 ];
 
-function toKeep(node: string, change: SettingChange, isEncrypted: boolean): string {
+function toKeep(node: string, change: SettingChange, isEncrypted: boolean): Pick<Difference, 'toKeep' | 'edit'> {
   const { name, live, path } = change;
   const own = OWN_KEYS.find(([setting]) => setting.test(name));
-  if (own && live !== undefined && !isEncrypted)
-    return `set ${name.replace(...own)}: ${oneLine(withoutSecrets(live, path))}`;
+  if (own && live !== undefined && !isEncrypted) {
+    const edit = { key: name.replace(...own), value: withoutSecrets(live, path) };
+    return { toKeep: `set ${edit.key}: ${oneLine(edit.value)}`, edit };
+  }
   const edits = editsFor(change).map(({ value, ...place }) => ({
     ...place,
     value: isEncrypted && value !== undefined ? HIDDEN : withoutSecrets(value, place.path),
   }));
-  const patches = patchesFrom(edits).map(oneLine).join(', ');
-  const hint = patches.includes(HIDDEN) ? ' (talosctl get machineconfig -o yaml shows what is hidden)' : '';
-  return `add to nodes.${node}.patches: ${patches}${hint}`;
+  const edit = { key: `nodes.${node}.patches`, value: patchesFrom(edits), appends: true as const };
+  const advice = `add to ${edit.key}: ${edit.value.map(oneLine).join(', ')}`;
+  if (advice.includes(HIDDEN)) return { toKeep: `${advice} (talosctl get machineconfig -o yaml shows what is hidden)` };
+  return { toKeep: advice, edit };
 }

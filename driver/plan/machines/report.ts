@@ -15,7 +15,7 @@ import { secrets } from '../../run/secretFilter';
 import type { PlannedNode, RollPlan } from '../plan';
 import type { RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
-import { compareMachine, hasOtherSettings, type Renewal, type Sources } from './compare';
+import { compareMachine, type Renewal, type Sources } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -35,7 +35,8 @@ export interface MachineReport {
   findings: Finding[];
 }
 
-export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> & Partial<Pick<RollPlan, 'remaining' | 'refused'>>;
+export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> &
+  Partial<Pick<RollPlan, 'remaining' | 'refused' | 'byHand'>>;
 
 const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
   replace: 'vm',
@@ -54,7 +55,21 @@ export function machineReport(
   plan: ComparedPlan,
   context: RolloutContext,
 ): Promise<MachineReport> {
-  return doing('Comparing the machines with the stack file', () => compareAll(stack, plan, context));
+  return doing('Comparing the machines with the stack file', async () => {
+    const { differences, findings } = await compareAll(stack, plan, context);
+    return { differences, findings: withWays(findings, plan.byHand ?? []) };
+  });
+}
+
+/** One finding for each change by hand. If the rollout would lose the setting, that is the one. */
+function withWays(lost: Finding[], byHand: Finding[]): Finding[] {
+  const twinOf = (one: Finding, others: Finding[]): Finding | undefined =>
+    others.find(({ node, object }) => node === one.node && object === one.object);
+  const withTwins = lost.map((one): Finding => {
+    const { ways } = twinOf(one, byHand) ?? {};
+    return ways ? { ...one, ways } : one;
+  });
+  return [...withTwins, ...byHand.filter((one) => !twinOf(one, lost))];
 }
 
 async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: RolloutContext): Promise<MachineReport> {
@@ -72,21 +87,17 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const keepsConfiguration = planned.found?.keepConfiguration === true;
     const isReady = nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;
-    // An empty plan must not hide that another folder has changed a node.
-    const isIdle = plan.nodes.length === 0 && !isConfigured && isReady && !isOut;
-    const gets = action ? RENEWALS[action] : isConfigured || isIdle ? 'configuration' : undefined;
+    const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
     if (!gets || (keepsConfiguration && gets === 'configuration')) continue;
     sources ??= await sourcesOf(stack, plan, context);
-    if (isIdle && !(await hasOtherSettings(sources, node))) continue;
     const compared = await compareMachine(sources, planned, gets, isReady);
     const isDrained = action !== undefined && action !== 'apply';
     // For a node that was adopted without that list, every edit of the stack file looks like a loss.
     const knowsEdits = !planned.found || config.adopted.nodes[node]?.undescribed !== undefined;
     // A node that is out of service must return, and a new configuration may be the cure for one that is not Ready.
-    const mayBlock = !isOut && !isIdle && (isDrained || (isReady && knowsEdits));
+    const mayBlock = !isOut && (isDrained || (isReady && knowsEdits));
     for (const of of ['vm', 'image', 'configuration'] as const) {
-      if (!isIdle)
-        report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
+      report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const lost = lostSettingFindings(
         { node, topic: of === 'vm' ? 'proxmox' : 'node' },
         compared[of],

@@ -10,18 +10,32 @@ import { oneLine } from './shown';
 
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
 export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, applied?: object): VmDifference[] {
+  const next = plannedOptions(nextVm(config, node));
+  return vmDifferences(live, next, applied && plannedOptions(applied)).map((difference) => ({
+    ...difference,
+    toKeep: toKeep(node, difference, live),
+    edit: editOf(node, difference),
+  }));
+}
+
+/** The arguments of a node's next VM that Proxmox shows as its options. */
+export function nextVm(config: StackConfig, node: NodePlan): object {
   const { name, tags, onBoot, startup, dataDisks } = node;
   const hardware = vmHardware(
     config,
     node,
     dataDisks.map(({ storage }) => `${storage}:kept`),
   );
-  const initialization = { ipConfigs: [firstAddress(config, node)] };
-  const next = plannedOptions({ ...hardware, name, tags, onBoot, startup, initialization });
-  return vmDifferences(live, next, applied && plannedOptions(applied)).map((difference) => ({
-    ...difference,
-    toKeep: toKeep(node, difference, live),
-  }));
+  return { ...hardware, name, tags, onBoot, startup, initialization: { ipConfigs: [firstAddress(config, node)] } };
+}
+
+function editOf({ name }: NodePlan, { setting, option, part, live }: VmDifference): VmDifference['edit'] {
+  if (live === undefined) return undefined;
+  if (option === 'tags') return { key: `nodes.${name}.tags`, value: [part], appends: true };
+  const key = NODE_KEYS[setting];
+  return key === undefined
+    ? undefined
+    : { key: `nodes.${name}.${key}`, value: /^\d+$/.test(live) ? Number(live) : live };
 }
 
 /** Settings that have their own key in a node. */
@@ -45,8 +59,9 @@ function toKeep(node: NodePlan, difference: VmDifference, options: VmOptions): s
   const own = `nodes.${node.name}`;
   const vm = argumentsToKeep(difference, options).reduce<unknown>((all, one) => withValueAt(all, ...one), undefined);
   if (vm !== undefined) return `add to ${own}.vm: ${oneLine(vm)}`;
+  if (setting === 'onboot') return `set ${own}.onBoot: ${live === '1'}`;
+  if (live === undefined) return undefined;
   if (setting in NODE_KEYS) return `set ${own}.${NODE_KEYS[setting]}: ${live}`;
-  if (setting === 'onboot') return `set ${own}.onBoot: true`;
   if (option === 'tags') return `add ${part} to ${own}.tags`;
   if (/^net\d+\.(tag|mtu)$|^net[1-9]\d*\.bridge$/.test(setting)) {
     const network = node.nics[Number(difference.nextOption.slice(3))]?.network;

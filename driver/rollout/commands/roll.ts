@@ -13,7 +13,7 @@ import { planRoll, type PlannedNode, type RollPlan } from '../../plan/plan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { removedNodes } from '../../plan/renamedNodes';
-import { isKubernetesUp, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { compareMachines, isKubernetesUp, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -22,11 +22,13 @@ import { Deadline } from '../common/deadline';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuseFailedReleases } from '../common/failedReleases';
 import { FluxSuspension } from '../cluster/fluxSuspension';
+import { digestOf } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
 import { copyableNodes, linkableNodes } from '../methods/linkedClones';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { interruptedSettings, namesInProgress, stillRequested, takeBackInterrupted } from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
+import { withPreview } from '../common/prepare';
 import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
 import { contextOf, type RollOptions } from '../common/update';
@@ -84,13 +86,18 @@ async function readPlanning(options: Request): Promise<Planning> {
   });
   if (halfMade.length === 0) await refuseStaleState(stack);
   const digest = planPorts(stack).planDigest(stack);
+  const { previewed: known, policyPacks = [] } = options;
+  const isKnown =
+    known && replace.length === 0 && known.digest === (await digestOf({ stack, planDigest: digest, policyPacks }));
   const [previewed, context] = await Promise.all([
-    planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, replace),
-    readRolloutContext(stack),
+    isKnown
+      ? known.plan
+      : planRoll(stack, { ...contextOf(options), acceptUsedIds: halfMade.length > 0 }, options.policyPacks, replace),
+    readRolloutContext(stack).then((read) => compareMachines(stack, read)),
   ]);
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
   const later = { plan: { ...previewed, pending: [] }, estimates: { expected: {}, replicas: {} }, urgent: [] };
-  return { options, context, inProgress, halfMade, digest, previewed, ...later };
+  return { options: withPreview(options, previewed), context, inProgress, halfMade, digest, previewed, ...later };
 }
 
 async function planAndRun(request: Request): Promise<Result> {
@@ -162,6 +169,8 @@ async function endIfDone({ options, context, plan }: Planning): Ending {
   const others = pending.length > 0 ? plan.prepare : [...plan.prepare, ...plan.remaining];
   plan.components = await plannedComponents(options.stack, { ...plan, nodes: pending }, context);
   if (interrupted || nodes.length + refused.length + others.length + plan.components.length > 0) return undefined;
+  const { byHand: warnings = [] } = plan;
+  if (warnings.length > 0) options.log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
   const result: Result = { outcome: 'nothing to do', exitCode: ExitCode.ok };
   await cleanUpAfterCrash(options, context.config, result);
   return result;

@@ -26,7 +26,7 @@ import { hasProxmox } from '../../../config/nodes/metal';
  */
 export async function findBlockers(
   { log, stack }: ChangeOptions,
-  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining' | 'refused'>,
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining' | 'refused' | 'byHand'>,
   context: RolloutContext,
 ): Promise<{ blocked?: string } & Pick<PreflightReport, 'expected' | 'replicas'>> {
   const { blockers, warnings, replicas, expected } = await preflightReport(stack, plan, context);

@@ -3,13 +3,14 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
 import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
-import type { StepInputs } from '@prox-ops/operations/step/step';
+import { type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster, targetOf, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, settingsOfSteps } from '../../engine/access';
-import { HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state';
+import { markNodes } from '../../../config/run/marks';
+import { migrationsIn, readState, type StackState } from '../../engine/state';
 import { CommandError, ExitCode, failAs } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/ports';
@@ -55,16 +56,21 @@ export async function inputsFromState(stack: Stack, state: StackState, node: Nod
 /** Inputs for lifecycle steps that the driver runs itself. The machine may be off. @throws CommandError for an unknown node. */
 export async function nodeInputs(stack: Stack, name: string, read?: StackState): Promise<KnownNode> {
   const [config, state] = await Promise.all([stackConfig(stack), read ?? readState(stack)]);
-  const { nodes } = planCluster(config);
+  const cluster = planCluster(config);
+  const { nodes } = cluster;
+  const placed = markNodes(cluster, migrationsIn(state)).nodes.find((node) => node.name === name);
   const planned = nodes.find((node) => node.name === name);
-  if (!planned)
+  if (!planned || !placed)
     throw new CommandError(
       `Expected a node of the stack (${nodes.map((node) => node.name).join(', ')}), found ${name}.`,
     );
   const access = await clusterAccess(stack, config);
-  const node = { ...targetOf(planned), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
+  const node = { ...targetOf(placed), ...(state.keepsDataDisk(name) && { keepsDataDisk: true as const }) };
   const settings = settingsOfSteps(stack, config);
-  const joined = state.ofNode(name).find(({ type }) => type === HEALTH_GATE_TYPE)?.inputs
-    .release as KnownNode['joined'];
-  return { config, planned, joined, inputs: { node, access, settings } };
+  return {
+    config,
+    planned,
+    joined: state.releaseOf(name),
+    inputs: withControlPlanes({ node, access, settings }, state.members()),
+  };
 }

@@ -21,7 +21,13 @@ export const COLUMNS: { title: string; phases: Phase[] }[] = [
 export function nodeTable(nodes: readonly NodeReport[]): string {
   const rows = nodes.map((report) => {
     const total = report.ms > 0 ? duration(report.ms) : '';
-    return [report.name, report.role, fromTo(report.from, report.to), total, report.outcome];
+    return [
+      report.name,
+      report.role,
+      fromTo(report.from, report.to),
+      total,
+      report.outcome === 'refused' ? 'not changed' : report.outcome,
+    ];
   });
   const outcomes = textTable(['node', 'role', 'release', 'total', 'outcome'], rows);
   const times = nodes.flatMap((report) => {

@@ -1,3 +1,4 @@
+import type { Kubernetes } from '../clients/kubernetes.js';
 import { connect } from '../clients/session.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { faults } from '../storage/linstor/rules.js';
@@ -31,19 +32,23 @@ export async function clusterState(
   settings: Pick<Settings, 'leaseNamespace'>,
 ): Promise<ClusterState> {
   const { kubernetes, linstor } = await connect(access, realClock);
-  const [lease, nodes, resources] = await Promise.all([
-    readLeaseRecord(kubernetes, settings.leaseNamespace),
-    kubernetes.list<Node>('/api/v1/nodes'),
-    linstor?.resources(),
-  ]);
-  return {
-    nodes: (nodes ?? []).map(nodeState),
-    ...(lease && { lease }),
-    ...(resources && { faulty: faults(resources) }),
-  };
+  const [state, resources] = await Promise.all([readNodes(kubernetes, settings), linstor?.resources()]);
+  return { ...state, ...(resources && { faulty: faults(resources) }) };
 }
 
-function nodeState(node: Node): NodeState {
+/** The same without LINSTOR. */
+export async function readNodes(
+  kubernetes: Kubernetes,
+  settings: Pick<Settings, 'leaseNamespace'>,
+): Promise<ClusterState> {
+  const [lease, nodes] = await Promise.all([
+    readLeaseRecord(kubernetes, settings.leaseNamespace),
+    kubernetes.list<Node>('/api/v1/nodes'),
+  ]);
+  return { nodes: (nodes ?? []).map(nodeState), ...(lease && { lease }) };
+}
+
+export function nodeState(node: Node): NodeState {
   const info = node.status?.nodeInfo as NodeInfo | undefined;
   return {
     name: node.metadata.name,

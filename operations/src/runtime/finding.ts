@@ -39,6 +39,29 @@ export interface Finding extends Mismatch {
   effect?: (typeof EFFECTS)[number];
   /** The application that is down, if `object` is only its pod. */
   workload?: string;
+  /** Only for a change that was made outside of prox-ops. */
+  ways?: Ways;
+}
+
+/** An edit of the stack file. `key` is a path like `nodes.w1.host`. */
+export interface StackEdit {
+  key: string;
+  value: unknown;
+  /** `value` has further entries of a list. */
+  appends?: true;
+}
+
+/** What to do, as a sentence and for a script: make the edits, then run the command. Without either, a person is needed. */
+export interface WayOut {
+  text: string;
+  edits?: StackEdit[];
+  /** The program and its arguments. */
+  command?: string[];
+}
+
+export interface Ways {
+  keep?: WayOut;
+  undo: WayOut;
 }
 
 /** One finding, several or none. */

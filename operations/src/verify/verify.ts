@@ -61,7 +61,8 @@ export async function verifyCluster(
   ctx: CheckContext,
   expected: ExpectedCluster,
   readers: VerifyReaders,
+  more: Check[] = [],
 ): Promise<HealthReport> {
   const settings = { ...ctx.settings, healthCheckTimeout: TIMEOUT };
-  return runChecks({ ...ctx, settings }, verifyChecks(expected, readers));
+  return runChecks({ ...ctx, settings }, [...verifyChecks(expected, readers), ...more]);
 }

@@ -1,3 +1,4 @@
+import type { StackEdit } from '../runtime/finding.js';
 import { isDevice, kindOf, SYSTEM_DISK } from './optionTable.js';
 import { type Parts, usualValue, type VmOptions } from './vmOptions.js';
 
@@ -13,6 +14,8 @@ export interface Difference {
   isIntended: boolean;
   /** What to write into the stack file to keep it. */
   toKeep?: string | undefined;
+  /** The same as data, if one edit does it. */
+  edit?: StackEdit | undefined;
 }
 
 export interface VmDifference extends Difference {
@@ -21,6 +24,8 @@ export interface VmDifference extends Difference {
   part: string | undefined;
   /** The slot of the same device in the next VM. */
   nextOption: string;
+  /** The last update did not give the VM what it has. */
+  isByHand: boolean;
 }
 
 /**
@@ -48,7 +53,17 @@ function ofOption(option: string, nextOption: string, live?: Parts, next?: Parts
   const about = { option, nextOption };
   if (isDevice(option) && !(live && next)) {
     const texts = { live: live && shown(live), next: next && shown(next) };
-    return [{ ...about, part: undefined, setting: option, ...texts, vanishes: !next, isIntended: !applied !== !next }];
+    return [
+      {
+        ...about,
+        part: undefined,
+        setting: option,
+        ...texts,
+        vanishes: !next,
+        isIntended: !applied !== !next,
+        isByHand: !applied !== !live,
+      },
+    ];
   }
   // The next VM gets the same volume, wherever it is and however large.
   const kept = kindOf(option) === 'diskN' && option !== SYSTEM_DISK ? ['storage', 'size'] : [];
@@ -61,11 +76,13 @@ function ofOption(option: string, nextOption: string, live?: Parts, next?: Parts
     const vanishes = live?.[part] !== undefined && !REPLACED.test(setting);
     // People keep passwords in notes, too.
     const text = /^(cipassword|description|sshkeys)$/.test(option) ? '(hidden)' : was;
-    return { ...about, part, setting, live: text, next: will, vanishes, isIntended: applied?.[part] !== next?.[part] };
+    const isByHand = applied?.[part] !== live?.[part] && !REPLACED.test(setting);
+    const isIntended = applied?.[part] !== next?.[part];
+    return { ...about, part, setting, live: text, next: will, vanishes, isIntended, isByHand };
   });
   if (option === nextOption) return changed;
   const moved = { part: 'slot', setting: `${option}.slot`, live: option, next: nextOption };
-  return [...changed, { ...about, ...moved, vanishes: false, isIntended: false }];
+  return [...changed, { ...about, ...moved, vanishes: false, isIntended: false, isByHand: false }];
 }
 
 function shown(parts: Parts): string {

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { statusText } from '../../../driver/cli/commands/status';
 import type { Situation } from '../../../driver/cli/situation/read';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
-import { stalenessOf } from '../../../driver/plan/staleness';
+import { driftOf } from '../../../driver/plan/drift/drift';
 
 describe('what status says below its table', () => {
-  const OUTDATED = { stale: { w1: ['Talos v1.12.4, wanted v1.13.0'] } };
+  const OUTDATED = { drifts: [driftOf({ node: 'w1', of: 'release', setting: 'talos' }, 'v1.12.4', 'v1.13.0')] };
 
   function lines(status: Partial<StackStatus>, situation?: Situation): string[] {
-    const all = { nodes: [], state: { nodes: [] }, installed: {}, stale: {}, stopped: [], ...status };
+    const all = { nodes: [], state: { nodes: [] }, installed: {}, drifts: [], unread: [], ...status };
     return statusText(all, situation)
       .split('\n')
       .filter((line) => !/^[┌│├└]/.test(line));
@@ -24,20 +24,21 @@ describe('what status says below its table', () => {
   });
 
   it('does not advise roll for a node that does not answer', () => {
-    const installed = { w1: { trouble: 'connection refused' } };
-    const nodes = [{ name: 'w1', variant: 'standard', release: {} }] as StackStatus['nodes'];
-    const stale = stalenessOf(nodes, { nodes: [] }, installed, { standard: 'abc' });
-    assert.deepEqual(lines({ installed, stale }), [
-      'The image of w1 could not be read from Talos. To see why: npx prox-ops verify',
+    assert.deepEqual(lines({ unread: ['w1'] }), [
+      'w1 could not be compared with the stack file, because Talos or Proxmox did not answer. To see why: npx prox-ops verify',
       'No rollout is in progress.',
     ]);
   });
 
-  it('calls a node outdated that answers, and has an image without a schematic', () => {
-    const installed = { w1: { trouble: 'Talos reports no schematic', hasNone: true as const } };
-    const nodes = [{ name: 'w1', variant: 'standard', release: {} }] as StackStatus['nodes'];
-    const stale = stalenessOf(nodes, { nodes: [] }, installed, { standard: 'abc' });
-    assert.equal(lines({ installed, stale })[1], '  w1: schematic none, wanted abc');
+  it('names both ways out of a change by hand, and not a plain roll', () => {
+    const ways = { keep: { text: 'To keep it, edit' }, undo: { text: 'To undo it: this' } };
+    assert.deepEqual(lines({ drifts: [{ ...OUTDATED.drifts[0]!, ways }] }), [
+      '1 warning:',
+      '  ! w1 runs Talos v1.12.4, but the stack file has v1.13.0. That was changed outside of prox-ops.',
+      '    To keep it, edit',
+      '    To undo it: this',
+      'No rollout is in progress.',
+    ]);
   });
 
   it('does not call all nodes up to date while one is not finished', () => {

@@ -1,0 +1,197 @@
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import type { StackEdit, WayOut } from '@prox-ops/operations/runtime/finding';
+import { proxOps } from '@prox-ops/operations/runtime/remedy';
+import { subjectOn } from '@prox-ops/operations/workloads/accepted';
+import { settingSubject } from '@prox-ops/operations/preflight/lostSettings';
+import type { Difference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import semver from 'semver';
+import { stepOf } from '../../../config/planner/differences';
+import { slotFor } from '../../../config/releases/slots';
+import type { Release, StackConfig } from '../../../config/schema';
+import { differenceOf, isSetByProxOps } from '../machines/configuration';
+import { byHardwareAddress } from '../machines/documents';
+import { isSame, type SettingChange, settingChanges } from '../machines/settings';
+import { oneLine } from '../machines/shown';
+import { compareVm } from '../machines/vm';
+import { type Drift, driftOf } from './drift';
+import { liveSchematic, type Sides } from './sides';
+
+/*
+ * A change by hand is something that a machine has, while neither the state nor the stack file does. Someone may have had a
+ * good reason for it, so a run undoes it only if `rollout.acceptMissing` names it.
+ */
+
+/** The options of a VM that a rollout can set back without a new VM. */
+export const SIZES = ['cores', 'sockets', 'memory'];
+
+export interface HandSources {
+  config: StackConfig;
+  /** The values that the stack file has as secrets. */
+  encrypted: string[];
+  /** The versions that the other machines run. */
+  others: Partial<Release>[];
+  /** What the image of the machine has, and that of the stack file lacks. Undefined: it has no other image. */
+  ofImage: Difference[] | undefined;
+  /** The machine configuration that the node would get with its current release. Only needed if it `hasOtherSettings`. */
+  next: string | undefined;
+}
+
+export function hasOtherSettings({ live, recorded }: Sides): boolean {
+  return live.configuration !== undefined && changedSettings(live.configuration, recorded.configuration).length > 0;
+}
+
+export function hasOtherImage({ wanted, live, recorded }: Sides): boolean {
+  // The state has the schematic of the stack file for an adopted machine, too.
+  return !wanted.found && (liveSchematic(live) ?? recorded.release.schematic) !== recorded.release.schematic;
+}
+
+export function changesByHand(sources: HandSources, sides: Sides): Drift[] {
+  if (sides.isOut) return [];
+  const settings = settingsByHand(sources, sides);
+  return [
+    ...releaseByHand(sources, sides, 'talos', sides.live.talos),
+    ...releaseByHand(sources, sides, 'kubernetes', kubernetesIn(settings)),
+    ...imageByHand(sources, sides),
+    ...settings.filter((change) => !isSetByProxOps(change)).map((change) => settingByHand(sources, sides, change)),
+    ...hostByHand(sources, sides),
+    ...hardwareByHand(sources, sides),
+    ...powerOf(sides),
+  ];
+}
+
+function command(purpose: string, ...words: string[]): WayOut {
+  return { text: `To ${purpose}: ${proxOps(words.join(' '))}`, command: ['prox-ops', ...words] };
+}
+
+/** The next rollout records the edit, and restarts nothing. */
+function keeping(how: string, edits?: StackEdit[]): WayOut {
+  return { text: `To keep it, ${how}`, ...(edits && { edits, command: ['prox-ops', 'roll'] }) };
+}
+
+function undoing(node: string, settings: string[], needsNewVm = false): WayOut {
+  const subjects = settings.map((setting) => subjectOn(node, settingSubject(setting)));
+  const replace = needsNewVm ? ['--replace', node] : [];
+  const purpose = needsNewVm ? 'undo it with a new VM' : 'undo it';
+  return command(purpose, 'roll', ...replace, '--set', `rollout.acceptMissing=${subjects.join(',')}`);
+}
+
+function releaseByHand(sources: HandSources, sides: Sides, part: keyof Release, has: string | undefined): Drift[] {
+  const { name: node, release, metal } = sides.wanted;
+  const [was, want] = [sides.recorded.release[part], release[part]];
+  if (has === undefined || !semver.valid(has) || has === was || has === want) return [];
+  // A newer release of the stack file takes its place anyway.
+  if (want !== was && semver.gt(want, has)) return [];
+  const needsNewVm = part === 'kubernetes' && stepOf({ from: has, to: want }) !== 'patch' && !metal;
+  const runs = {
+    talos: sides.live.talos ?? release.talos,
+    kubernetes: sides.live.kubelet ?? release.kubernetes,
+    [part]: has,
+  };
+  const ways = { keep: keepingRelease(sources, node, runs), undo: undoing(node, [part], needsNewVm) };
+  return [{ ...driftOf({ node, of: 'release', setting: part }, has, want), ways }];
+}
+
+function keepingRelease({ config, others }: HandSources, node: string, runs: Release): WayOut {
+  const choice = slotFor(config, node, runs);
+  const isCommon = others.every(({ talos, kubernetes }) => talos === runs.talos && kubernetes === runs.kubernetes);
+  if (isCommon || typeof choice === 'string')
+    return command(
+      isCommon ? 'keep it' : 'give it to all nodes',
+      'release',
+      runs.talos,
+      '--kubernetes',
+      runs.kubernetes,
+    );
+  const { slot, write } = choice;
+  const edits = [
+    ...(write ? [{ key: `releases.${slot}`, value: write }] : []),
+    { key: `nodes.${node}.release`, value: slot },
+  ];
+  const texts = edits.map(({ key, value }) => `${key}: ${typeof value === 'string' ? value : oneLine(value)}`);
+  return keeping(`set ${texts.join(' and ')}`, edits);
+}
+
+function imageByHand({ ofImage }: HandSources, sides: Sides): Drift[] {
+  const { name: node } = sides.wanted;
+  if (!ofImage) return [];
+  const [has, was] = [liveSchematic(sides.live), sides.recorded.release.schematic].map((id) => id?.slice(0, 12));
+  const how = ofImage.flatMap(({ toKeep }) => toKeep ?? []).join(', and ');
+  const keep = keeping(how || `describe that image in talos.extensions.${sides.wanted.variant}`);
+  const undo = undoing(node, ['schematic', ...ofImage.map(({ setting }) => setting)]);
+  return [{ ...driftOf({ node, of: 'image', setting: 'schematic' }, has, was), ways: { keep, undo } }];
+}
+
+function changedSettings(live: string, applied = live, next = applied, macs: string[] = []): SettingChange[] {
+  if (live === applied) return [];
+  const read = (text: string): ReturnType<typeof documentsOf> => byHardwareAddress(documentsOf(text), macs);
+  return settingChanges(read(live), read(next), read(applied)).filter((one) => !isSame(one.live, one.applied));
+}
+
+function settingsByHand({ next }: HandSources, { wanted, live, recorded }: Sides): SettingChange[] {
+  if (live.configuration === undefined || next === undefined || wanted.found?.keepConfiguration) return [];
+  const macs = wanted.nics.map(({ mac }) => mac.toLowerCase());
+  return changedSettings(live.configuration, recorded.configuration, next, macs);
+}
+
+/** The version in the images of the kubelet and the control plane, which `talosctl upgrade-k8s` sets. */
+function kubernetesIn(changes: SettingChange[]): string | undefined {
+  const images = changes.filter(
+    (one) => isSetByProxOps(one) && /^(cluster\..*|machine\.kubelet)\.image$/.test(one.name),
+  );
+  return images.flatMap(({ live }) => (typeof live === 'string' ? live.split(':').slice(-1) : []))[0];
+}
+
+function settingByHand({ encrypted }: HandSources, { wanted: { name: node } }: Sides, change: SettingChange): Drift {
+  return byDifference(node, 'configuration', differenceOf(node, change, encrypted), false);
+}
+
+function byDifference(node: string, of: Drift['of'], difference: Difference, needsNewVm: boolean): Drift {
+  const { setting, live, next, toKeep, edit } = difference;
+  const keep = toKeep !== undefined && { keep: keeping(toKeep, edit && [edit]) };
+  return {
+    ...driftOf({ node, of, setting }, live, next),
+    ways: { ...keep, undo: undoing(node, [setting], needsNewVm) },
+  };
+}
+
+function hostByHand({ config }: HandSources, { wanted, recorded, live: { row } }: Sides): Drift[] {
+  const { name: node, host } = wanted;
+  if (!row || row.node === host || (recorded.node.home ?? recorded.node.host) !== host) return [];
+  const isListed = config.proxmox.hosts.some(({ name }) => name === row.node);
+  const key = `nodes.${node}.host`;
+  const keep = isListed
+    ? keeping(`set ${key}: ${row.node}`, [{ key, value: row.node }])
+    : keeping(`add ${row.node} to proxmox.hosts, and set ${key}: ${row.node}`);
+  const migrate = ['qm', 'migrate', String(row.vmid), host, '--online', '--with-local-disks'];
+  const undo = {
+    text: `To undo it, migrate the VM back in Proxmox, or run on ${row.node}: ${migrate.join(' ')}`,
+    command: migrate,
+  };
+  return [{ ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host), ways: { keep, undo } }];
+}
+
+function hardwareByHand({ config }: HandSources, { wanted, recorded: { vm }, live: { options } }: Sides): Drift[] {
+  if (!options || !vm) return [];
+  return (
+    compareVm(config, wanted, options, vm)
+      .filter(({ isByHand }) => isByHand)
+      // The state does not have all options of an adopted VM.
+      .filter(({ setting }) => !(wanted.name in config.adopted.nodes) || SIZES.includes(setting))
+      .map((difference) => byDifference(wanted.name, 'hardware', difference, !SIZES.includes(difference.setting)))
+  );
+}
+
+/** The stack file cannot keep a node off, so there is only one way out. */
+function powerOf({ wanted: { name: node }, recorded, live: { row } }: Sides): Drift[] {
+  const { vmId } = recorded.node;
+  const down = (found: string, text: string, undo: WayOut): Drift[] => [
+    { node, of: 'power', setting: 'power', found, wanted: 'running', text, ways: { undo } },
+  ];
+  if (row === null)
+    return down('deleted', `its VM ${vmId} does not exist`, command('create it again', 'roll', '--replace', node));
+  if (row === undefined || row.status === 'running') return [];
+  if (row.status === undefined)
+    return down('unknown', `its host ${row.node} is offline`, { text: 'Switch that host on.' });
+  const undo = row.status === 'stopped' ? command('start it', 'start') : { text: 'Resume it in Proxmox.' };
+  return down(row.status, `its VM ${vmId} is ${row.status}`, undo);
+}

@@ -1,0 +1,114 @@
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import type { ClusterState } from '@prox-ops/operations/node/status';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { secrets } from '../../run/secretFilter';
+import { hasProxmox } from '../../../config/nodes/metal';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxToken } from '../../engine/access';
+import type { ReadableStack } from '../../engine/directRead';
+import { clusterPorts } from '../../engine/ports';
+import { nestedSecrets } from '../../engine/stackSecrets';
+import type { StackState } from '../../engine/state';
+import { compareImage, readImage } from '../machines/image';
+import { configurationsOf } from '../machines/render';
+import { removedNodes } from '../renamedNodes';
+import { builtSchematic } from '../schematics';
+import { changesByHand, hasOtherImage, hasOtherSettings } from './byHand';
+import type { Drift } from './drift';
+import { editsOf } from './edits';
+import { liveSchematic, readLive, recordedOf, type Sides } from './sides';
+
+/** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
+export interface Comparison {
+  /** Of the nodes that have joined, by name. They have secrets. */
+  sides: Map<string, Sides>;
+  drifts: Drift[];
+  /** Nodes whose machine or VM did not answer, although nothing explains that. */
+  unread: string[];
+}
+
+interface Known {
+  config: StackConfig;
+  state: StackState;
+  cluster: Pick<ClusterState, 'nodes' | 'lease'>;
+}
+
+/**
+ * Changes nothing, and needs no preview.
+ * @param what `by hand`: the caller has a preview, which shows the edits of the stack file.
+ */
+export async function compareCluster(stack: ReadableStack, known: Known, what: 'all' | 'by hand'): Promise<Comparison> {
+  const { config, state } = known;
+  const talos = clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+  const [all, plaintexts] = await Promise.all([readSides(stack, known, what === 'by hand'), nestedSecrets(stack)]);
+  const render = configurationsOf(stack, config, state, plaintexts);
+  const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
+    const { wanted, recorded, live } = sides;
+    const isRendered = (what === 'all' || hasOtherSettings(sides)) && !wanted.found?.keepConfiguration;
+    const next = isRendered && recorded.configuration ? await render(wanted.name, recorded.release) : undefined;
+    // A machine that has the image of the stack file only waits for the state.
+    const isOther = hasOtherImage(sides) && liveSchematic(live) !== builtSchematic(state, wanted.variant)?.id;
+    const image = isOther
+      ? await readImage(talos, recorded.node.address).catch(onError([TalosError, UnexpectedOutput], () => undefined))
+      : undefined;
+    const others = all.map((one) => ({ talos: one.live.talos ?? '', kubernetes: one.live.kubelet ?? '' }));
+    const ofImage = image && compareImage(config, wanted, image, false);
+    const byHand = changesByHand({ config, encrypted: [...plaintexts.values()], others, ofImage, next }, sides);
+    const edits = what === 'all' ? editsOf(known, sides, next) : [];
+    return [...edits.filter((edit) => !byHand.some((one) => isAbout(one, edit))), ...byHand];
+  });
+  const drifts = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
+  const isDown = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
+  const unread = all
+    .filter((one) => !one.isOut && !isDown(one.wanted.name) && !isRead(one))
+    .map(({ wanted }) => wanted.name);
+  return { sides: new Map(all.map((sides) => [sides.wanted.name, sides])), drifts, unread };
+}
+
+async function readSides(
+  stack: ReadableStack,
+  { config, state, cluster }: Known,
+  onlyReady: boolean,
+): Promise<Sides[]> {
+  const ports = clusterPorts(stack);
+  const proxmox = ports.proxmox(config.proxmox.endpoint, await proxmoxToken(stack));
+  const rows = hasProxmox(config) ? await proxmox.list().catch(onError([ProxmoxError], () => undefined)) : [];
+  const readers = { talos: ports.talos(String(state.outputs()['talosconfig'])), proxmox, rows, onlyReady };
+  const out = new Set([...(cluster.lease?.inProgress ?? []).map(({ node }) => node), ...state.halfReplacedNodes()]);
+  const joined = planCluster(config).nodes.flatMap((wanted) => {
+    const recorded = recordedOf(state, wanted.name);
+    return recorded ? [{ wanted, recorded, isOut: out.has(wanted.name) }] : [];
+  });
+  const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
+  return fewAtOnce(joined, async (one) => ({
+    ...one,
+    live: await readLive(readers, one.recorded, nodes.get(one.wanted.name)),
+  }));
+}
+
+function isRead({ recorded, live }: Sides): boolean {
+  return liveSchematic(live) !== undefined && (recorded.node.metal === true || live.row !== undefined);
+}
+
+function isAbout(byHand: Drift, edit: Drift): boolean {
+  return byHand.of === edit.of && byHand.setting === (edit.setting === 'kubelet' ? 'kubernetes' : edit.setting);
+}
+
+/** The nodes that only the stack file has, or only the cluster. */
+function membership({ config, state }: Known): Drift[] {
+  const about = { of: 'node', setting: 'node' } as const;
+  const added = Object.keys(config.nodes).filter((name) => !recordedOf(state, name));
+  return [
+    ...added.map((node) => ({ node, ...about, wanted: 'present', text: 'not built yet' })),
+    ...removedNodes(config, state).map(({ name: node }) => ({
+      node,
+      ...about,
+      found: 'present',
+      text: 'no longer in the stack file',
+    })),
+  ];
+}

@@ -1,0 +1,96 @@
+import { isDeepStrictEqual } from 'node:util';
+import { documentsOf } from '@prox-ops/operations/methods/settings/differences';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { noDiskFor } from '../../../config/nodes/images';
+import { schematicText } from '../../../config/nodes/variants';
+import { propertyOf } from '../../../config/planner/vmProperties';
+import { valueAt } from '../../../config/reading/values';
+import type { StackConfig } from '../../../config/schema';
+import { taintsOf } from '../../../config/values/taints';
+import { DATA_DISK_SIZE_TYPE, type StackState } from '../../engine/state';
+import { isSetByProxOps } from '../machines/configuration';
+import { settingChanges } from '../machines/settings';
+import { nextVm } from '../machines/vm';
+import { builtSchematic } from '../schematics';
+import { type Drift, driftOf } from './drift';
+import { liveSchematic, type Sides } from './sides';
+
+type Known = { config: StackConfig; state: Pick<StackState, 'ofNode' | 'resources'> };
+
+/** The edits of the stack file that have not reached a node. @param next its machine configuration, with its current release. */
+export function editsOf(known: Known, sides: Sides, next: string | undefined): Drift[] {
+  const { wanted, recorded, live } = sides;
+  const node = wanted.name;
+  const edit = (of: Drift['of'], setting: string, [was, want, has]: (string | undefined)[]): Drift[] =>
+    was === want && (has ?? want) === want ? [] : [driftOf({ node, of, setting }, has ?? was, want)];
+  const { host, home = host, address, vmId } = recorded.node;
+  const taints = wanted.role === 'worker' ? taintsOf(wanted.taints) : [];
+  const found = [
+    ...edit('release', 'talos', [recorded.release.talos, wanted.release.talos, live.talos]),
+    ...edit('release', 'kubelet', [recorded.release.kubernetes, wanted.release.kubernetes, live.kubelet]),
+    ...imageEdits(known, sides),
+    ...(home === wanted.host ? [] : edit('host', 'host', [home, wanted.host, live.row?.node])),
+    ...edit('node', 'address', [address, wanted.address]),
+    ...edit('hardware', 'VM id', [String(vmId), String(wanted.vmId)]),
+    ...hardwareEdits(known, sides),
+    ...(isDeepStrictEqual(recorded.taints ?? [], taints) ? [] : [other(node, 'node', 'taints')]),
+    ...configurationEdits(sides, next),
+  ];
+  const template = valueAt(recorded.vm, ['clone', 'vmId']);
+  // Both slots may have the same release.
+  const isOtherTemplate = template !== undefined && template !== wanted.templateVmId && !wanted.found;
+  if (found.length > 0 || !isOtherTemplate || noDiskFor(known.config, node)) return found;
+  return [driftOf({ node, of: 'release', setting: 'slot' }, wanted.slot, wanted.slot)];
+}
+
+/** For a difference whose values are long, or may be secret. */
+function other(node: string, of: Drift['of'], setting: string): Drift {
+  return { node, of, setting, text: `other ${setting}` };
+}
+
+function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides): Drift[] {
+  const { name: node, installer, variant } = wanted;
+  const has = liveSchematic(live) ?? recorded.release.schematic;
+  if (installer !== undefined || isOwnInstaller(has))
+    return has === installer
+      ? []
+      : [driftOf({ node, of: 'image', setting: 'image' }, has, installer ?? 'that of the factory')];
+  // An adopted machine keeps its image, although the next one may need other kernel arguments.
+  if (wanted.found) return [];
+  const built = builtSchematic(state, variant);
+  if (built?.text !== schematicText(config, variant)) return [other(node, 'image', 'extensions or kernel arguments')];
+  if (has === built.id && recorded.release.schematic === built.id) return [];
+  return [driftOf({ node, of: 'image', setting: 'schematic' }, has.slice(0, 12), built.id.slice(0, 12))];
+}
+
+function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, live }: Sides): Drift[] {
+  if (!vm) return [];
+  const about = { node: wanted.name, of: 'hardware' } as const;
+  const kept = (wanted.found?.keep ?? []).map(propertyOf).map((key) => [key, vm[key]] as const);
+  const next: Record<string, unknown> = { ...nextVm(config, wanted), poolId: wanted.pool, ...Object.fromEntries(kept) };
+  const options = plannedOptions(next);
+  const left = live.options && vmDifferences(live.options, options).map(({ setting }) => setting);
+  const edited = vmDifferences(plannedOptions(vm), options)
+    // The name follows the node, and the notes and the backup flag follow other keys.
+    .filter(({ setting }) => !/^(name|description|scsi\d+\.backup)$/.test(setting))
+    .map(({ setting, live: was, next: want }) =>
+      driftOf({ ...about, setting }, left?.includes(setting) === false ? want : was, want),
+    );
+  const pools = [vm['poolId'] || undefined, next['poolId'] || undefined] as (string | undefined)[];
+  const sizes = state.ofNode(wanted.name).filter(({ type }) => type === DATA_DISK_SIZE_TYPE);
+  const grown = wanted.dataDisks.flatMap(({ slot, size }) => {
+    const was = sizes.find(({ inputs }) => (inputs['slot'] ?? 1) === slot)?.inputs['size'] ?? size;
+    return was === size ? [] : driftOf({ ...about, setting: `scsi${slot}.size` }, JSON.stringify(was), String(size));
+  });
+  return [...edited, ...grown, ...(pools[0] === pools[1] ? [] : [driftOf({ ...about, setting: 'pool' }, ...pools)])];
+}
+
+function configurationEdits({ wanted, recorded: { configuration } }: Sides, next: string | undefined): Drift[] {
+  if (configuration === undefined || next === undefined) return [];
+  const changes = settingChanges(documentsOf(configuration), documentsOf(next));
+  // An update of Kubernetes that was begun and taken back has left other images.
+  const edited = changes.filter((change) => !isSetByProxOps(change) || /^cluster\..*\.image$/.test(change.name));
+  return edited.map(({ name }) => other(wanted.name, 'configuration', name));
+}

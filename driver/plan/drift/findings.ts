@@ -1,0 +1,58 @@
+import { type Finding, findingsAbout, type Ways } from '@prox-ops/operations/runtime/finding';
+import { named } from '@prox-ops/operations/runtime/words';
+import { groupedBy } from '../../run/format';
+import { type Drift, isByHand } from './drift';
+
+const { blocker, warning } = findingsAbout('node');
+
+/** A plan that would lose the setting has the same code. */
+const SETTING_LOST = 'setting-lost';
+
+/** A change by hand with its ways out. @param isInTheWay the rollout would undo it, or cannot drain a node meanwhile. */
+export function handFinding(drift: Drift & { ways: Ways }, isInTheWay = false): Finding {
+  const { node, of, setting: object, found = 'none', wanted: expected = 'none', ways } = drift;
+  const advice = [ways.keep?.text, ways.undo.text].filter(Boolean).join('\n');
+  const message =
+    isInTheWay && of !== 'power'
+      ? `The rollout would undo a change that was made outside of prox-ops: ${hasText(drift)}.`
+      : messageOf(drift);
+  const topic = of === 'release' ? 'version' : ['host', 'hardware', 'power'].includes(of) ? 'proxmox' : 'node';
+  const details = { topic, node, object, expected, found, message, advice, ways } as const;
+  if (of === 'power') return (isInTheWay ? blocker : warning)('vm-down', details);
+  if (of === 'host') return warning('vm-moved', details);
+  if (of === 'configuration') return warning(SETTING_LOST, details);
+  return (isInTheWay ? blocker : warning)('changed-by-hand', details);
+}
+
+function messageOf(drift: Drift): string {
+  const { node, of, found, wanted, text } = drift;
+  if (of === 'power') return `${node} is down, because ${text}.`;
+  if (of === 'host')
+    return `The VM of ${node} was migrated from ${wanted} to ${found}. It stays there, but a new VM would be created on ${wanted}.`;
+  return `${hasText(drift)}. That was changed outside of prox-ops.`;
+}
+
+function hasText({ node, of, setting, found, wanted }: Drift): string {
+  const file = wanted === undefined ? 'does not' : `has ${wanted}`;
+  if (of === 'release')
+    return `${node} runs ${setting === 'talos' ? 'Talos' : 'Kubernetes'} ${found}, but the stack file ${file}`;
+  return `${node} has ${found === undefined ? `no ${setting}` : `${setting}: ${found}`}, but the stack file ${file}`;
+}
+
+export function handFindings(drifts: readonly Drift[]): Finding[] {
+  return drifts.filter(isByHand).map((drift) => handFinding(drift));
+}
+
+/** The edits that wait for a rollout. Nodes with the same ones share a line. */
+export function editLines(drifts: readonly Drift[]): string[] {
+  const byNode = groupedBy(
+    drifts.filter((drift) => !isByHand(drift)),
+    ({ node }) => node,
+  );
+  const groups = groupedBy([...byNode], ([, own]) => own.map(({ text }) => text).join('; '));
+  return [...groups].map(([what, same]) => `${same.map(([node]) => node).join(', ')}: ${what}`);
+}
+
+export function unreadText(nodes: string[]): string {
+  return `${named(nodes)} could not be compared with the stack file, because Talos or Proxmox did not answer.`;
+}

@@ -1,0 +1,167 @@
+import { isDeepStrictEqual } from 'node:util';
+import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
+import { isPermanent } from '@prox-ops/operations/methods/settings/permanent';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { type Difference, methodOf, ofKind, type Size } from '../../../config/planner/differences';
+import { propertyOf } from '../../../config/planner/vmProperties';
+import { mapping } from '../../../config/reading/values';
+import type { Change } from '../../engine/changes';
+import { VM_TYPE } from '../../engine/state';
+import { type PlannedNode, releaseOf } from '../plan';
+import { SIZES } from './byHand';
+import type { Drift } from './drift';
+import { liveSchematic, type Sides } from './sides';
+
+/*
+ * A preview compares the stack file with the state. The planner must get how the machine differs: nothing that it has
+ * already, and the changes by hand that the user wants undone.
+ */
+
+export interface Machine {
+  sides: Sides;
+  /** Its changes by hand that `rollout.acceptMissing` lets go. */
+  undone: Drift[];
+  /** Its resources in the preview. */
+  resources: Change[];
+  /** The machine configuration that it would get with its current release, if the machine has another one than the state. */
+  next: string | undefined;
+}
+
+export function followMachine(node: PlannedNode, machine: Machine): PlannedNode {
+  const placed = onLiveHost(node, machine);
+  if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
+  const followed = [withoutInstalled, withOtherTalos, withLiveVm, withLiveSettings].reduce(
+    (one, follow) => follow(one, machine),
+    placed,
+  );
+  const { wanted, recorded } = machine.sides;
+  const hasSome =
+    node.differences.some((one) => !followed.differences.includes(one)) || recorded.node.home !== undefined;
+  const isLeft =
+    followed.differences.some((one) => methodOf(one) !== 'none') || (followed.vmHost ?? wanted.host) !== wanted.host;
+  // No strategy replaces a machine that has everything already.
+  return hasSome && !isLeft && !followed.forced ? { ...followed, action: 'apply' } : followed;
+}
+
+function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: Machine): PlannedNode {
+  const { host, home = host } = recorded.node;
+  const now = live.row?.node ?? host;
+  if (now === home) return { ...node, ...(node.vmHost !== undefined && { vmHost: now }) };
+  const { keepsDataDisk, ...others } = node;
+  // Proxmox migrates a VM with a kept disk only if both hosts have its storage.
+  const isKept = recorded.node.keepsDataDisk && wanted.dataDisks.length > 0 && [now, home].includes(wanted.host);
+  const differences = node.differences.filter(
+    (one) => !(now === wanted.host && one.kind === 'vm' && one.path === 'nodeName'),
+  );
+  return {
+    ...others,
+    differences,
+    vmHost: now,
+    ...((isKept || (keepsDataDisk && now === wanted.host)) && { keepsDataDisk: true }),
+  };
+}
+
+/** Leaves out the parts of its wanted release that the machine runs already. */
+function withoutInstalled(node: PlannedNode, { sides, resources }: Machine): PlannedNode {
+  const { wanted, live } = sides;
+  const schematic = liveSchematic(live);
+  // A machine cannot report an own installer, and an adopted VM needs its upgrade for our description.
+  const hasImage =
+    schematic === releaseOf(resources, 'after')?.schematic && !isOwnInstaller(schematic) && !wanted.found;
+  const without = (one: PlannedNode, ...kinds: Difference['kind'][]): Difference[] =>
+    one.differences.filter(({ kind }) => !kinds.includes(kind));
+  const left =
+    live.talos === wanted.release.talos && hasImage
+      ? { ...node, from: live.talos, differences: without(node, 'talos', 'schematic') }
+      : { ...node };
+  if (live.kubelet !== wanted.release.kubernetes || hasOtherImages(sides)) return left;
+  delete left.kubernetes;
+  return {
+    ...left,
+    differences: without(left, 'kubernetes'),
+    ...(left.action === 'kubernetes' && { action: 'apply' }),
+  };
+}
+
+/** Starts from the Talos and the image that the machine got by hand. */
+function withOtherTalos(
+  node: PlannedNode,
+  { sides: { wanted, recorded, live }, undone, resources }: Machine,
+): PlannedNode {
+  const { talos = recorded.release.talos } = live;
+  const isOther = talos !== recorded.release.talos && talos !== wanted.release.talos;
+  const isDue = (kind: 'talos' | 'schematic'): boolean =>
+    ofKind(node.differences, kind).length > 0 || undone.some(({ setting }) => setting === kind);
+  if (!isOther && !undone.some(({ of }) => of === 'image')) return node;
+  if (!isDue('talos') && !isDue('schematic')) return { ...node, from: talos, to: talos };
+  const differences: Difference[] = [
+    ...(talos === node.to ? [] : [{ kind: 'talos' as const, from: talos, to: node.to }]),
+    ...(isDue('schematic') ? [{ kind: 'schematic' as const }] : []),
+    ...node.differences.filter(({ kind }) => kind !== 'talos' && kind !== 'schematic'),
+  ];
+  const { id: schematic = recorded.release.schematic } = live.image && 'id' in live.image ? live.image : {};
+  const vm = resources.find(({ type }) => type === VM_TYPE);
+  // To the engine, nothing may differ.
+  const forced = node.action !== 'replace' && vm && { forced: vm.urn };
+  const ran = { ...recorded.release, talos, schematic };
+  return { ...node, action: 'replace', ...forced, from: talos, ran, isChangedByHand: true, differences };
+}
+
+/** The parts of a control plane get a new Kubernetes before its kubelet, and may also get it after it by hand. */
+function hasOtherImages({ wanted, live: { configuration } }: Sides): boolean {
+  const versions = configuration?.match(/(?<=\/kube(let|-apiserver|-scheduler|-controller-manager):)v[\w.-]+/g);
+  return !versions || versions.some((version) => version !== wanted.release.kubernetes);
+}
+
+function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, resources }: Machine): PlannedNode {
+  const { options } = live;
+  const [applied, after] = [recorded.vm, resources.find(({ type }) => type === VM_TYPE)?.after];
+  if (!options || !applied || !after) return node;
+  const hasAlready = (property: string): boolean => {
+    const next = plannedOptions({ ...applied, [property]: after[property] });
+    const edited = vmDifferences(plannedOptions(applied), next).map(({ setting }) => setting);
+    return edited.length > 0 && !vmDifferences(options, next).some(({ setting }) => edited.includes(setting));
+  };
+  const inPlace = ofKind(node.differences, 'vm').filter(({ method }) => method === 'restart' || method === 'apply');
+  // A larger disk still needs its reboot, and the state has the paths of the disks.
+  const had = [...new Set(inPlace.map(({ path }) => propertyOf(path)))].filter(
+    (one) => one !== 'disks' && hasAlready(one),
+  );
+  const liveVm = Object.fromEntries(had.map((property) => [property, after[property]]));
+  const differences = node.differences.filter((one) => one.kind !== 'vm' || !had.includes(propertyOf(one.path)));
+  for (const { setting, found, wanted } of undone.filter(
+    (one) => one.of === 'hardware' && SIZES.includes(one.setting),
+  )) {
+    const [property, key, unit] = setting === 'memory' ? ['memory', 'dedicated', 1024] : ['cpu', setting, 1];
+    const [from, to] = [Number(found ?? 1), Number(wanted ?? 1)];
+    liveVm[property] = { ...mapping(liveVm[property] ?? applied[property]), [key]: from };
+    const sizes = [{ of: setting as Size['of'], from: from / unit, to: to / unit }];
+    differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
+  }
+  return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
+}
+
+function withLiveSettings(node: PlannedNode, { sides: { live }, undone, next }: Machine): PlannedNode {
+  if (live.configuration === undefined || next === undefined) return node;
+  const left = riskyChanges(live.configuration, next);
+  const isLeft = (name: string): boolean => left.some((one) => one.name === name);
+  // `changesOn` has compared the permanent settings with the machine. Only a boot proves a setting that no table knows.
+  const differences = node.differences.filter(
+    (one) => one.kind !== 'setting' || isPermanent(one) || one.effect === 'unproven' || isLeft(one.name),
+  );
+  const isUndone = undone.some(({ of, setting }) => of === 'configuration' || setting === 'kubernetes');
+  if (!isUndone) return { ...node, differences };
+  const known = ofKind(differences, 'setting').map(({ name }) => name);
+  const more = left.filter(({ name }) => !known.includes(name)).map((one) => ({ kind: 'setting' as const, ...one }));
+  return { ...node, differences: [...differences, ...(more.length > 0 ? more : [SAVED_AGAIN])] };
+}
+
+/** A label, for example, has no separate method, and the engine would not send it, because the state has it. */
+const SAVED_AGAIN: Difference = {
+  kind: 'setting',
+  name: 'machine configuration',
+  effect: 'at once',
+  because: 'it was changed outside of prox-ops',
+};

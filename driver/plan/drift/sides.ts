@@ -1,0 +1,114 @@
+import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import { schematicOf } from '@prox-ops/operations/node/runningRelease';
+import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
+import type { NodeState } from '@prox-ops/operations/node/status';
+import type { Schematics } from '@prox-ops/operations/preflight/installed';
+import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { NodePlan } from '../../../config/plan';
+import type { Mapping } from '../../../config/reading/values';
+import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../../engine/state';
+import { appliedConfiguration, inputsOf } from '../machines/compare';
+
+/** What the last update has given a node. The configuration is a secret. */
+export interface Recorded {
+  node: NodeTarget;
+  release: ReleaseTarget;
+  taints: unknown;
+  vm: Mapping | undefined;
+  configuration: string | undefined;
+}
+
+/** What Kubernetes, Talos and Proxmox report about a node. What they did not report is undefined. */
+export interface Live {
+  isReady?: boolean | undefined;
+  talos?: string | undefined;
+  kubelet?: string | undefined;
+  image?: Schematics[string];
+  configuration?: string | undefined;
+  /** null: Proxmox does not list the VM. */
+  row?: ProxmoxRow | null | undefined;
+  options?: VmOptions | undefined;
+}
+
+/** The three descriptions of a node that has joined the cluster. */
+export interface Sides {
+  wanted: NodePlan;
+  recorded: Recorded;
+  live: Live;
+  /** A run has it out of service, so it may be anywhere between the other two. */
+  isOut: boolean;
+}
+
+export interface Readers {
+  talos: Pick<TalosCli, 'extensions' | 'machineConfiguration'>;
+  proxmox: Pick<ProxmoxClient, 'vm'>;
+  /** Undefined if Proxmox does not answer. */
+  rows: ProxmoxRow[] | undefined;
+  /** Do not ask the machine of a node that is not Ready: the request may take until its time limit. */
+  onlyReady: boolean;
+}
+
+/** Undefined for a node that has never joined. */
+export function recordedOf(state: Pick<StackState, 'ofNode'>, name: string): Recorded | undefined {
+  const joined = inputsOf(state, name, NODE_READY_TYPE);
+  if (!joined) return undefined;
+  const { node, release, taints } = joined as Pick<Recorded, 'node' | 'release' | 'taints'>;
+  return {
+    node,
+    release,
+    taints,
+    vm: inputsOf(state, name, VM_TYPE),
+    configuration: appliedConfiguration(state, name),
+  };
+}
+
+/** Changes nothing. */
+export async function readLive(readers: Readers, recorded: Recorded, node: NodeState | undefined): Promise<Live> {
+  const [machine, vm] = await Promise.all([
+    node?.ready || !readers.onlyReady
+      ? readMachine(readers, recorded)
+      : { image: { trouble: 'the node is not Ready' } },
+    recorded.node.metal ? {} : readVm(readers, recorded),
+  ]);
+  return {
+    isReady: node?.ready,
+    talos: node?.talos || undefined,
+    kubelet: node?.kubelet || undefined,
+    ...machine,
+    ...vm,
+  };
+}
+
+async function readMachine({ talos }: Readers, { node, release }: Recorded): Promise<Live> {
+  try {
+    const id = schematicOf(await talos.extensions(node.address));
+    const reported = id === undefined ? { trouble: 'Talos reports no schematic', hasNone: true as const } : { id };
+    // A machine cannot report an own installer.
+    const image = isOwnInstaller(release.schematic) ? { id: release.schematic } : reported;
+    return { image, configuration: (await talos.machineConfiguration(node.address)) || undefined };
+  } catch (error) {
+    if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
+    return { image: { trouble: error.message } };
+  }
+}
+
+async function readVm({ proxmox, rows }: Readers, { node }: Recorded): Promise<Live> {
+  const row = rows && (rows.find(({ vmid }) => vmid === node.vmId) ?? null);
+  if (row?.status === undefined) return { row };
+  const vm = await proxmox.vm(node.vmId).catch(onError([ProxmoxError], () => undefined));
+  // Another machine with its id has its own finding.
+  if (vm?.uuid !== node.uuid.toLowerCase()) return {};
+  return { row: { ...row, node: vm.host }, options: vm.config && liveOptions(vm.config, vm.vmid) };
+}
+
+/** The id of the schematic that the machine runs, `none` for an image without one. Undefined if it did not answer. */
+export function liveSchematic({ image }: Live): string | undefined {
+  if (!image) return undefined;
+  return 'id' in image ? image.id : image.hasNone && 'none';
+}

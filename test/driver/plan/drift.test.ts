@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { schematicText } from '../../../config/nodes/variants';
+import { planCluster, targetOf } from '../../../config/plan';
+import { SCHEMATIC_TYPE } from '../../../driver/engine/state';
+import { changesByHand } from '../../../driver/plan/drift/byHand';
+import { editsOf } from '../../../driver/plan/drift/edits';
+import { handFindings } from '../../../driver/plan/drift/findings';
+import type { Live, Sides } from '../../../driver/plan/drift/sides';
+import { production } from '../../support/stack-files';
+
+const config = production();
+const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
+const ROW = { type: 'qemu', vmid: wanted.vmId, node: wanted.host } as const;
+
+function sides(live: Live, isOut = false): Sides {
+  const release = { ...wanted.release, schematic: 'abc' };
+  return {
+    wanted,
+    recorded: { node: targetOf(wanted), release, taints: [], vm: undefined, configuration: undefined },
+    live,
+    isOut,
+  };
+}
+
+function byHand(live: Live, { isOut = false, others = [{}] } = {}) {
+  return changesByHand({ config, encrypted: [], others, ofImage: undefined, next: undefined }, sides(live, isOut));
+}
+
+function edits(live: Live) {
+  const inputs = { schematic: schematicText(config, 'standard') };
+  const state = {
+    ofNode: () => [],
+    resources: () => [{ urn: 'a::b::c::schematic-standard', type: SCHEMATIC_TYPE, id: 'abc', inputs }],
+  };
+  return editsOf({ config, state }, sides(live), undefined).map(({ text }) => text);
+}
+
+describe('how a node differs from the stack file', () => {
+  it('says why it is down if its VM is off, deleted, or on a host that is offline', () => {
+    const texts = [{ ...ROW, status: 'stopped' }, null, ROW].flatMap((row) =>
+      handFindings(byHand({ row })).map(({ code, message, advice }) => `${code}: ${message} ${advice}`),
+    );
+    assert.deepEqual(texts, [
+      `vm-down: k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
+      `vm-down: k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again: npx prox-ops roll --replace k8s-work-1`,
+      `vm-down: k8s-work-1 is down, because its host ${wanted.host} is offline. Switch that host on.`,
+    ]);
+  });
+
+  it('has no change by hand if nothing answers, or while a run has it out of service', () => {
+    assert.deepEqual(byHand({}), []);
+    assert.deepEqual(byHand({ talos: 'v1.99.0', row: null }, { isOut: true }), []);
+  });
+
+  it('only warns of a VM on another host', () => {
+    const found = handFindings(byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } }));
+    assert.deepEqual(
+      found.map(({ severity, code }) => [severity, code]),
+      [['warning', 'vm-moved']],
+    );
+  });
+
+  it('advises a release for a Talos that all nodes got by hand', () => {
+    const { kubernetes } = wanted.release;
+    const [drift] = byHand({ talos: 'v1.11.9' }, { others: [{ talos: 'v1.11.9', kubernetes }] });
+    assert.deepEqual(drift?.ways?.keep?.command, ['prox-ops', 'release', 'v1.11.9', '--kubernetes', kubernetes]);
+  });
+
+  it('has no other image just because it does not answer', () => {
+    assert.deepEqual(edits({ image: { trouble: 'connection refused' } }), []);
+  });
+
+  it('has another image if it answers, and has no schematic', () => {
+    assert.deepEqual(edits({ image: { trouble: 'Talos reports no schematic', hasNone: true } }), [
+      'schematic none, wanted abc',
+    ]);
+  });
+});
